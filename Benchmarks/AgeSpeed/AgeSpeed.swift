@@ -2,8 +2,7 @@ import Foundation
 import HelixAge
 import HelixModel
 
-/// Encrypts or decrypts one file with HelixAge and says what memory that took, for
-/// Benchmarks/age-speed and for tests.
+/// Encrypts or decrypts one file with HelixAge and prints the peak memory use, for Benchmarks/age-speed and tests.
 @main
 struct AgeSpeed {
   static func main() {
@@ -65,7 +64,7 @@ struct AgeSpeed {
       "usage: age-speed encrypt RECIPIENT FROM TO [armored] | age-speed decrypt KEYFILE FROM TO"
   }
 
-  /// The most memory the process had at a time.
+  /// Returns the peak resident set size in KiB.
   private static func peak() -> Int {
     let status = (try? String(contentsOfFile: "/proc/self/status", encoding: .utf8)) ?? ""
     let line = status.split(separator: "\n").first { $0.hasPrefix("VmHWM:") }

@@ -6,10 +6,10 @@ import HelixPlan
 import HelixSecrets
 import RecordedHosts
 
-/// Plans for many hosts from the recorded answers of a few, and tells what it took.
+/// Measures the time and memory needed to plan many hosts, using the recorded facts of a few.
 ///
 /// usage: planner-scale ANSWERS PLAYBOOKS HOSTS... | planner-scale pool ANSWERS
-/// ANSWERS is what `helix-infra plan --keep-answers` wrote for Tests/ReleasedExample.
+/// ANSWERS is the file that `helix-infra plan --keep-answers` wrote for Tests/ReleasedExample.
 @main
 enum PlannerScale {
   static func main() throws {
@@ -83,7 +83,7 @@ enum PlannerScale {
     String(repeating: " ", count: max(0, width - text.count)) + text
   }
 
-  /// The largest resident size so far, in MiB.
+  /// Returns the peak resident set size in MiB.
   private static func peakMemory() -> Int {
     let status = (try? String(contentsOfFile: "/proc/self/status", encoding: .utf8)) ?? ""
     let line = status.split(separator: "\n").first { $0.hasPrefix("VmHWM:") }

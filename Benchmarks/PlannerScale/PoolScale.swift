@@ -5,14 +5,14 @@ import HelixModel
 import HelixPlan
 import HelixSecrets
 
-/// What a pool of 500 machines costs a plan, against one of 50.
+/// Compares the planning time for a pool of 500 machines with that for a pool of 50.
 ///
-/// The answers are recorded: of this repository's playbooks/linode.yaml over a cluster with one machine. It
-/// is told again under as many names as wanted.
+/// The facts were recorded for playbooks/linode.yaml on a cluster with one machine, which is replicated under
+/// different names.
 enum PoolScale {
   private static let rounds = 9
 
-  /// Prints both times and their ratio; the least of several rounds, as the machine may be busy.
+  /// Returns the ratio of the two times, using the fastest of several rounds because the machine may be busy.
   static func measure(_ recorded: Observation, fingerprints: KeyedFingerprinter) throws -> Double {
     var least: [Int: Double] = [:]
     for _ in 0..<rounds {
@@ -35,7 +35,7 @@ enum PoolScale {
     return (least[500] ?? 0) / (least[50] ?? 1)
   }
 
-  /// One machine more than the pool may have, so that there is something to plan.
+  /// Replicates the recorded machine; `machines` exceeds the pool's maximum by one, so the plan has a change.
   private static func told(_ recorded: Observation, machines: Int) -> Observation {
     var observation = recorded
     for (host, answers) in recorded.hosts {

@@ -3,10 +3,11 @@ package import HelixModel
 package import HelixPlan
 package import HelixSecrets
 
-/// An inventory of any size over this repository's playbooks, and the answers its hosts would give:
-/// those of one recorded server and one recorded agent, with each host's own name and identity.
+/// A generated inventory of any size for this repository's playbooks, with facts for its hosts.
+///
+/// The facts are copied from one recorded server and one recorded agent, with each host's own name and machine ID.
 package struct RecordedInventory: SourceReader {
-  /// One, or three that can lose one.
+  /// The number of servers: one, or three to tolerate a failure.
   private let servers: Int
   private let agents: Int
   private let recorded: Observation
@@ -34,7 +35,7 @@ package struct RecordedInventory: SourceReader {
     return Observation(hosts: answers, checksums: recorded.checksums)
   }
 
-  /// A recorded host's answers under another name, address and machine-id.
+  /// Returns a recorded host's facts with another host name and machine ID.
   private func told(_ host: HostName, as name: String, _ number: Int) -> Observation.HostAnswers? {
     guard case .answered(let answers) = recorded.hosts[host] else { return recorded.hosts[host] }
     let machine = answers[FactID("k3s-machine")]?.output ?? ""
@@ -87,7 +88,7 @@ package struct RecordedInventory: SourceReader {
     return text
   }
 
-  /// The servers' as recorded, the agents' in networks of their own.
+  /// Returns a host's address: servers keep their recorded addresses, and agents use separate networks.
   private func address(_ number: Int) -> String {
     number <= servers
       ? "10.77.0.\(10 + number)"
@@ -112,7 +113,7 @@ extension KeyedFingerprinter {
   }
 }
 
-/// Any secret has the same value here.
+/// A secret store that returns the same value for every name.
 private struct OneSecret: SecretStore {
   package func value(of name: SecretName) throws -> SecretValue { SecretValue("benchmark") }
 }

@@ -1,8 +1,8 @@
 import Foundation
 
-/// Random numbers that are the same for the same seed everywhere (SplitMix64).
+/// A deterministic, portable random number generator (SplitMix64).
 ///
-/// `HELIX_SEED` gives all tests other numbers, to look for what they have not found yet.
+/// Set `HELIX_SEED` to vary the seeds of all tests and explore new cases.
 package struct SeededGenerator: RandomNumberGenerator, Sendable {
   private var state: UInt64
 
@@ -20,13 +20,13 @@ package struct SeededGenerator: RandomNumberGenerator, Sendable {
   }
 }
 
-/// Texts of all that shells, YAML, JSON and Swift's Characters give another meaning to.
+/// Generates random strings of characters that are special to shells, YAML, JSON or Swift's `Character`.
 ///
 /// - Parameters:
-///   - count: How many.
-///   - seed: Equal seeds give equal texts.
-///   - unwanted: Characters that the way under test refuses.
-/// - Returns: The texts; the empty one may be among them.
+///   - count: The number of strings.
+///   - seed: The seed, which determines the strings.
+///   - unwanted: Characters to exclude because the code under test rejects them.
+/// - Returns: The strings, which may include the empty string.
 package func awkwardTexts(
   _ count: Int, seed: UInt64, without unwanted: Set<Unicode.Scalar> = []
 ) -> [String] {
@@ -39,7 +39,7 @@ package func awkwardTexts(
 }
 
 private let awkwardParts = [
-  // Quotation marks, bare and with marks that make another Character of them.
+  // Quotation marks, alone and with combining marks that merge with them into one `Character`.
   "'", "\"", "`", "'\u{301}", "'\u{FE0F}", "'\u{200D}", "'\u{E31}", "\"\u{5B0}", "\\\u{301}",
   "$(touch odd)", "`touch odd`", "$HOME", "${x}", "\\", "\\n", "%s", "%", "!", "*", "?", "~", "&",
   ";",

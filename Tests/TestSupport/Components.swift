@@ -1,7 +1,7 @@
 import Foundation
 package import Testing
 
-/// The directory of a component of `Tests/Lab/components`; nil until that script has downloaded it.
+/// Returns a component's directory; nil until `Tests/Lab/components` has downloaded it.
 package func component(_ name: String) -> String? {
   let script = repository.appending(path: "Tests/Lab/components").path
   guard let result = try? run(script, ["--cached", name]), result.status == 0 else { return nil }
@@ -11,11 +11,11 @@ package func component(_ name: String) -> String? {
 private let hasKubectl = (try? run("kubectl", ["version", "--client"]))?.status == 0
 
 extension Trait where Self == ConditionTrait {
-  /// For tests that run a component's programs.
+  /// Enables a test only if the component has been downloaded.
   package static func needsComponent(_ name: String) -> Self {
     .enabled(if: component(name) != nil, "needs a download: Tests/Lab/components \(name)")
   }
 
-  /// For tests that run kubectl without a cluster.
+  /// Enables a test only if kubectl is installed; no cluster is required.
   package static var needsKubectl: Self { .enabled(if: hasKubectl, "kubectl is not on PATH") }
 }

@@ -1,10 +1,10 @@
 import Foundation
 
-/// How often to look, and how long to wait in between: minutes in all, for machines under load.
+/// The maximum number of polls; the total wait is several minutes, to allow for machines under load.
 private let tries = 12_000
 private let pause = 0.02
 
-/// Whether something that others bring about comes to be so; a cancelled test waits no longer.
+/// Polls until the condition is true; returns false after a timeout or cancellation.
 package func eventually(_ isSo: () async throws -> Bool) async rethrows -> Bool {
   for _ in 0..<tries where !Task.isCancelled {
     if try await isSo() { return true }
@@ -13,9 +13,9 @@ package func eventually(_ isSo: () async throws -> Bool) async rethrows -> Bool 
   return false
 }
 
-/// The same for tests that are not asynchronous: their thread waits.
+/// Blocks the thread until the condition is true; returns false after a timeout.
 ///
-/// A look that starts programs takes the processor from what it waits for, so a longer pause follows it.
+/// A slow check, such as one that starts processes, gets a longer pause so that it does not starve the awaited work.
 package func waited(until isSo: () throws -> Bool) rethrows -> Bool {
   var left = Double(tries) * pause
   while left > 0 {

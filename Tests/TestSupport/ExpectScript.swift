@@ -1,9 +1,9 @@
-/// Somebody at a terminal who types an answer once, when a prompt has come.
+/// Simulates a user who answers one prompt in a terminal.
 package enum ExpectScript {
-  /// Arguments for python3 that run a command at a terminal of its own.
+  /// Returns python3 arguments that run a command in a pseudo-terminal.
   ///
-  /// It prints what the terminal showed and the exit status, before that `mute` when the terminal did
-  /// not show what is typed while the command wrote `echoed`.
+  /// The script prints the terminal output and the exit status. It first prints `mute` if terminal echo was off after
+  /// the command wrote `echoed`.
   package static func arguments(
     typing answer: String, at prompt: String, into command: [String]
   ) -> [String] {

@@ -1,6 +1,6 @@
 package import Foundation
 
-/// The fake of Linode's API in `Tests/LinodeAPI`, ended with the value; its state outlives it.
+/// Runs the fake Linode API in `Tests/LinodeAPI` until deinitialization; its state survives server restarts.
 package final class FakeLinode {
   package static let token = "linode-token-of-the-tests"
   private static let folder = URL(fileURLWithPath: #filePath)
@@ -11,9 +11,9 @@ package final class FakeLinode {
   private var process = Process()
   private let isChecking: Bool
 
-  /// A new account with the firewall of the cluster `helix`; `checking` validates each request against `PublicData.linode`.
+  /// Starts the server with a new account that has the firewall of the cluster `helix`.
   ///
-  /// Reading it takes seconds.
+  /// `checking` validates each request against the schema in `PublicData.linode`, which takes seconds to load.
   package init(checking: Bool = false) throws {
     isChecking = checking
     state = FileManager.default.temporaryDirectory
@@ -37,13 +37,13 @@ package final class FakeLinode {
     address = line.trimmingCharacters(in: .whitespacesAndNewlines)
   }
 
-  /// Ends it without a word.
+  /// Kills the server with SIGKILL.
   package func kill() {
     Glibc.kill(process.processIdentifier, SIGKILL)
     process.waitUntilExit()
   }
 
-  /// Plans what goes wrong; each line counts for one request.
+  /// Queues faults, each of which applies to one request.
   package func plan(_ faults: [String]) throws {
     try Data(faults.map { "\($0)\n" }.joined().utf8).write(to: state.appending(path: "faults"))
   }
@@ -75,13 +75,13 @@ package final class FakeLinode {
     return (text ?? "").split(separator: "\n").map(String.init)
   }
 
-  /// What a server's k3s was called for.
+  /// The logged invocations of the fake k3s.
   package var calls: [String] {
     let text = try? String(contentsOf: state.appending(path: "k3s-log"), encoding: .utf8)
     return (text ?? "").split(separator: "\n").map(String.init)
   }
 
-  /// What a server has for `helix-autoscaler`: one pool, `burst`, of up to four machines.
+  /// The path of a `helix-autoscaler` configuration with one pool, `burst`, of up to four machines.
   package static let configuration = folder.appending(path: "config").path
 
   /// The environment of a server whose k3s sees the machines of this fake as nodes.

@@ -1,15 +1,17 @@
 import Foundation
 
-/// AWS as moto answers for it, and the real aws CLI; it forgets all when it ends.
+/// Runs moto, a mock AWS server, for the real aws CLI; its state is discarded when it exits.
 package final class Moto {
   private let endpoint: String
   private let folder: ScratchFolder
   private let running: RunningProcess
 
+  /// Starts the server.
+  ///
   /// - Parameters:
-  ///   - address: Address and port, if they are given; else any port of loopback.
-  ///   - start: Starts a program, where others are to reach it.
-  /// - Throws: what it has said, when it does not answer.
+  ///   - address: The address and port to listen on; empty for any loopback port.
+  ///   - start: Starts the server process in a place that its clients can reach.
+  /// - Throws: An error with the server's output if it does not start.
   package init(
     at address: [String] = [],
     start: (String, [String]) throws -> RunningProcess = { try RunningProcess($0, $1) }
@@ -32,15 +34,15 @@ package final class Moto {
     _ = running.finish()
   }
 
-  /// What a program needs to find both.
+  /// The environment variables that point a program to moto and the aws CLI.
   package var environment: [String: String] {
     let path = ProcessInfo.processInfo.environment["PATH"] ?? ""
     return Self.settings(endpoint).merging(["PATH": "\(folder.path)/bin:\(path)"]) { $1 }
   }
 
-  /// The whole environment of a program that is to know no other AWS.
+  /// Returns a complete environment that isolates a program from real AWS.
   ///
-  /// Only loopback is ever asked: without moto nothing answers there.
+  /// Requests go only to loopback; without moto, nothing listens on the endpoint.
   package static func environment(home: String, _ moto: Moto? = nil) -> [String: String] {
     ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("AWS_") }
       .merging(moto?.environment ?? settings("http://127.0.0.1:9")) { $1 }

@@ -1,9 +1,8 @@
 import Foundation
 
-/// Looks again and again for texts in the arguments and environments of every process of this
-/// machine; the nodes' are among them.
+/// Repeatedly scans the arguments and environments of all local processes, including the nodes', for given strings.
 package final class ProcessWatch: @unchecked Sendable {
-  // Only the thread writes `seen` and `looks`, and they are read after it has ended.
+  // Only the scanning thread writes `seen` and `looks`, and they are read after it has exited.
   package private(set) var seen: [String] = []
   package private(set) var looks = 0
   private let isOver = NSLock()
@@ -26,7 +25,7 @@ package final class ProcessWatch: @unchecked Sendable {
     done.wait()
   }
 
-  /// With the system's own functions: by Foundation's, one look outlasts most processes.
+  /// Scans once, using system calls because a scan with Foundation is too slow to catch most processes.
   private func look(for canaries: [String]) {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
     withUnsafeTemporaryAllocation(byteCount: 4 << 20, alignment: 1) { buffer in
@@ -37,7 +36,7 @@ package final class ProcessWatch: @unchecked Sendable {
           guard file >= 0 else { continue }
           let count = max(0, read(file, start, buffer.count - 1))
           close(file)
-          // Each argument or variable ends with a zero.
+          // Each argument or variable is NUL-terminated.
           buffer[count] = 0
           var offset = 0
           while offset < count {

@@ -1,7 +1,7 @@
-/// Writes a program that this process may start at once.
+/// Writes an executable file that can be run immediately.
 ///
-/// Another process writes it: what this one has had open for writing cannot be started ("Text file
-/// busy") as long as a child that another test is starting holds the same open file.
+/// A child process writes the file. If this process opened it for writing, another test's child could inherit the
+/// descriptor, and running the file would fail with "Text file busy".
 package func writeProgram(_ text: String, to path: String, mode: Int = 0o755) throws {
   let script = #"printf %s "$2" >"$0.new" && chmod "$1" "$0.new" && mv "$0.new" "$0""#
   let ran = try run("/bin/sh", ["-c", script, path, String(mode, radix: 8), text])

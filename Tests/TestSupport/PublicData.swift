@@ -18,7 +18,7 @@ package enum PublicData: String, Sendable {
 }
 
 extension Trait where Self == ConditionTrait {
-  /// For tests that read public test files.
+  /// Enables a test only if the public test files are present.
   package static func needsPublicData(_ data: PublicData) -> Self {
     .enabled(if: data.isPresent, "needs $HELIX_TEST_DATA/\(data.rawValue); see CONTRIBUTING.md")
   }

@@ -1,4 +1,4 @@
-/// A playbook of random tasks for files, each of which Ansible accepts after those before it.
+/// Generates a playbook of random file tasks that Ansible can run in order.
 package struct RandomFiles {
   /// The files that the playbook needs, by path relative to its directory.
   package static let sources = [
@@ -8,7 +8,7 @@ package struct RandomFiles {
   ]
 
   private static let names = ["a", "b.conf", "c d", "é", "-e", "it's", "x$", "f%s", ".g", "h\\i"]
-  /// As YAML values.
+  /// File modes, written as YAML values.
   private static let modes =
     ["0644", "02750", "493"]
     + [
@@ -22,7 +22,7 @@ package struct RandomFiles {
   private let texts: [String]
   private var folders: [String]
   private var files: [String] = []
-  /// The paths whose mode a task has set: two tasks with different modes for a path are not native.
+  /// The paths whose mode a task has set; tasks that set different modes on one path cannot run natively.
   private var settled: Set<String> = []
   private var tasks: [String] = []
   private var commands: [String]
@@ -106,7 +106,7 @@ package struct RandomFiles {
     chance(6) ? ", force: \(any(["false", "\"No \""]))" : ""
   }
 
-  /// A path that no task names yet, in a folder that is there.
+  /// Returns an unused path in an existing directory.
   private mutating func newPath() -> String {
     let path = "\(any(folders))/\(any(Self.names))"
     return used.insert(path).inserted ? path : "\(path) \(tasks.count)"
@@ -127,7 +127,7 @@ package struct RandomFiles {
 
   private mutating func chance(_ one: Int) -> Bool { Int.random(in: 0..<one, using: &random) == 0 }
 
-  /// In double quotation marks, as YAML reads them.
+  /// Returns the text as a double-quoted YAML string.
   private func quoted(_ text: String) -> String {
     "\""
       + text.unicodeScalars.map { scalar in

@@ -1,10 +1,10 @@
 package import Foundation
 package import Testing
 
-/// Whether tests write their recordings anew: `HELIX_RECORD=1`.
+/// Whether tests rewrite their golden files (`HELIX_RECORD=1`).
 package let isRecording = ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1"
 
-/// Compares with a recording, byte for byte; `HELIX_RECORD=1` rewrites it and fails all the same.
+/// Compares text with a golden file, byte for byte; `HELIX_RECORD=1` rewrites the file and still fails.
 package func expectRecorded(
   _ text: String, at file: URL, sourceLocation: SourceLocation = #_sourceLocation
 ) throws {

@@ -1,8 +1,7 @@
 import Foundation
 package import Testing
 
-/// The words to put before a command to run it as root: none for root itself, and a user namespace for
-/// other users.
+/// The prefix that runs a command as root: empty for root, and `unshare` with a user namespace for other users.
 ///
 /// It is nil where the system denies user namespaces, as Ubuntu 24.04 and most containers do.
 /// Root in a user namespace owns the user's files, and cannot give a file to another user.
@@ -14,7 +13,7 @@ package let rootPrefix: [String]? = {
   return (try? run(unshare[0], unshare.dropFirst() + probe))?.status == 0 ? unshare : nil
 }()
 
-/// A shell command line that runs `line` with `rootPrefix`, or as the user where there is none.
+/// Returns a command line that runs `line` with `rootPrefix`, or unchanged if there is no prefix.
 package func asRoot(_ line: String) -> String {
   guard let rootPrefix, !rootPrefix.isEmpty else { return line }
   let quoted = line.replacingOccurrences(of: "'", with: #"'\''"#, options: .literal)
@@ -28,7 +27,7 @@ package func unshare(_ arguments: [String]) throws -> ProcessResult {
 }
 
 extension Trait where Self == ConditionTrait {
-  /// For tests that make root the owner of a file, or that mount.
+  /// Enables a test only if it can act as root, to create root-owned files or to mount.
   package static var needsRootOrUserNamespace: Self {
     .enabled(if: rootPrefix != nil, "needs root or an unprivileged user namespace")
   }

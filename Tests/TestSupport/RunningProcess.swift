@@ -1,13 +1,13 @@
 package import Foundation
 
-/// What a program said and how it ended.
+/// The exit status and output of a process.
 package struct ProcessResult: Sendable {
-  /// The exit status; 128 + n when signal n ended it.
+  /// The exit status; 128 + n if signal n terminated the process.
   package let status: Int32
   package let output: String
   package let errors: String
 
-  /// Everything it said, for messages of failed expectations.
+  /// The exit status, stdout and stderr, for failure messages.
   package var all: String { "exit \(status)\n\(output)\n\(errors)" }
 }
 
@@ -17,10 +17,10 @@ package struct NotStarted: Error {
   package let code: Int32
 }
 
-/// A program under way, whose words go to files, so that it never waits for a reader.
+/// A child process whose output is redirected to files, so that it never blocks on a full pipe.
 ///
-/// Foundation's `Process` will not do: the threads of tests have their signals blocked, a child
-/// inherits that, and a shell with SIGCHLD blocked waits for ever.
+/// Foundation's `Process` is unsuitable: the child inherits the blocked signals of the test thread, and a shell
+/// with SIGCHLD blocked hangs.
 package final class RunningProcess {
   package let pid: pid_t
   private let folder: URL
@@ -34,7 +34,7 @@ package final class RunningProcess {
       .appendingPathComponent("helix-running-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     try Data(input.utf8).write(to: folder.appendingPathComponent("input"))
-    // The system's spawn has no portable way to change the folder; exec keeps the pid.
+    // posix_spawn has no portable way to change the directory, so a shell does it; exec keeps the PID.
     let there = workingFolder.map { ["/bin/sh", "-c", #"cd "$0" && exec "$@""#, $0.path] } ?? []
     pid = try Self.spawn(
       there + [program] + arguments, environment: environment, streams: folder)
@@ -45,14 +45,14 @@ package final class RunningProcess {
     return status == nil
   }
 
-  /// Waits for its end.
+  /// Waits for the process to exit and returns its result.
   package func finish() -> ProcessResult {
     reap(0)
     defer { try? FileManager.default.removeItem(at: folder) }
     return ProcessResult(status: status ?? -1, output: read("output"), errors: read("errors"))
   }
 
-  /// Sends a signal to it and to everything it has started, what was started last first.
+  /// Sends a signal to the process and all its descendants, children first.
   package func signal(_ signal: Int32) { Self.signal(pid, signal) }
 
   private static func signal(_ pid: pid_t, _ number: Int32) {
@@ -89,7 +89,7 @@ package final class RunningProcess {
       let path = streams.appendingPathComponent(name).path
       posix_spawn_file_actions_addopen(&actions, number, path, O_WRONLY | O_CREAT, 0o600)
     }
-    // A socket of another test would have the child for a second owner, and stay open with it.
+    // Close inherited descriptors, or the child would keep the sockets of other tests open.
     for descriptor in openDescriptors() where descriptor > 2 {
       posix_spawn_file_actions_addclose(&actions, descriptor)
     }
@@ -120,7 +120,7 @@ package final class RunningProcess {
   }
 }
 
-/// Runs a program to its end; one without a slash is looked for in PATH.
+/// Runs a program to completion; a name without a slash is looked up in PATH.
 package func run(
   _ program: String, _ arguments: [String], in folder: URL? = nil, input: String = "",
   environment: [String: String] = ProcessInfo.processInfo.environment
@@ -129,7 +129,7 @@ package func run(
     .finish()
 }
 
-/// Runs a script from a file of its own, in a shell that is given by its words (`busybox sh -n`).
+/// Runs a script from a temporary file; `shell` may include arguments, as in `busybox sh -n`.
 package func run(
   script: String, in shell: String = "sh",
   environment: [String: String] = ProcessInfo.processInfo.environment
@@ -141,7 +141,7 @@ package func run(
   return try run(words[0], words.dropFirst() + [file.path], environment: environment)
 }
 
-/// What a shell cannot read of some scripts, with its complaints; nothing when all is well.
+/// Returns the shell's syntax errors with the affected scripts; empty if all scripts are valid.
 package func unreadable(_ scripts: [String], by shell: String = "sh") throws -> String {
   let folder = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
   try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
@@ -153,7 +153,7 @@ package func unreadable(_ scripts: [String], by shell: String = "sh") throws -> 
   return try run("sh", ["-c", check], in: folder).output
 }
 
-/// The path of a program of the same build as these tests.
+/// Returns the path of an executable from the same build as the tests.
 package func builtProgram(_ name: String) -> String {
   URL(filePath: "/proc/self/exe").resolvingSymlinksInPath().deletingLastPathComponent()
     .appending(path: name).path
@@ -162,6 +162,6 @@ package func builtProgram(_ name: String) -> String {
 /// The program under test.
 package let helixInfra = builtProgram("helix-infra")
 
-/// The repository's top folder.
+/// The root directory of the repository.
 package let repository = URL(fileURLWithPath: #filePath)
   .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()

@@ -1,18 +1,18 @@
 import Foundation
 package import Testing
 
-/// What `scripts/test` was asked for.
+/// The scope passed to `scripts/test`, such as `quick` or `long`.
 private let scope = ProcessInfo.processInfo.environment["HELIX_TESTS"]
 
-/// Whether this is `scripts/test --long`, which goes every way where other runs go one.
+/// Whether this is `scripts/test --long`, which tests every variant instead of one.
 package let isLongRun = scope == "long"
 
-/// How many random cases a test tries: all with `--long`, a twentieth with `--quick`, else a quarter.
+/// Returns the number of random cases to run: all with `--long`, a twentieth with `--quick`, otherwise a quarter.
 package func tries(_ count: Int) -> Int {
   isLongRun ? count : max(1, count / (scope == "quick" ? 20 : 4))
 }
 
-/// The cases of every run, and with `--long` more of their kind.
+/// Returns the cases in `always`, plus those in `long` with `--long`.
 package func cases<Case>(_ always: [Case], long: [Case]) -> [Case] {
   isLongRun ? always + long : always
 }
@@ -25,6 +25,6 @@ package func sampled<Case>(_ all: some Sequence<Case>) -> [Case] {
 }
 
 extension Trait where Self == ConditionTrait {
-  /// For tests that do not fit into the default run (docs/decisions/0016).
+  /// Enables a test only with `--long`, because it is too slow for the default run (docs/decisions/0016).
   package static var long: Self { .enabled(if: isLongRun, "only with scripts/test --long") }
 }

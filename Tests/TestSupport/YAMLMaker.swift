@@ -1,4 +1,4 @@
-/// Makes up YAML documents with all that people write into them.
+/// Generates random YAML documents that cover the syntax of handwritten files.
 package struct YAMLMaker {
   private var random: SeededGenerator
   private var text = ""
@@ -13,7 +13,7 @@ package struct YAMLMaker {
     allowsAnchors = anchors
   }
 
-  /// A text of one document or several, with line feeds or Windows's line breaks.
+  /// Returns one or more documents with LF or CRLF line endings.
   package static func make(seed: UInt64, anchors: Bool = true) -> String {
     var maker = YAMLMaker(seed: seed, anchors: anchors)
     var result = maker.documents()
@@ -87,7 +87,7 @@ package struct YAMLMaker {
     }
   }
 
-  /// What stands behind a colon or dash, line break included.
+  /// Appends the value after a colon or dash, including the line break.
   private mutating func value(indent: Int, depth: Int, isItem: Bool) {
     if depth < 4, chance(4) {
       text += chance(6) ? " # inside\n" : "\n"

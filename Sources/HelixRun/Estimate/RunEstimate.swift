@@ -4,7 +4,7 @@ package import HelixPlan
 ///
 /// It is computed when a plan is shown, so it is never part of a saved plan.
 package struct RunEstimate: Sendable {
-  /// Where the durations of the steps come from.
+  /// The source of the step durations.
   package enum Basis: Sendable {
     case defaults, earlierRuns, both
   }
@@ -28,13 +28,13 @@ package struct RunEstimate: Sendable {
     durations = Dictionary(graph.steps.map { ($0.id, total($0)) }) { first, _ in first }
     seconds = graph.duration(parallelism, total)
     let measured = graph.duration(parallelism) { times.measured($0) ?? 0 }
-    // A few short steps without a record do not make the estimate a guess.
+    // The estimate counts as measured even if a few short steps have no recorded duration.
     basis =
       measured == 0
       ? .defaults : measured >= 0.9 * graph.duration(parallelism, work) ? .earlierRuns : .both
   }
 
-  /// Returns the expected seconds of one step.
+  /// Returns the expected duration of a step in seconds.
   package func seconds(of step: StepID) -> Double { durations[step] ?? 0 }
 
   /// Returns the seconds until the run ends; `running` has the elapsed seconds of each running step.

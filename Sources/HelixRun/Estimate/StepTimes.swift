@@ -29,7 +29,7 @@ struct StepTimes {
   /// The number of records, newest first, that are searched for durations.
   private static let mostRecords = 20
 
-  /// The mean seconds in the newest run that did the work, without canary watches.
+  /// The mean duration in seconds, excluding canary watches, from the newest run that did the work.
   private var means: [Work: Double] = [:]
 
   init() {}
@@ -52,7 +52,7 @@ struct StepTimes {
     for event in events {
       switch event {
       case .runStarted(let run): isOfCluster = run.cluster == cluster
-      // Older records, which have no dependencies, name neither their cluster nor their canaries.
+      // Skip the older record format (`after` is nil), which identifies neither the cluster nor the canaries.
       case .stepStarted(let start) where isOfCluster && start.after != nil:
         running[start.step] = start
       case .stepEnded(let end):

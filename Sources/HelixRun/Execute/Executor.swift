@@ -1,16 +1,14 @@
 package import HelixModel
 package import HelixPlan
 
-/// Runs a plan's step graph: starts every step whose dependencies are done, as many as allowed,
-/// and says how each ended.
+/// Runs a plan's steps in dependency order, up to a parallelism limit, and reports the outcome of each.
 package struct Executor: Sendable {
   private let context: RunContext
   private let parallelism: Int
   private let confidential: [SecretName]
   private let events: any EventSink
 
-  /// An executor of so many steps at once; `confidential` are secrets to keep out of messages beyond
-  /// those of the plan.
+  /// Creates an executor; `confidential` lists secrets to redact in addition to those that the plan uses.
   package init(
     context: RunContext, parallelism: Int, confidential: [SecretName] = [], events: any EventSink
   ) {
@@ -20,7 +18,7 @@ package struct Executor: Sendable {
     self.events = events
   }
 
-  /// Applies a plan; always returns, whatever fails.
+  /// Applies a plan and returns a summary, which includes any failures.
   package func run(
     _ plan: Plan, overview: RunOverview? = nil, stop: StopRequest = StopRequest()
   ) async -> RunSummary {
@@ -65,26 +63,26 @@ package struct Executor: Sendable {
 }
 
 extension Executor {
-  /// What the walk is woken by.
+  /// An event that wakes the scheduling loop.
   private enum LoopEvent: Sendable {
     case ended(Step, StepOutcome)
-    /// What every server said of the votes.
+    /// A quorum check returned the etcd status of each server.
     case counted([HostName: EtcdStatus])
-    /// Time for steps that wait for a vote to ask again.
+    /// The next quorum check is due.
     case timeToCount
     case stopRequested
     case mustStop
   }
 
-  /// What is remembered from one turn to the next.
+  /// The state that is kept between iterations of the scheduling loop.
   private struct Progress {
-    /// When the walk will be woken to count votes.
+    /// The time at which the timer for the next quorum check fires.
     var alarm: Duration?
-    /// When each step began that has not ended.
+    /// The start time of each running step.
     var starts: [StepID: Duration] = [:]
     var census: VoterCensus
 
-    /// Returns the event for a step that ends now; one that never began took no time.
+    /// Returns the event for a step that ends now; the duration is zero if the step never started.
     mutating func end(_ step: Step, _ outcome: StepOutcome, at now: Duration) -> Event {
       let start = starts.removeValue(forKey: step.id)
       if start != nil { census.end(step, outcome) }
@@ -95,14 +93,14 @@ extension Executor {
     }
   }
 
-  /// Begins what may begin, then takes in the next thing that happens.
+  /// Starts the steps that are ready, then handles the next event.
   ///
-  /// - Returns: whether anything is still under way.
+  /// - Returns: Whether the loop should continue.
   private func advance(
     _ walk: inout GraphWalk, _ runner: StepRunner, _ votes: QuorumQuery?,
     _ progress: inout Progress, _ stop: StopRequest, _ group: inout TaskGroup<LoopEvent>
   ) async -> Bool {
-    // Whoever asked to stop wants nothing more to begin; what failed is still undone.
+    // After a stop request no new step starts, but failed steps are still rolled back.
     var mayBegin: Bool { !stop.isRequested && !Task.isCancelled }
     let turn = walk.begin(atMost: mayBegin ? parallelism : 0, now: context.clock.now)
     await reportWaiting(turn.waiting, progress)
@@ -116,14 +114,14 @@ extension Executor {
     case .counted(let answers):
       progress.census.take(answers)
       let tally = walk.take(answers, now: context.clock.now, mayBegin: mayBegin)
-      // What ended is told first: the step that begins may have waited for it.
+      // Report finished steps first, because the next step may have been waiting for them.
       await report(tally, &progress)
       if let (step, failure) = tally.undone { undo(step, failure, runner, &group) }
       if let step = tally.begun { await begin(step, runner, &progress, &group) }
     case .timeToCount: progress.alarm = nil
     case .stopRequested:
       guard walk.stop(.afterRunning) else { return true }
-      // Each of them has a limit of its own; half a restart would be worse than a long wait.
+      // Let running steps finish: each has its own timeout, and an interrupted restart is worse than a long wait.
       await events.report(.runStopping(.init(running: walk.running, atOnce: false)))
     case .mustStop:
       guard walk.stop(.atOnce) else { return true }
@@ -155,7 +153,7 @@ extension Executor {
     group.addTask { .ended(step, await runner.undo(step, after: failure)) }
   }
 
-  /// Sees to it that the walk is woken when votes are to be counted again.
+  /// Sets a timer that wakes the loop when the next quorum check is due.
   private func setAlarm(
     _ walk: GraphWalk, _ progress: inout Progress, _ group: inout TaskGroup<LoopEvent>
   ) {
@@ -220,7 +218,7 @@ extension Executor {
 }
 
 extension StepGraph {
-  /// Every secret that it writes, as it is and in the forms in which it is written, each once.
+  /// The secrets that the steps write, both plain and encoded, without duplicates.
   fileprivate var confidential: [TemplateText] {
     var seen: Set<TemplateText> = []
     return steps.flatMap { $0.instructions + $0.undo }.compactMap(\.content).flatMap(\.confidential)
@@ -229,7 +227,7 @@ extension StepGraph {
 }
 
 extension TemplateText {
-  /// The parts that nobody may see, and the secrets in them.
+  /// The values to redact: all non-literal parts, and the secrets nested in them.
   fileprivate var confidential: [TemplateText] {
     parts.filter { if case .literal = $0 { false } else { true } }.map { TemplateText(parts: [$0]) }
       + secrets.map { "\(secret: $0)" }

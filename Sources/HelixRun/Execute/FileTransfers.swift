@@ -3,7 +3,7 @@ import HelixPlan
 import HelixSystem
 
 extension InstructionRunner {
-  /// Installs an artifact on the host unless it is there; both ends verify its checksum.
+  /// Installs an artifact unless the host already has it; the checksum is verified locally and on the host.
   func install(_ install: ArtifactInstall) async throws {
     guard try await !isThere(install) else {
       return await note("\(install.path) is already at \(install.artifact.release)")
@@ -68,10 +68,10 @@ extension InstructionRunner {
 }
 
 extension InstructionRunner {
-  /// So much of a file is asked for at once: a command's output is kept in memory.
+  /// The number of bytes to download per command; a command's output is buffered in memory.
   private static let pieceSize = 2 << 20
 
-  /// Copies a file of the host, piece by piece; nothing is left of one that breaks off.
+  /// Downloads a file from the host in chunks, and removes the partial file on failure.
   func download(_ download: FileDownload) async throws {
     let found = try await ask(download.script)
     guard let path = plainLines(found).last else {
@@ -83,7 +83,7 @@ extension InstructionRunner {
     let name = path.split(separator: "/").last.map(String.init) ?? "file"
     let (target, draft) = ("\(folder)/\(name)", LocalFile.sibling(of: "\(folder)/\(name)", "new"))
     do {
-      // What is copied may hold secrets, and the folder may be in a repository.
+      // The file may contain secrets, and the directory may be inside a Git repository.
       if try LocalFile.createFolder(folder) { try LocalFile.ignoreInGit(folder) }
       try LocalFile.create(draft, [])
       var offset = 0

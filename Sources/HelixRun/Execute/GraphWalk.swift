@@ -1,15 +1,13 @@
 import HelixModel
 import HelixPlan
 
-/// Where a walk through a step graph stands: which steps may begin, which run, how the others ended.
+/// The scheduling state of a step graph: which steps are ready, running or finished.
 ///
-/// It only decides; the executor does, and the simulation pretends to. Among steps that may begin, the
-/// first in the plan goes first. A step that spends votes begins only on a count of them that was
-/// made for it; where no quorum is known, such steps go one by one. To undo a
-/// failed step may stop the voter once more: it waits for a count of its own, since long may have
-/// passed.
+/// This type only makes decisions; `Executor` and `Simulation` act on them. Ready steps start in plan order.
+/// A step that affects etcd quorum starts only after its own quorum check; if the plan has no quorum check, such
+/// steps run one at a time. A rollback may stop the etcd member again much later, so it needs a new quorum check.
 struct GraphWalk {
-  /// How the walk comes to its early end.
+  /// The way in which a run stops early.
   enum Stopping {
     case afterRunning, atOnce
   }
@@ -17,9 +15,9 @@ struct GraphWalk {
   enum State {
     case waiting
     case running
-    /// It has failed, and waits for the vote that undoing it may cost.
+    /// The step failed, and its rollback is pending, possibly waiting for a quorum check.
     case toUndo(Diagnostic)
-    /// It has failed so, and is being undone.
+    /// The step failed with this diagnostic, and is being rolled back.
     case undoing(Diagnostic)
     case ended(StepOutcome)
   }
@@ -27,13 +25,13 @@ struct GraphWalk {
   let steps: [Step]
   private(set) var states: [State]
   private var positions: [StepID: Int] = [:]
-  /// Steps that wait for one, and whether it must succeed for them.
+  /// The dependents of each step, and whether they require the step to succeed.
   private var dependents: [[(position: Int, needsSuccess: Bool)]]
-  /// How many steps each one still waits for.
+  /// The number of unfinished dependencies of each step.
   private var pendings: [Int]
-  /// Positions of the steps that may begin, sorted.
+  /// The sorted positions of the steps whose dependencies have finished.
   private var ready: [Int] = []
-  /// Positions of failed steps that are still to be undone, in the order in which they failed.
+  /// The positions of the steps that await rollback, in order of failure.
   private var toUndo: [Int] = []
   private(set) var stopping: Stopping?
   private(set) var runningCount = 0
@@ -62,7 +60,7 @@ struct GraphWalk {
 }
 
 extension GraphWalk {
-  /// Steps under way, in the order of the plan.
+  /// The running steps in plan order, including those with a pending or running rollback.
   var running: [StepID] {
     steps.indices.filter { position in
       switch states[position] {
@@ -72,7 +70,7 @@ extension GraphWalk {
     }.map { steps[$0].id }
   }
 
-  /// How every step ended; a step that did not begin says so.
+  /// The outcome of every step; `notBegun` for a step that did not start.
   var outcomes: [(step: Step, outcome: StepOutcome)] {
     zip(steps, states).map { step, state in
       switch state {
@@ -83,21 +81,21 @@ extension GraphWalk {
     }
   }
 
-  /// From now on no step begins.
+  /// Prevents further steps from starting.
   ///
-  /// - Returns: whether that is news.
+  /// - Returns: Whether the stop mode changed.
   mutating func stop(_ how: Stopping) -> Bool {
     guard stopping == nil || (stopping == .afterRunning && how == .atOnce) else { return false }
     stopping = how
     return true
   }
 
-  /// Nothing runs, and nothing will.
+  /// Whether no step is running and no further step will start.
   var isOver: Bool {
     runningCount == 0 && (stopping != nil || (ready.isEmpty && !votes.isCounting))
   }
 
-  /// When steps that wait for a vote are to be looked at again, if time alone brings that about.
+  /// Returns the time of the next quorum check; nil if it is already due or no step is waiting for it.
   func nextCount(after now: Duration) -> Duration? {
     guard votes.nextCount > now else { return nil }
     let isAwaited =
@@ -105,23 +103,22 @@ extension GraphWalk {
     return isAwaited ? votes.nextCount : nil
   }
 
-  /// What may be done now.
+  /// The actions that the caller must take now.
   struct Batch {
-    /// Marked as running.
+    /// The steps to start, which are already marked as running.
     var begun: [Step] = []
-    /// Failed steps to undo now, and why they failed.
+    /// The steps to roll back, with their failures.
     var undone: [(step: Step, failure: Diagnostic)] = []
-    /// Somebody must count the votes now and hand them to `take`.
+    /// Whether the caller must run a quorum check and pass the result to `applyQuorumCheck`.
     var countsVotes = false
-    /// Steps that wait for a vote, and news of why.
+    /// The steps that are waiting for quorum for a reason not yet reported.
     var waiting: [(step: Step, reason: String)] = []
   }
 
-  /// Begins what may begin with so many running at once; none at all once somebody asked to stop.
+  /// Starts ready steps up to the parallelism limit; after a stop request, starts only rollbacks.
   ///
-  /// What has failed may be undone all the same. A count of votes takes a place while it is under
-  /// way, so that the step it is made for can begin at once; between two counts a waiting step takes
-  /// none.
+  /// A running quorum check occupies one slot, so that the step it admits can start immediately. A step that is
+  /// waiting between two checks occupies no slot.
   mutating func begin(atMost parallelism: Int, now: Duration = .zero) -> Batch {
     var turn = Batch()
     beginToUndo(&turn, now)
@@ -152,20 +149,19 @@ extension GraphWalk {
     return turn
   }
 
-  /// What a count of the votes leads to.
+  /// The scheduling decisions that follow from a quorum check.
   struct Tally {
-    /// Marked as running.
+    /// The step to start, which is already marked as running.
     var begun: Step?
-    /// To be undone now, and why it failed.
+    /// The step to roll back, with its failure.
     var undone: (step: Step, failure: Diagnostic)?
     var waiting: [(step: Step, reason: String)] = []
-    /// Steps that have waited long enough, and those that are skipped for them.
+    /// The steps that failed while waiting for quorum; their dependents are in `skipped`.
     var failed: [(step: Step, diagnostic: Diagnostic)] = []
     var skipped: [(step: Step, blame: StepID)] = []
   }
 
-  /// Takes in what the servers said; at most one step begins or is undone, since the next one needs a
-  /// count of its own.
+  /// Applies the result of a quorum check; starts at most one step or rollback, because each needs its own check.
   mutating func take(
     _ answers: [HostName: EtcdStatus], now: Duration, mayBegin: Bool = true
   ) -> Tally {
@@ -213,10 +209,10 @@ extension GraphWalk {
 
   private func spends(_ position: Int) -> Bool { steps[position].spends != nil }
 
-  /// Notes how a running step ended, or how undoing it did.
+  /// Records the outcome of a running step or of its rollback.
   ///
-  /// - Returns: the steps that are skipped for it, each with the step to blame; nil when it has not
-  ///   come to its end, since it is to be undone.
+  /// - Returns: The steps that are skipped as a result, each with the failed step that caused the skip; nil if the
+  ///   step must be rolled back first.
   mutating func end(_ id: StepID, _ outcome: StepOutcome) -> [(step: Step, blame: StepID)]? {
     guard let position = positions[id] else { return [] }
     switch (states[position], outcome) {
@@ -243,7 +239,7 @@ extension GraphWalk {
     return release(from: position)
   }
 
-  /// Tells the dependents of an ended step, and those of the steps that are skipped for it.
+  /// Marks the dependents of a finished step as ready or skipped, and returns all transitively skipped steps.
   private mutating func release(from start: Int) -> [(step: Step, blame: StepID)] {
     var skipped: [(step: Step, blame: StepID)] = []
     var queue = [start]
@@ -271,9 +267,9 @@ extension GraphWalk {
     return outcome.deferral(of: steps[origin]) != nil
   }
 
-  /// The step where the trouble began, if what ended there is trouble for those that need it.
+  /// Returns the failed step that causes this step's dependents to be skipped, if there is one.
   ///
-  /// Those behind an interrupted step are not skipped: the run is ending, and they just never begin.
+  /// The dependents of an interrupted step are not skipped: the run is stopping, so they never start.
   private func blame(for position: Int) -> StepID? {
     guard case .ended(let outcome) = states[position] else { return nil }
     switch outcome {
@@ -303,10 +299,10 @@ extension GraphWalk {
   }
 }
 
-// MARK: - Undoing
+// MARK: - Rollback
 
 extension GraphWalk {
-  /// Begins to undo what costs no vote; for the rest the votes are to be counted.
+  /// Starts the rollbacks that need no quorum check, and requests a check for the others.
   private mutating func beginToUndo(_ turn: inout Batch, _ now: Duration) {
     for position in toUndo {
       if let claim = QuorumTracker.Claim(steps[position]) {
@@ -348,7 +344,7 @@ extension GraphWalk {
     return (steps[position], failure)
   }
 
-  /// Ends failed steps that are still to be undone: a run that must end at once leaves them so.
+  /// Marks all steps that await rollback as failed without rolling them back, for an immediate stop.
   mutating func leaveUndone() -> Tally {
     var tally = Tally()
     for position in toUndo {

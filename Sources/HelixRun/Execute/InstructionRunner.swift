@@ -9,16 +9,17 @@ struct InstructionRunner: Sendable {
   let step: Step
   let instruction: Instruction
   let host: HostName
-  /// When the step's time is up, by the run's clock.
+  /// The step's deadline on the run's clock.
   let deadline: Duration
   /// Returns the redactor for progress notes; `StepRunner` redacts thrown diagnostics.
   var redactor: @Sendable () async -> Redactor = { Redactor(values: []) }
 
-  /// How much of the step's time is left.
+  /// The time until the step's deadline.
   var remaining: Duration { deadline - context.clock.now }
   var become: Become { context.shells.become(on: host, as: step.user?.become ?? .root) }
-  /// How everything begins that may change the host; the operator's own machine is no part of a
-  /// cluster.
+  /// The fencing check that precedes every script that may change the host.
+  ///
+  /// It is empty on the controller, which is not part of a cluster.
   var fence: String { become == .root ? context.fence?.prefix(on: host) ?? "" : "" }
   /// The start of a script that may run as another user, who may have no access to the login user's home.
   private var prologue: String { step.user == nil ? fence : "cd /\n" }
@@ -56,7 +57,7 @@ struct InstructionRunner: Sendable {
     try await context.shells.shell(to: host).run(command).withoutPartialLines
   }
 
-  /// Runs a command that has to succeed; of its output a failure shows only the errors.
+  /// Runs a command and throws if it fails; the error quotes only stderr.
   @discardableResult
   func execute(_ command: Command, orFail summary: String) async throws -> CommandOutput {
     let output = try await execute(command)
@@ -81,7 +82,7 @@ extension InstructionRunner {
       timeout: remaining)
     let (notes, told) = AsyncStream.makeStream(of: String.self)
     command.note = { told.yield($0) }
-    // Where a question cannot be answered, the command would wait for ever.
+    // Failing to answer a question must cancel the command, which would otherwise wait forever.
     let output = try await withThrowingTaskGroup(of: CommandOutput?.self) { group in
       group.addTask { [command] in
         defer { told.finish() }
@@ -151,7 +152,7 @@ extension InstructionRunner {
   }
 
   private func learn(_ name: LearnedName, from script: String) async throws {
-    // What is learned may be a token: of a failed attempt only the complaints are shown.
+    // The value may be a token, so a failure shows only stderr.
     let output = try await execute(
       .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remaining),
       orFail: "failed to read the value \"\(name.rawValue)\"")
@@ -192,7 +193,7 @@ extension InstructionRunner {
 }
 
 extension InstructionRunner {
-  /// The bytes of a text with its secrets and learned parts in place, for this moment only.
+  /// Substitutes secrets and learned values into a text; the result is for immediate use and is not stored.
   func filledIn(_ text: TemplateText, for path: String) async throws -> SecretValue {
     let filled = try context.secrets.fill(text, learned: await learned.values)
     if let name = filled.missing { throw unlearned(name, path) }
@@ -207,7 +208,7 @@ extension InstructionRunner {
     )
   }
 
-  /// A failed command as a diagnostic; of its output only `shownLines` may be seen.
+  /// Returns the diagnostic for a failed command, quoting only `shownLines` of its output.
   func failure(_ summary: String, _ output: CommandOutput, shownLines: String) -> Diagnostic {
     if var refusal = context.fence?.refusal(output, by: host) {
       refusal.evidence = evidence(status: output.status, [])
@@ -254,8 +255,7 @@ extension Instruction {
   }
 }
 
-/// What a script says of itself in a comment on top, or else its first line that is not empty, and
-/// a mark when there are more.
+/// Returns a script's leading comment, or else its first non-empty line, with an ellipsis if more lines follow.
 private func firstLine(of script: String) -> String {
   if let comment = comment(of: script) { return comment }
   let lines = titleLines(of: script)
@@ -267,12 +267,12 @@ private func comment(of script: String) -> String? {
   titleLines(of: script).first.flatMap { $0.hasPrefix("# ") ? String($0.dropFirst(2)) : nil }
 }
 
-/// The lines of a script, shortened for titles; scripts contain no secret values.
+/// Returns the lines of a script, truncated for titles; scripts contain no secret values.
 private func titleLines(of script: String) -> [String] {
   plainLines(script).filter { !$0.isEmpty }.map { $0.count > 160 ? "\($0.prefix(160))…" : $0 }
 }
 
-/// What an exit status means, and how to fix it.
+/// Returns the reason and the fix for a well-known exit status.
 private func meaning(ofStatus status: Int, on host: HostName) -> (reason: String, remedy: String?)?
 {
   switch status {

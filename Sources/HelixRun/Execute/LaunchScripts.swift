@@ -81,7 +81,7 @@ struct LaunchState: Hashable {
   let age: Int
   let runID: String
   let who: String
-  /// The last lines of its output.
+  /// The last lines of the step's output.
   let lines: [String]
   /// The key of the record, if it belongs to an earlier launch of the step with another script.
   let earlierKey: String?

@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 
 extension InstructionRunner {
-  /// The seconds that successive polls wait; the first polls are shorter, for steps that finish quickly.
+  /// The wait of each successive poll in seconds; the first polls are shorter, for steps that finish quickly.
   private static let waits = [2, 5, 10, 20]
   /// The maximum number of attempts to send a command if the connection is lost.
   private static let attempts = 5
@@ -45,7 +45,7 @@ extension InstructionRunner {
 
   /// Waits for a launch of the same step with another script, whose result does not count for this run.
   ///
-  /// A rollback is the exception: the plan predates it, so it cannot have approved another attempt.
+  /// Throws if the earlier launch rolled back: the plan predates the rollback, so the user has not approved a retry.
   private func awaitEarlierLaunch(_ earlier: LaunchScripts) async throws {
     var reported = ReportedOutput()
     let state = try await watch(earlier, &reported)
@@ -140,7 +140,7 @@ extension InstructionRunner {
   ) async throws -> LaunchState {
     var polls = 0
     while remaining > .zero {
-      // A script with a diagnosis may report a cause at any time.
+      // Poll more often if the script has a diagnosis, because it may report a cause at any time.
       let longest = scripts.launch.diagnosis == nil ? Self.waits.count - 1 : 1
       let wait = Self.waits[min(polls, longest)]
       let command = Command.script(
@@ -172,7 +172,7 @@ extension InstructionRunner {
         + " acknowledged")
   }
 
-  /// Returns the known error of the newest line that has one.
+  /// Returns the most recent known error in the output.
   func knownError(in lines: [String], of launch: BackgroundScript) -> TimeoutDiagnosis.KnownError? {
     launch.diagnosis.flatMap { context.diagnoses[$0] }?.newestSign(in: lines)?.sign
   }
@@ -190,7 +190,7 @@ extension InstructionRunner {
     if var failure = scripts.launch.failures?[status] {
       // After a failed rollback, the first failure does not explain the second, and the remedy is a recovery.
       let heading = state.lines.lastIndex(of: BackgroundScript.failedRollbackHeading)
-      // A note may name a cause that has passed.
+      // Ignore notes, which may name a cause that has since been resolved.
       let lines = state.lines.dropFirst(heading ?? 0).filter {
         !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
       }

@@ -2,16 +2,16 @@ import Glibc
 import HelixModel
 import HelixSystem
 
-/// A file of the operator's, on the machine helix-infra runs on.
+/// A file on the machine that runs helix-infra.
 struct OperatorFile {
-  /// Where it is, with `~` replaced.
+  /// The path, with `~` expanded.
   let path: String
 
   init(_ written: String, home: String) {
     path = written == "~" || written.hasPrefix("~/") ? home + written.dropFirst() : written
   }
 
-  /// The text in it; nil when there is no such file.
+  /// Returns the file's text; nil if the file does not exist.
   func text() throws(Diagnostic) -> String? {
     guard let bytes = try contents(of: path) else { return nil }
     guard let text = String(validating: bytes, as: UTF8.self) else {
@@ -20,10 +20,9 @@ struct OperatorFile {
     return text
   }
 
-  /// Replaces the file in one move, and makes the folder that it stands in.
+  /// Replaces the file atomically, creating its parent directory if needed.
   ///
-  /// Where the path is a link, as people who keep their settings elsewhere have it, the file behind
-  /// it is replaced and the link stays.
+  /// If the path is a symlink, as is common for dotfiles, the target is replaced and the link is preserved.
   func write(_ text: String, mode: String) throws(Diagnostic) {
     guard let bits = mode_t(mode, radix: 8) else {
       throw Diagnostic("invalid file mode \"\(mode)\"")
@@ -39,7 +38,7 @@ struct OperatorFile {
     }
   }
 
-  /// The path without links; as it is when there is no file yet.
+  /// The path with symlinks resolved, or unchanged if the file does not exist yet.
   private var target: String {
     guard let real = realpath(path, nil) else { return path }
     defer { free(real) }
@@ -47,7 +46,7 @@ struct OperatorFile {
   }
 }
 
-/// The bytes of a whole local file; nil when there is no such file.
+/// Returns the contents of a local file; nil if the file does not exist.
 func contents(of path: String) throws(Diagnostic) -> [UInt8]? {
   do {
     return try LocalFile.read(path)

@@ -19,7 +19,7 @@ extension HookStep {
 }
 
 extension RunSummary {
-  /// The sentences for the last line of a run that leaves hooks pending; nil if there are none.
+  /// The message about pending hooks for the last line of a run; nil if no hook is pending.
   package var pendingHooksMessage: String? {
     guard !pendingHooks.isEmpty else { return nil }
     return "Hooks NOT completed: \(pendingHooks.map(\.description).joined(separator: ", "))."

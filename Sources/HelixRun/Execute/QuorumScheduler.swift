@@ -1,27 +1,27 @@
 import HelixModel
 import HelixPlan
 
-/// The claims on etcd's majority in one run: who holds one, who waits, and when votes are counted.
+/// Tracks which steps hold or await a claim on etcd quorum, and schedules the quorum checks of a run.
 struct QuorumScheduler {
-  /// Between two counts that granted nothing.
+  /// The delay before the next quorum check if the previous check granted no claim.
   static let pause: Duration = .seconds(5)
 
   private let quorum: QuorumCheck?
   private var tracker: QuorumTracker
-  /// Held by running steps, by their place in the plan.
+  /// The claims of running steps, by position in the plan.
   private var running: [Int: QuorumTracker.Claim] = [:]
-  /// Left by steps that failed with a voter in hand.
+  /// The claims of steps that failed or were interrupted.
   private var failed: [QuorumTracker.GrantedClaim] = []
-  /// What was held when the count that is under way began, and is held against its result.
+  /// The claims held when the running quorum check started, which count against its result; nil between checks.
   private var heldAtCount: [QuorumTracker.GrantedClaim]?
-  /// Hosts whose steps ended during the count.
+  /// The hosts whose steps finished during the quorum check, so that their reported status may be stale.
   private var doubted: [HostName?] = []
-  /// Whether something changed during the count.
+  /// Whether the scheduling state changed during the quorum check.
   private var isOutdated = false
   private(set) var nextCount = Duration.zero
-  /// Since when each waiting step is refused while no other step runs that might bring a voter back.
+  /// The time since which each step has been refused with no other step running that could recover a member.
   private var since: [Int: Duration] = [:]
-  /// What was last reported about each waiting step.
+  /// The last reported reason for each waiting step.
   private var reported: [Int: String] = [:]
 
   init(_ quorum: QuorumCheck?) {
@@ -30,7 +30,7 @@ struct QuorumScheduler {
   }
 
   var isCounting: Bool { heldAtCount != nil }
-  /// What people can do about the latest count.
+  /// The suggested fix for the result of the latest quorum check.
   var remedy: String { tracker.remedy }
 
   private var held: [QuorumTracker.GrantedClaim] {
@@ -39,18 +39,18 @@ struct QuorumScheduler {
 }
 
 extension QuorumScheduler {
-  /// What comes of asking for a vote.
+  /// The response to a request for a claim.
   enum Answer {
-    /// There is nobody to ask, and no other step holds a claim.
+    /// The plan has no quorum check, and no other step holds a claim.
     case goesAhead
-    /// A count was due and is under way from now on.
+    /// A quorum check is due, and the caller must run it.
     case counts
     case waitsForCount
-    /// A running step must end first.
+    /// The running step at this position must finish first.
     case waits(for: Int)
   }
 
-  /// Asks for a vote for the step at a place in the plan, or once more for one that holds it.
+  /// Requests a claim for the step at `position`; a step that already holds one requests it again for its rollback.
   mutating func ask(
     for claim: QuorumTracker.Claim, at position: Int, now: Duration
   ) -> Answer {
@@ -65,24 +65,24 @@ extension QuorumScheduler {
     return .counts
   }
 
-  /// Takes in what the servers said.
+  /// Records the etcd status that each server reported.
   mutating func take(_ answers: [HostName: EtcdStatus], at now: Duration) {
     tracker.take(answers, at: now)
     for host in doubted { tracker.doubt(host) }
     doubted = []
   }
 
-  /// What a count leads to for one step.
+  /// The result of a quorum check for one step.
   enum Verdict {
     case granted
     case waits(String)
-    /// With the seconds that it waited, unless there was nothing to wait for.
+    /// The claim is refused after waiting this many seconds; nil if waiting could not help.
     case failed(String, patience: Int?)
   }
 
-  /// Decides on the latest count; a step that ended since it began still counts as running.
+  /// Decides a claim from the latest quorum check; a step that finished during the check still counts as running.
   ///
-  /// Where the walk is not idle, something is still to be waited for.
+  /// The wait times out only if `isIdle` is true, because a running step may still recover a member.
   mutating func decide(
     _ claim: QuorumTracker.Claim, at position: Int, now: Duration, isIdle: Bool
   ) -> Verdict {
@@ -116,30 +116,30 @@ extension QuorumScheduler {
     reported[position] = nil
   }
 
-  /// Lets nobody have waited yet: a step has begun or ended, so the run goes on.
+  /// Resets the timeouts of all waiting steps; called when the run makes progress by starting or finishing a step.
   mutating func startOver() { since = [:] }
 
-  /// Ends the count that was under way.
+  /// Finishes the running quorum check and schedules the next one.
   mutating func pause(hasGranted: Bool, now: Duration) {
     heldAtCount = nil
     nextCount = hasGranted || isOutdated ? .zero : now + Self.pause
     isOutdated = false
   }
 
-  /// Lets the next count come at once, since something has changed.
+  /// Makes the next quorum check due immediately, after a change of state.
   mutating func hurry() {
     nextCount = .zero
     isOutdated = isCounting
   }
 
-  /// Whether this is news about a waiting step.
+  /// Records why a step is waiting, and returns whether the reason has changed.
   mutating func isNews(_ reason: String, of position: Int) -> Bool {
     guard reported[position] != reason else { return false }
     reported[position] = reason
     return true
   }
 
-  /// Gives back what an ended step held, unless it may still stop a voter.
+  /// Releases the claim of a finished step, unless the step may still stop a voting member.
   mutating func release(_ position: Int, _ outcome: StepOutcome) {
     guard let claim = running.removeValue(forKey: position) else { return }
     hurry()
@@ -151,7 +151,7 @@ extension QuorumScheduler {
 }
 
 extension StepOutcome {
-  /// What becomes of a claim on a voter when its step has ended so; nil when it is free again.
+  /// The state of a step's claim after this outcome; nil if the claim is released.
   fileprivate var state: QuorumTracker.GrantedClaim.State? {
     switch self {
     case .done, .skipped, .notBegun: nil
@@ -166,10 +166,10 @@ struct QuorumQuery: Sendable {
   let context: RunContext
   let quorum: QuorumCheck
 
-  /// How long one server may take; one that hangs must not hold up the others' steps for ever.
+  /// The timeout for each server, so that a hanging server cannot block steps on the others.
   private static let limit: Duration = .seconds(40)
 
-  /// What each server says; one that cannot be asked in time has no word.
+  /// Returns the etcd status of each server, omitting servers that fail or time out.
   func answers() async -> [HostName: EtcdStatus] {
     await withTaskGroup(of: HostAnswer<EtcdStatus?>.self) { group in
       for host in Set(quorum.seats.map(\.host)) {

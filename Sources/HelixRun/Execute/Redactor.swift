@@ -2,8 +2,7 @@ package import HelixModel
 
 /// Removes secret values from messages.
 ///
-/// Nothing should print a secret in the first place; this is for what a program on a host says about
-/// its own configuration when it fails.
+/// Secrets should never be printed, but a failing program on a host may quote its own configuration.
 package struct Redactor: Sendable {
   private struct Form {
     let bytes: [UInt8]
@@ -14,7 +13,7 @@ package struct Redactor: Sendable {
   private let buckets: [[Form]]
   private let prefixLength: Int
 
-  /// Shorter text would take ordinary words out of messages.
+  /// The minimum length of a redacted value in bytes; shorter values would match ordinary words.
   private static let shortest = 5
 
   /// Creates a redactor; with `prefixLength` it also finds values that were truncated to at least that many bytes.
@@ -32,7 +31,7 @@ package struct Redactor: Sendable {
 
   package func redacted(_ text: String) -> String { redacted(Array(text.utf8), and: []) }
 
-  /// Redacts the values and further ranges together, so that neither can leave a part of the other.
+  /// Redacts the secret values and `ranges` in one pass, so that overlapping matches are removed completely.
   package func redacted(_ text: [UInt8], and ranges: [Range<Int>]) -> String {
     let found = (matches(in: text) + ranges.map { (range: $0, replacement: "‹redacted›") })
       .sorted { ($0.range.lowerBound, $1.range.count) < ($1.range.lowerBound, $0.range.count) }
@@ -67,7 +66,7 @@ package struct Redactor: Sendable {
       + Int(bytes[start + 3])
   }
 
-  /// Redacts complete lines of output together, so that a secret of several lines is found whole.
+  /// Redacts complete lines as one text, so that a multi-line secret matches in full.
   func redacted(lines: [String]) -> RedactedOutput {
     RedactedOutput(text: redacted(lines.joined(separator: "\n")))
   }
@@ -86,7 +85,7 @@ package struct Redactor: Sendable {
     return clean
   }
 
-  /// A value as it is, each of its lines, and both in the codings that logs like.
+  /// Returns the value and each of its lines, both plain and in the encodings that are common in logs.
   private static func forms(of bytes: [UInt8]) -> Set<String> {
     let text = String(decoding: bytes, as: UTF8.self)
     let lines = text.split(whereSeparator: \.isNewline).map(String.init)
@@ -112,14 +111,14 @@ package struct Redactor: Sendable {
       .filter { $0.utf8.count >= shortest }
   }
 
-  /// The value in a secret argument such as `oidc-client-id=VALUE`, which a program may print on its own.
+  /// Returns the value of a secret argument such as `oidc-client-id=VALUE`, which a program may print on its own.
   private static func argumentValue(in text: String) -> String? {
     let halves = text.split(separator: "=", maxSplits: 1).map { String($0) }
     return halves.count == 2 && isPlain(halves[0], and: "-+") && halves[1] != "false"
       ? halves[1] : nil
   }
 
-  /// The value as Python and Go escape it in a string, and again for a log message that quotes that string.
+  /// Returns the value JSON-escaped as by Python and Go, and escaped twice for log messages that quote JSON.
   private static func jsonForms(of text: String) -> [String] {
     func escaped(_ text: String) -> String {
       String(JSONText.write(.text(text)).dropFirst().dropLast())
@@ -132,7 +131,7 @@ package struct Redactor: Sendable {
     return forms + forms.map(escaped)
   }
 
-  /// With and without what may stand in a path, blanks as `%20` and as `+`, digits in either case.
+  /// Returns the percent-encoded variants: `/` escaped or not, spaces as `%20` or `+`, hex digits in either case.
   private static func urlForms(of text: String) -> [String] {
     let strict = text.utf8.map { byte in
       let scalar = Unicode.Scalar(byte)
@@ -147,8 +146,9 @@ package struct Redactor: Sendable {
     }
   }
 
-  /// Base64 of a value alone, in the lines that programs break it into, and of a value inside of
-  /// something longer, where only the letters that it settles itself are known.
+  /// Returns the Base64 variants of a value: on its own, wrapped into lines, and embedded in longer data.
+  ///
+  /// An embedded variant has only the characters that do not depend on the surrounding bytes.
   private static func base64Forms(of bytes: [UInt8]) -> [String] {
     let alone = Base64.encode(bytes)
     var forms = [alone]
@@ -170,8 +170,8 @@ package struct Redactor: Sendable {
 
 /// Output without secrets.
 ///
-/// Only `Redactor` can create it, and only it can truncate output: a secret that was cut first would no
-/// longer match its value. Until then, output is passed on in complete lines.
+/// Only `Redactor` creates this type, and only this type truncates output, because a truncated secret would no
+/// longer match its value. Before redaction, output is passed on in complete lines.
 struct RedactedOutput {
   private static let lineLimit = 20
   private static let widthLimit = 400

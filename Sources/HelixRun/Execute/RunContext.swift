@@ -15,19 +15,19 @@ package struct RunContext: Sendable {
   let home: String
   let clock: any RunClock
   let nonce: @Sendable () -> String
-  /// Who runs the steps, for the records that long steps keep on hosts.
+  /// The identity of this run, which background steps record on hosts.
   let run: RunIdentity
-  /// What every command that changes something shows, so that a run that has lost the lock can do no more; nil when the hosts
-  /// belong to no cluster.
+  /// The fencing token sent with every change, which stops a run that has lost the lock; nil without a cluster.
   let fence: Fence?
-  /// Throws where no step may begin any more; nil where nothing but the fence decides.
+  /// An optional check before each step, in addition to the fence; throws to prevent the step from starting.
   let permit: (@Sendable () async throws -> Void)?
-  /// Asks whoever applies the plan; nil when nobody has answered.
+  /// Prompts the user; returns nil if there is no answer.
   let ask: @Sendable (Question) async -> SecretValue?
 
-  /// The context of a run: `diagnoses` are all ways of finding out why a wait did not come true, `home`
-  /// is what `~` stands for, `nonce` gives a new name for every temporary file, and `fence` comes
-  /// with the lock of the cluster.
+  /// Creates the context of a run.
+  ///
+  /// `diagnoses` explain why a wait timed out, `home` is the expansion of `~`, `nonce` generates unique names for
+  /// temporary files, and `fence` comes from the cluster lock.
   package init(
     shells: HostShells, secrets: any SecretStore, artifacts: any ArtifactStore,
     providers: [ProviderHandler] = [],
@@ -62,8 +62,7 @@ actor LearnedValues {
 
 /// A request to stop a run.
 ///
-/// The first time it ends with the steps under way, the second time at once. One request serves one
-/// run.
+/// The first request lets running steps finish, and the second interrupts them. Use one instance per run.
 package final class StopRequest: Sendable {
   private let count = Atomic(0)
   private let first = AsyncStream.makeStream(of: Never.self)
@@ -71,7 +70,7 @@ package final class StopRequest: Sendable {
 
   package init() {}
 
-  /// Asks to stop; to be called for every Ctrl-C.
+  /// Requests a stop; call it for every Ctrl-C.
   package func request() {
     switch count.add(1, ordering: .acquiringAndReleasing).newValue {
     case 1: first.continuation.finish()
@@ -80,33 +79,32 @@ package final class StopRequest: Sendable {
     }
   }
 
-  /// Whether anybody has asked.
   package var isRequested: Bool { count.load(ordering: .acquiring) > 0 }
 
-  /// Returns when somebody has asked, or the task is cancelled; to be called once.
+  /// Waits for the first request or for task cancellation; call it only once.
   package func requested() async { for await _ in first.stream {} }
 
-  /// Returns when somebody has asked twice, or the task is cancelled.
+  /// Waits for the second request or for task cancellation.
   func requestedTwice() async { for await _ in second.stream {} }
 }
 
-/// What a program of this machine asks whoever applies the plan.
+/// A prompt from a local child process to the user.
 package struct Question: Sendable, Decodable {
   private enum CodingKeys: String, CodingKey {
     case message, file
     case isHidden = "hidden"
   }
 
-  /// Begins a note that is a question, as JSON.
+  /// The prefix of a note that contains a JSON-encoded question.
   private static let mark = "\u{5}"
 
   package let message: String
-  /// Whether the answer must not be seen.
+  /// Whether the answer must not be echoed.
   package let isHidden: Bool
-  /// Where the program waits for the answer.
+  /// The file from which the child process reads the answer.
   private let file: String
 
-  /// Nil for every other note, and for one that no program of this run has written.
+  /// Parses a note; nil unless it is a question from a child process of this run.
   init?(note: String) {
     guard note.hasPrefix(Self.mark),
       let question = try? JSONDecoder().decode(
@@ -116,7 +114,7 @@ package struct Question: Sendable, Decodable {
     self = question
   }
 
-  /// Hands the answer over behind a `=`; an empty file says that there is none.
+  /// Writes the answer to the file with the prefix `=`; an empty file means no answer.
   func answer(_ value: SecretValue?) throws(Diagnostic) {
     let text = value.map { "=" + String(decoding: $0.reveal(), as: UTF8.self) } ?? ""
     try OperatorFile(file, home: "").write(text, mode: "0600")

@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// The output of a background script that has been reported; every poll returns its last lines again.
+/// Tracks the reported output of a background script, because successive polls return overlapping lines.
 struct ReportedOutput {
   private var lines: [String] = []
 
@@ -26,7 +26,7 @@ extension InstructionRunner {
 
   /// Reports what a background script has printed since the last poll.
   ///
-  /// That is every line of a hook. For other scripts it is their notes, and their last line while they run.
+  /// Hooks report every line. Other scripts report their notes and, while running, their last line.
   func reportOutput(
     of state: LaunchState, _ launch: BackgroundScript, after reported: inout ReportedOutput
   ) async {

@@ -5,14 +5,14 @@ package import HelixPlan
 package enum StepOutcome: Hashable, Sendable {
   case done
   case failed(Diagnostic)
-  /// Not begun, since a step it waits for did not succeed; the one where the trouble started.
+  /// The step did not start because a dependency did not succeed; `blame` is the step that originally failed.
   case skipped(blame: StepID)
-  /// Ended before its time because the run was stopped.
+  /// The run was stopped while the step was running.
   case interrupted
-  /// The run was stopped before its turn came.
+  /// The run was stopped before the step started.
   case notBegun
 
-  /// The word for the outcome in records.
+  /// The name of the outcome in run records.
   package var name: String {
     switch self {
     case .done: "done"
@@ -47,17 +47,17 @@ package struct RunSummary: Hashable, Sendable {
     package let outcome: StepOutcome
   }
 
-  /// How the run went as a whole; exit codes follow from it.
+  /// The overall result of a run, which determines the exit code.
   package enum Verdict: String, Hashable, Sendable, Codable {
     case done
-    /// Something failed, and nothing was done.
+    /// At least one step failed, and none succeeded.
     case failed
-    /// Something failed, and something was done.
+    /// Some changes failed or were deferred, so the plan is only partly applied.
     case partlyDone = "partly-done"
-    /// Stopped before all steps had ended.
+    /// The run was stopped before all steps finished.
     case interrupted
 
-    /// What the outcomes of all steps come to.
+    /// Derives the verdict from the outcomes of all steps.
     package init(of outcomes: [StepOutcome]) {
       if outcomes.contains(.interrupted) || outcomes.contains(.notBegun) {
         self = .interrupted
@@ -69,10 +69,10 @@ package struct RunSummary: Hashable, Sendable {
     }
   }
 
-  /// Every step, in the order of the plan.
+  /// The result of every step, in plan order.
   package let ends: [End]
   package let seconds: Double
-  /// What the plan or a step has left for a later run.
+  /// The hosts whose changes the plan or a step deferred to a later run.
   package var leftOut: [LeftOut] = []
   /// The after and after-all hooks that the next run has to complete.
   var pendingHooks: [HookStep] = []
@@ -81,7 +81,7 @@ package struct RunSummary: Hashable, Sendable {
 }
 
 extension RunSummary {
-  /// How many steps ended in each way, by the outcome's word.
+  /// The number of steps by outcome name.
   package var counts: [String: Int] {
     Dictionary(ends.map { ($0.outcome.name, 1) }, uniquingKeysWith: +)
   }
@@ -113,12 +113,12 @@ extension RunSummary {
     for entry in found where hosts.insert(entry.host).inserted { leftOut.append(entry) }
   }
 
-  /// The hosts that have taken a change back.
+  /// The hosts on which a change was rolled back.
   package var rolledBackHosts: [HostName] {
     Set(ends.filter(\.outcome.isRolledBack).compactMap(\.host)).sorted()
   }
 
-  /// What failed, in the order of the plan.
+  /// The failed steps, in plan order.
   package var failures: [(step: StepID, diagnostic: Diagnostic)] {
     ends.compactMap { end in
       guard case .failed(let diagnostic) = end.outcome else { return nil }

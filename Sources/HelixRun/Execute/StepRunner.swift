@@ -1,15 +1,15 @@
 import HelixModel
 import HelixPlan
 
-/// Runs the instructions of steps, one after the other, and reports each step's outcome.
+/// Runs a step's instructions in sequence and returns the step's outcome.
 struct StepRunner: Sendable {
   let context: RunContext
   let learned: LearnedValues
-  /// Every secret the plan speaks of, by its name; their values are kept out of all messages.
+  /// References to all secrets of the plan, whose values are redacted from every message.
   let confidential: [TemplateText]
   let events: any EventSink
 
-  /// What an instruction gets beyond its limit, so that it may say itself what it was waiting for.
+  /// The grace period after the deadline, which lets an instruction throw its own, more specific timeout error.
   private static let lastWords: Duration = .seconds(20)
 
   func run(_ step: Step) async -> StepOutcome {
@@ -55,7 +55,7 @@ struct StepRunner: Sendable {
 }
 
 extension StepRunner {
-  /// Undoes a failed step, unless all that it waited for has come true since.
+  /// Rolls back a failed step, unless all of its wait conditions are now met.
   func undo(_ step: Step, after failure: Diagnostic) async -> StepOutcome {
     if await hasComeTrue(step, after: failure) {
       await events.report(
@@ -65,8 +65,9 @@ extension StepRunner {
     return .failed(await putBack(step, after: failure))
   }
 
-  /// Each condition is asked once; a host that was silent when the time was up gets longer, since it
-  /// may be starting.
+  /// Returns whether the step's wait conditions are now met.
+  ///
+  /// Each is checked once. A host that was unreachable at the timeout gets more time, because it may be booting.
   private func hasComeTrue(_ step: Step, after failure: Diagnostic) async -> Bool {
     let waits = step.instructions.compactMap { instruction -> Wait? in
       guard case .wait(var wait) = instruction else { return nil }
@@ -86,7 +87,7 @@ extension StepRunner {
 
   /// Runs the step's undo instructions.
   ///
-  /// - Returns: why the step failed, and what became of the undoing.
+  /// - Returns: The original failure, extended with the result of the rollback.
   private func putBack(_ step: Step, after failure: Diagnostic) async -> Diagnostic {
     let deadline = context.clock.now + .seconds(step.timeout)
     for (index, instruction) in step.undo.enumerated() {
@@ -104,7 +105,7 @@ extension StepRunner {
     return failure.undone
   }
 
-  /// What went wrong and why, in a line.
+  /// Returns an error's summary and reason on one line.
   private func message(
     _ error: any Error, _ instruction: Instruction, _ step: Step
   ) async -> String {
@@ -112,7 +113,7 @@ extension StepRunner {
     return diagnostic.summary + (diagnostic.reason.map { ": \($0)" } ?? "")
   }
 
-  /// An error as a diagnostic with its place, the instruction that met it, and no secret in it.
+  /// Converts an error to a redacted diagnostic that names the location and the failed instruction.
   private func diagnostic(
     _ error: any Error, _ instruction: Instruction, _ step: Step
   ) async -> Diagnostic {
@@ -150,7 +151,7 @@ extension StepRunner {
 }
 
 extension TemplateText {
-  /// The name by which people know what must not be seen.
+  /// The name that replaces this value in redacted output.
   fileprivate var shownAsSecret: String {
     guard let part = parts.first, parts.count == 1 else { return shown }
     return switch part {
@@ -162,15 +163,15 @@ extension TemplateText {
   }
 }
 
-/// Why a step failed, and whether it was undone.
+/// Adds the result of a rollback to a step's failure.
 extension Diagnostic {
   var undone: Diagnostic { adding("the step was rolled back") }
 
-  /// The same, and what is left to be done by hand.
+  /// Returns the failure with `message` added, and a fix that lists the instructions to run manually.
   func notUndone(_ rest: [Instruction], _ message: String, on host: HostName?) -> Diagnostic {
     var diagnostic = adding(message)
     let place = host.map { " on \($0)" } ?? ""
-    // What people can do: that waits come after it says how it looks when it is well.
+    // Omit waits from the manual steps, because they only verify the result.
     let changes = rest.filter { if case .wait = $0 { false } else { true } }
     guard !changes.isEmpty || rest.isEmpty else {
       diagnostic.remedy =
@@ -184,7 +185,7 @@ extension Diagnostic {
     return diagnostic
   }
 
-  /// The same, where undoing it would have cost a vote; by hand it would cost it just as well.
+  /// Returns the failure for a rollback that could lose quorum; a manual rollback is just as unsafe, so none is listed.
   func notUndone(lackingQuorum message: String, remedy: String) -> Diagnostic {
     var diagnostic = adding(
       "the step was not rolled back because etcd could lose quorum: \(message)")

@@ -15,7 +15,7 @@ struct VoterCensus {
 
   init(seats: [QuorumCheck.Server]) { tracker = QuorumTracker(seats: seats) }
 
-  /// The current numbers; nil before the first quorum check.
+  /// The current member counts; nil before the first quorum check.
   var voters: Event.Voters? {
     guard hasCounted else { return nil }
     let healthy = tracker.votes.well.subtracting(failed)

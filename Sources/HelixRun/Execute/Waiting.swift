@@ -2,18 +2,17 @@ import HelixModel
 import HelixPlan
 
 extension InstructionRunner {
-  /// How long one asking may take; an API that hangs must not eat the whole wait.
+  /// The maximum timeout of one check, so that a hanging API cannot use up the whole wait.
   private static let longestAsking: Duration = .seconds(30)
-  /// How long the last one may take, which begins when the time is up.
+  /// The minimum timeout of one check, which also applies to the final check at the deadline.
   private static let lastAsking: Duration = .seconds(15)
   private static let longestDiagnosis: Duration = .seconds(15)
-  /// How long a host that was silent gets from its first answer on, as after a start of the machine.
+  /// The grace period in seconds after an unreachable host responds again, because it may have just booted.
   static let afterSilence = 120
-  /// After how long people are told until when a wait goes on.
+  /// The delay before a wait reports its remaining time.
   private static let quietStart: Duration = .seconds(30)
 
-  /// Asks until the condition is so, or its cause shows that it never will be; when the time is up it is
-  /// asked once more.
+  /// Polls until the condition is met or a permanent error is diagnosed, with a final check at the deadline.
   func wait(_ wait: Wait) async throws {
     let start = context.clock.now
     var end = min(start + .seconds(wait.timeout), deadline)
@@ -49,7 +48,7 @@ extension InstructionRunner {
         isTold = true
         await report(status: "waiting until \(wait.condition) (\(left.components.seconds) s left)")
       }
-      // Many known errors also occur for a moment during a normal start.
+      // Report only persistent errors, because many known errors also occur briefly during a normal start.
       if isTold, let finding = watch.takeLastingFinding() { await report(finding) }
       try await context.clock.sleep(for: pause)
     }
@@ -73,7 +72,7 @@ extension InstructionRunner {
       .script(ShellScript(script, .continuesOnFailure), .query, become: become, timeout: limit))
   }
 
-  /// Looks for the cause; a host that cannot be asked leaves the last finding as it is.
+  /// Runs the wait's diagnosis; keeps the previous finding if the host is unreachable.
   private func diagnose(_ wait: Wait, _ watch: inout WaitPolicy) async {
     guard let name = wait.diagnosis, let diagnosis = context.diagnoses[name] else { return }
     let command = Command.script(
@@ -83,7 +82,7 @@ extension InstructionRunner {
     watch.diagnosed(output.output, by: diagnosis)
   }
 
-  /// What stands for the output of an asking that had no answer.
+  /// Converts a connection error to the output of a failed check.
   private func unanswered(_ error: any Error) -> CommandOutput {
     let why = (error as? Diagnostic).map { [$0.summary, $0.reason ?? ""] } ?? ["\(error)"]
     return CommandOutput(
@@ -92,7 +91,7 @@ extension InstructionRunner {
 }
 
 extension CommandOutput {
-  /// The status that stands for a host's silence, as ssh(1) exits then.
+  /// The exit status for an unreachable host, as in ssh(1).
   static let unanswered = 255
 }
 
@@ -129,7 +128,7 @@ struct WaitPolicy {
   private var drops = 0
   private(set) var finding: TimeoutDiagnosis.Finding?
   private(set) var evidence: [String] = []
-  /// Whether the last two looks showed the same cause, and waiting longer is in vain.
+  /// Whether the last two diagnoses found the same fatal error, so that further waiting cannot succeed.
   var isHopeless: Bool { isLasting && finding?.sign.isFatal == true }
   /// Whether the last two diagnoses found the same cause.
   private var isLasting = false
@@ -141,9 +140,9 @@ struct WaitPolicy {
     self.backsOff = backsOff
   }
 
-  /// Notes that the condition was asked and is not so.
+  /// Records a check whose condition was not met.
   ///
-  /// - Returns: whether it is time to look for the cause.
+  /// - Returns: Whether a diagnosis is due.
   mutating func conditionNotMet() -> Bool {
     drops = 0
     waited += pause
@@ -152,22 +151,22 @@ struct WaitPolicy {
     return true
   }
 
-  /// Notes that the connection was lost while asking.
+  /// Records that the connection was lost during a check.
   mutating func connectionLost() { drops += 1 }
 
-  /// Whether the last asking had no answer.
+  /// Whether the host was unreachable at the last check.
   var wasSilent: Bool { drops > 0 }
 
-  /// How long to wait before asking again: after lost connections longer each time.
+  /// The delay before the next check, with exponential backoff after connection failures.
   var pause: Duration {
     guard drops > 0 else {
-      // A wait that backs off ends at most a tenth later than its condition is met.
+      // Backoff adds at most 10% to the duration of the wait.
       return backsOff ? min(interval, max(Self.shortestPause, waited / 10)) : interval
     }
     return min(max(interval, .seconds(1)) * (1 << min(drops - 1, 8)), Self.longestPause)
   }
 
-  /// Notes what a look for the cause printed.
+  /// Records the output of a diagnosis.
   mutating func diagnosed(_ output: String, by diagnosis: TimeoutDiagnosis) {
     evidence = plainLines(output)
     let found = diagnosis.newestSign(in: evidence)
@@ -194,7 +193,7 @@ struct WaitPolicy {
 }
 
 extension TimeoutDiagnosis {
-  /// What a diagnosis found: the sign that its newest telling line carries.
+  /// A known error and the most recent output line that matches it.
   struct Finding: Hashable {
     let sign: KnownError
     let line: String

@@ -1,7 +1,7 @@
 package import HelixModel
 import HelixSystem
 
-/// Keeps refused sudo passwords from Ansible, which would try them on every host and for every task.
+/// Withholds rejected sudo passwords from Ansible, which would retry them on every host and for every task.
 extension HostShells {
   /// The variable that names the file with the password of `--ask-become-pass`.
   package static let becomePasswordFile = "ANSIBLE_BECOME_PASSWORD_FILE"

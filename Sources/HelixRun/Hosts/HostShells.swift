@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixSystem
 
-/// Finds the shell of a host by its name: the controller's own, or one over the network.
+/// Provides the local or remote shell for each host name.
 package struct HostShells: Sendable {
   let hosts: [HostName: Host]
   private let remote: any ShellProvider
@@ -12,7 +12,7 @@ package struct HostShells: Sendable {
   /// Pseudo-hosts whose commands run on this machine with the user's whole environment.
   private let localHosts: Set<HostName>
 
-  /// The way to `hosts`; `isPermanent` tells whether one that failed so will not come back by itself.
+  /// Creates the shells for `hosts`; `isPermanent` identifies connection errors that a retry cannot fix.
   package init(
     hosts: [Host], remote: any ShellProvider, local: any Shell = LocalShell(),
     ansible: ExtraEnvironment = ExtraEnvironment(), localHosts: Set<HostName> = [],
@@ -28,7 +28,9 @@ package struct HostShells: Sendable {
     self.local = local
   }
 
-  /// - Throws: a `Diagnostic` when the inventory has no such host or it cannot be reached.
+  /// Returns the shell of a host.
+  ///
+  /// - Throws: A `Diagnostic` if the host is unreachable or not in the inventory.
   package func shell(to name: HostName) async throws -> any Shell {
     if let host = hosts[name] {
       // Invalid settings were replaced by defaults, which may lead to another machine or user.
@@ -51,29 +53,28 @@ package struct HostShells: Sendable {
       .compactMap(\.self)
   }
 
-  /// Ends the connection to a host; the next command makes a new one.
+  /// Closes the connection to a host; the next command reconnects.
   func disconnect(_ name: HostName) async {
     try? await shell(to: name).close()
   }
 
-  /// How the project's scripts run on a host: as `user`, but on the operator's own machine as the
-  /// operator, who never asked for root there.
+  /// Returns the user to run scripts as: `user`, except on the controller, where the operator has not requested root.
   package func become(on name: HostName, as user: Become = .root) -> Become {
     isController(name) ? .never : user
   }
 
-  /// Whether waiting for the host is in vain after this, though it could not be talked to.
+  /// Returns whether retrying after this connection error cannot succeed.
   func isPermanentFailure(_ error: any Error) -> Bool {
     (error as? Diagnostic).map(isPermanent) ?? false
   }
 
-  /// Where messages about a host point.
+  /// Returns the location for diagnostics about a host, omitting a secret address.
   func place(of name: HostName) -> Diagnostic.Place {
     .host(
       name, address: hosts[name].flatMap { $0.secretAddress == nil ? $0.connection.address : nil })
   }
 
-  /// Why a host had no answer, placed at the host; redacts the host's own secrets and `secrets`.
+  /// Converts a connection error to a diagnostic for the host; redacts the host's own secrets and `secrets`.
   func connectionError(
     of name: HostName, _ error: any Error, secrets: [(name: String, value: SecretValue)] = []
   ) -> Diagnostic {
@@ -88,7 +89,7 @@ package struct HostShells: Sendable {
   /// Whether a host's commands run on the machine that helix-infra runs on.
   func isHere(_ name: HostName) -> Bool { hosts[name]?.isLocal ?? isController(name) }
 
-  /// A host that an inventory calls `localhost` is a host like any other.
+  /// Returns whether the name is a local pseudo-host; an inventory host named `localhost` is an ordinary host.
   private func isController(_ name: HostName) -> Bool {
     ([.ansible, .controller].contains(name) || localHosts.contains(name)) && hosts[name] == nil
   }
@@ -103,23 +104,23 @@ package struct HostShells: Sendable {
 }
 
 extension Host {
-  /// The address and its secret's name, where the inventory keeps it secret.
+  /// The secret name and value of the address; nil if the address is not a secret.
   fileprivate var secretAddress: (name: String, value: SecretValue)? {
     connection.secrets[.address]?.secrets.first.map {
       ($0.rawValue, SecretValue(connection.address))
     }
   }
 
-  /// The same of the login user.
+  /// The secret name and value of the login user; nil if the user is not a secret.
   fileprivate var secretUser: (name: String, value: SecretValue)? {
     guard let name = connection.secrets[.user]?.secrets.first else { return nil }
     return connection.user.map { (name.rawValue, SecretValue($0)) }
   }
 
-  /// Whether it is reached without ssh.
+  /// Whether the host's commands run locally, without SSH.
   ///
-  /// Ansible lets every host be local. Here it is only `localhost`, which the inventory sees to: two
-  /// names of one machine would be two voters to etcd's arithmetic, and take each other's lock.
+  /// Ansible allows any host to be local, but our inventory validation allows only `localhost`. Two names for one
+  /// machine would count as two etcd members, and would overwrite each other's copy of the lock.
   package var isLocal: Bool {
     name == .controller && variables["ansible_connection"]?.scalarText == "local"
   }

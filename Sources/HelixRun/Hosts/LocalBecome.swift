@@ -1,10 +1,10 @@
 import HelixModel
 import HelixSystem
 
-/// A program of this machine and what it reads.
+/// The arguments and stdin of a local process.
 struct LocalCall {
   var arguments: [String]
-  /// The file that is its standard input; nil when `input` is.
+  /// The file to use as stdin; nil to use `input`.
   var file: String?
   var input: [UInt8] = []
 
@@ -25,7 +25,7 @@ struct LocalCall {
 struct LocalBecome {
   let escalation: PrivilegeEscalation
   private let prompt: String
-  /// The first line of the command's standard error, and the line between the password and its own input.
+  /// The line that marks the start of the command's stderr, and that separates the password from its stdin.
   private let marker: String
 
   init(_ escalation: PrivilegeEscalation, nonce: String = randomNonce()) {
@@ -47,7 +47,7 @@ struct LocalBecome {
       input: password.map { $0.reveal() + [Self.newline] } ?? [])
   }
 
-  /// The command as the other user; if sudo may prompt, `passwordCheck` must have passed.
+  /// Wraps the command to run as the other user; if sudo may prompt, `passwordCheck` must have passed.
   ///
   /// sudo reads the password from the command's input, or leaves it there if it needs none. So the input is
   /// skipped up to the marker.

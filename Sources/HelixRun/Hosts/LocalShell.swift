@@ -5,7 +5,7 @@ package import HelixModel
 package import HelixSystem
 import Synchronization
 
-/// The local shell.
+/// A shell that runs commands on this machine.
 package struct LocalShell: Shell {
   package let host: HostName
   private let becomeMethod: BecomeMethod
@@ -22,7 +22,7 @@ package struct LocalShell: Shell {
     self.becomeMethod = becomeMethod
   }
 
-  /// For programs that find keys, proxies and other settings in their user's environment.
+  /// Returns a shell that inherits the user's whole environment, for programs that need keys or proxy settings.
   package static func withWholeEnvironment(
     as host: HostName, _ own: ExtraEnvironment = ExtraEnvironment()
   ) -> LocalShell {
@@ -68,7 +68,7 @@ package struct LocalShell: Shell {
     let isCancelled = Flag()
     let environment = try environment()
     defer { withExtendedLifetime(environment) {} }
-    // The thread's closure may live on for a moment, and would keep the files there.
+    // Capture only the variables: the closure may outlive this call, and would keep the temporary files on disk.
     let variables = environment.variables
     do {
       let result = try await withTaskCancellationHandler {
@@ -105,7 +105,7 @@ package struct LocalShell: Shell {
     }
   }
 
-  /// The user whom a command has to become; nil when we are that one.
+  /// Returns the user to switch to; nil if no privilege escalation is needed.
   private func user(for become: Become) -> String? {
     switch become {
     case .never: nil
@@ -114,7 +114,7 @@ package struct LocalShell: Shell {
     }
   }
 
-  /// Copies the file; from one folder of this machine to another nothing is worth going on with.
+  /// Copies the file from the start; a local copy is not worth resuming.
   package func send(_ transfer: FileTransfer) async throws {
     let output = try await run(
       .inline(
@@ -145,7 +145,7 @@ package struct LocalShell: Shell {
 }
 
 extension LocalShell {
-  /// What a local command may know of the operator's environment; keys and tokens stay out.
+  /// The environment variables that local commands inherit; this allowlist excludes keys and tokens.
   private static let inherited = ["HOME", "LANG", "LOGNAME", "PATH", "TMPDIR", "TZ", "USER"]
 
   private func environment() throws(Diagnostic) -> ProgramEnvironment {
@@ -175,7 +175,7 @@ package func onOwnThread<Value: Sendable>(
   }
 }
 
-/// Something that was either said or not; safe to say from anywhere.
+/// A thread-safe flag that cannot be cleared once it is set.
 private final class Flag: Sendable {
   private let value = Atomic(false)
   var isRaised: Bool { value.load(ordering: .acquiring) }

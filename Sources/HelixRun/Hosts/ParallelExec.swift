@@ -1,19 +1,19 @@
 package import HelixModel
 
-/// Runs a command on many hosts, as many at once as allowed; no host's end waits for another's.
+/// Runs commands on many hosts independently, up to a parallelism limit.
 package struct ParallelExec: Sendable {
-  /// How it went on one host.
+  /// The outcome of the command on one host.
   package enum Outcome: Sendable, Hashable {
     case ended(CommandOutput)
-    /// The host could not be asked to run it, or its end could not be seen.
+    /// The command could not be sent, or the connection was lost before it exited.
     case unreachable(Diagnostic)
   }
 
-  /// One host's answer.
+  /// The result for one host.
   package struct Answer: Sendable, Hashable {
     package var host: HostName
     package var outcome: Outcome
-    /// From the moment the host had its turn, login included.
+    /// The duration, including the login but not the time in the queue.
     package var seconds: Double
 
     package init(host: HostName, outcome: Outcome, seconds: Double) {
@@ -33,10 +33,9 @@ package struct ParallelExec: Sendable {
     self.clock = clock
   }
 
-  /// Runs each host's command and hands over every answer when it is there.
+  /// Runs each host's command and calls `each` as results arrive.
   ///
-  /// When somebody asks to stop, no further host has its turn, and what runs is ended; hosts that
-  /// did not come to their end have no answer.
+  /// A stop request cancels running commands and starts no new ones. Hosts that did not finish have no result.
   package func run(
     _ commands: [(host: HostName, command: Command)], stop: StopRequest = StopRequest(),
     each: (Answer) async -> Void
@@ -69,9 +68,9 @@ package struct ParallelExec: Sendable {
 }
 
 extension ParallelExec {
-  /// What a broadcast is woken by.
+  /// An event that wakes the scheduling loop.
   private enum LoopEvent: Sendable {
-    /// Without an answer, when it was told to stop meanwhile.
+    /// A command finished; the result is nil if it was cancelled.
     case ended(Answer?)
     case stopRequested
   }
@@ -90,10 +89,10 @@ extension ParallelExec {
   }
 }
 
-/// What one of many hosts answered that were asked at once.
+/// One host's result in a parallel query.
 ///
-/// A class rather than a tuple: optimised builds of Swift 6.3 make a wrong copy of a tuple with a
-/// Result when it is what a task group's child returns.
+/// This is a class because optimised Swift 6.3 builds corrupt a tuple that contains a `Result` when a task group's
+/// child returns it.
 final class HostAnswer<Value: Sendable>: Sendable {
   let host: HostName
   let value: Value

@@ -3,15 +3,15 @@ import HelixModel
 
 /// The clock of a run; tests provide their own.
 package protocol RunClock: Sendable {
-  /// How long it is since some moment that stays the same for the clock's life.
+  /// The monotonic time since an arbitrary, fixed origin.
   var now: Duration { get }
   /// Milliseconds since 1970.
   var wallTime: Int64 { get }
-  /// - Throws: `CancellationError` when the task is cancelled meanwhile.
+  /// - Throws: `CancellationError` if the task is cancelled while sleeping.
   func sleep(for duration: Duration) async throws
 }
 
-/// The machine's own clocks.
+/// The system's monotonic and wall clocks.
 package struct SystemClock: RunClock {
   private let start = ContinuousClock.now
 
@@ -42,13 +42,13 @@ extension Duration {
     return seconds * 1000 + attoseconds / 1_000_000_000_000_000
   }
 
-  /// To the millisecond, which is as exact as records need.
+  /// The duration in seconds, with the millisecond precision that run records need.
   package var seconds: Double { Double(inMilliseconds) / 1000 }
 }
 
-/// Runs work under a time limit.
+/// Runs `work` with a timeout.
 ///
-/// - Throws: `TimeLimitReached` when the limit came first; the work is cancelled and awaited.
+/// - Throws: `TimeLimitReached` if the timeout expires first; the work is cancelled and awaited.
 func withTimeout<Value: Sendable>(
   _ limit: Duration, clock: any RunClock, _ work: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
@@ -64,10 +64,10 @@ func withTimeout<Value: Sendable>(
   }
 }
 
-/// The time for something was up.
+/// The error thrown when a timeout expires.
 struct TimeLimitReached: Error {}
 
-/// A name that nobody can guess, for frames and temporary files.
+/// Returns an unpredictable hex string, for output delimiters and temporary file names.
 package func randomNonce() -> String {
   var generator = SystemRandomNumberGenerator()
   return (0..<4).map { _ in

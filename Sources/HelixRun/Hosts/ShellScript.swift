@@ -1,15 +1,15 @@
 import HelixModel
 
-/// A POSIX-sh script in the form in which it is handed to a host's `sh` on standard input.
+/// A POSIX shell script, prepared for the stdin of `sh` on a host.
 ///
-/// The script travels as one quoted word, so that a connection cut half-way runs none of it, and
-/// nothing it calls can read the rest of it as input.
+/// The script is sent as one quoted word. A partly transmitted script therefore does not run, and its commands cannot
+/// consume the rest of the script from stdin.
 package struct ShellScript: Sendable {
-  /// What a script does when one of its commands fails.
+  /// The behaviour of a script when one of its commands fails.
   package enum Strictness: Sendable {
-    /// Ends at the first command that fails or variable that is unset.
+    /// Exits at the first failed command or unset variable.
     case stopsOnFailure
-    /// Goes on; its status is the last command's.
+    /// Continues, and exits with the status of the last command.
     case continuesOnFailure
   }
 
@@ -18,7 +18,7 @@ package struct ShellScript: Sendable {
 
   package let text: String
 
-  /// What `fence` refuses does not begin.
+  /// Creates a script that runs only if the `fence` check passes.
   package init(_ script: String, _ strictness: Strictness, fence: String = "") {
     let mode = strictness == .stopsOnFailure ? "set -eu\n" : ""
     text = "\(Self.environment)\n\(fence)\(mode)eval \(shellQuoted(script)) </dev/null\n"
@@ -26,7 +26,7 @@ package struct ShellScript: Sendable {
 }
 
 extension Command {
-  /// A script on the standard input of a shell.
+  /// Returns a command that passes the script to a shell on stdin.
   static func script(
     _ script: ShellScript, _ effect: CommandEffect, become: Become, timeout: Duration
   ) -> Command {
@@ -34,7 +34,7 @@ extension Command {
       "sh -s", input: .text(script.text), become: become, effect: effect, timeout: timeout)
   }
 
-  /// A short script in argv with its parameters, for what needs standard input for itself.
+  /// Returns a command that passes a short script and its parameters in argv, leaving stdin free for data.
   static func inline(
     _ script: String, _ parameters: [String], input: CommandInput, become: Become,
     timeout: Duration

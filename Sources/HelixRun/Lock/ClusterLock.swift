@@ -1,28 +1,27 @@
 package import HelixModel
 package import HelixPlan
 
-/// The lock of a cluster: one run at a time changes it, wherever that run was started.
+/// A distributed lock that lets only one run at a time change a cluster.
 ///
-/// It is held on a majority of the cluster's servers, so that no two runs can have it, and no server
-/// has to be up for it. docs/design/locking.md describes the protocol.
+/// Each server stores a copy, and a run must hold a majority of the copies. This excludes other runs without
+/// depending on any single server. docs/design/locking.md describes the protocol.
 package struct ClusterLock: Sendable {
-  /// Why a run may not begin.
+  /// The reason the lock could not be acquired.
   package enum AcquireError: Error {
     /// Another run holds the lock.
     case taken(Diagnostic)
-    /// Too few servers answer.
+    /// Fewer than a majority of the servers are available.
     case unreachable([Diagnostic])
   }
 
   let service: LockService
-  /// The hosts that the run was given with `--lost`.
+  /// The hosts passed with `--lost`.
   private let lost: [String]
 
-  /// How often numbers are chosen anew because another run was quicker.
+  /// The maximum number of attempts when concurrent runs take the chosen run number first.
   private static let attempts = 5
 
-  /// The lock on these servers, taken in the name of a run; `others` are further hosts on which the
-  /// run may do something, of which `agents` belong to the cluster.
+  /// Creates the lock for a run; `others` are the other hosts it may change, of which `agents` belong to the cluster.
   package init(
     cluster: String, servers: [HostName], agents: [HostName], others: [HostName],
     lost: [String] = [], shells: HostShells, run: RunIdentity, clock: any RunClock = SystemClock(),
@@ -35,11 +34,11 @@ package struct ClusterLock: Sendable {
     self.lost = lost
   }
 
-  /// Takes the lock, which is then renewed until it is given back.
+  /// Acquires the lock and renews it in the background until it is released.
   ///
-  /// A task that is cancelled over it leaves nothing taken.
+  /// If the task is cancelled, the copies acquired so far are released.
   ///
-  /// - Throws: an `AcquireError` when it cannot be had.
+  /// - Throws: An `AcquireError` if the lock is held or too few servers are available.
   package func acquire() async throws -> HeldLock {
     for _ in 1..<Self.attempts {
       if let held = try await attempt() { return held }
@@ -53,7 +52,7 @@ package struct ClusterLock: Sendable {
     return held
   }
 
-  /// Nil when somebody was quicker with the same number.
+  /// Tries once to acquire the lock; returns nil if another run took the run number first.
   private func attempt() async throws -> HeldLock? {
     let lockState = try await service.readState()
     let present = service.servers.filter { lockState.locks[$0] != nil }
@@ -70,7 +69,7 @@ package struct ClusterLock: Sendable {
     var claim = Claim(
       number: lockState.highest + 1, over: Array(Set(gone.map(\.run.id))).sorted())
     do {
-      // All begin with the same server, so that of many who come at once one wins, and not none.
+      // Every run tries the same server first, so that concurrent runs cannot split the copies and all fail.
       var rest = present[...]
       while claim.granted.isEmpty, claim.isUndisputed, let first = rest.popFirst() {
         try await acquire(&claim, on: [first])
@@ -91,16 +90,16 @@ package struct ClusterLock: Sendable {
 }
 
 extension ClusterLock {
-  /// How far a run has come with taking the lock.
+  /// The progress of one attempt to acquire the lock.
   private struct Claim {
     let number: Int
-    /// Runs that are known to have ended.
+    /// The IDs of runs whose processes have exited, so that their copies can be overridden.
     let over: [String]
-    /// Where it was asked for: an answer that is lost may have been a yes.
+    /// The servers that were sent a request; a server may have granted it even if the response was lost.
     var asked: [HostName] = []
-    /// When it was asked of each server that gave it.
+    /// The request time for each server that granted its copy.
     var granted: [HostName: Duration] = [:]
-    /// Where another run holds it.
+    /// Another run that holds a copy, if any.
     var holder: LockHolder?
     var isOutnumbered = false
     var faults: [Diagnostic] = []
@@ -124,9 +123,9 @@ extension ClusterLock {
     try Task.checkCancellation()
   }
 
-  /// Gives back what was taken in vain.
+  /// Releases the copies of a failed attempt; returns nil if the attempt can be retried.
   ///
-  /// - Throws: who holds the lock, or what is wrong with the servers.
+  /// - Throws: An `AcquireError` with the current holder or the servers' errors.
   private func withdraw(_ claim: Claim, _ lockState: LockState) async throws -> HeldLock? {
     await release(claim)
     if let holder = claim.holder { throw service.taken(by: holder, lockState) }

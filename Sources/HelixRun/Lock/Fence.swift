@@ -1,12 +1,13 @@
 import HelixModel
 import HelixPlan
 
-/// Fences off runs that lost the lock: every change sends its run's number, and a host that has
-/// seen a higher one refuses it.
+/// A fencing token that blocks runs that have lost the lock.
+///
+/// Every change carries its run number, and a host that has seen a higher number rejects the change.
 package struct Fence: Hashable, Sendable {
-  /// One more than any run before had.
+  /// The run number, which is one higher than that of any earlier run.
   package let number: Int
-  /// For people: who runs under it.
+  /// The owner of the run, for messages.
   let who: String
   let cluster: String
   /// The hosts of the cluster.
@@ -18,13 +19,13 @@ package struct Fence: Hashable, Sendable {
   /// The first word of the line with the number and the owner of the newer run.
   private static let mark = "helix-fence"
 
-  /// A host outside the cluster may serve several, whose numbers have nothing to do with each other.
+  /// Returns the path of the fence file; a non-member host has one per cluster, because their numbers are unrelated.
   func path(on host: HostName) -> String {
     members.contains(host)
       ? LockQuery.fence : "\(LockQuery.fence)-\(slug(cluster))-\(shortDigest(cluster))"
   }
 
-  /// The start of every script that may change the host; it exits if the host has seen a newer run.
+  /// Returns the prefix for scripts that may change the host, which exits if the host has seen a newer run.
   func prefix(on host: HostName) -> String {
     """
     \(Self.function)
@@ -35,7 +36,7 @@ package struct Fence: Hashable, Sendable {
 
   private static let function = renderScript(PackageResources.fence_sh, using: [.atomicWrite])
 
-  /// What a refusal means; nil when a command failed for a reason of its own.
+  /// Returns the diagnostic for a command that the fence rejected; nil for any other failure.
   func refusal(_ output: CommandOutput, by host: HostName) -> Diagnostic? {
     guard output.status == Self.refused,
       let line = plainLines(output.errors).last(where: { $0.hasPrefix(Self.mark) })

@@ -3,29 +3,29 @@ package import HelixPlan
 
 /// A lock that a run holds: renewed in the background until it is released or lost.
 package actor HeldLock {
-  /// What the run shows before everything it does.
+  /// The fencing token that the run sends with every change.
   package nonisolated let fence: Fence
-  /// Runs of this machine that died with the lock in their hands.
+  /// The local runs that exited without releasing the lock.
   package nonisolated let staleHolders: [LockHolder]
-  /// Why the run must not go on; nil as long as it may.
+  /// The reason the lock was lost; nil while it is held.
   package private(set) var loss: Diagnostic?
 
   private nonisolated let service: LockService
-  /// When each server was asked for what it then granted.
+  /// The request time of the last successful acquisition or renewal on each server.
   private var proven: [HostName: Duration]
-  /// Who holds a server's copy instead; nil inside when it was taken away for nobody.
+  /// The new holder of each lost copy; the value is nil if the copy was only removed.
   private var lostTo: [HostName: LockHolder?] = [:]
-  /// When the run was last seen to go on.
+  /// The last time at which this process was known to be running.
   private var lastHeartbeat: Duration
-  /// The time for which it stood still, until a renewal has made that good.
+  /// The period during which this process was suspended; cleared by the next successful renewal.
   private var pause: Range<Duration>?
   private var renewals: Task<Void, Never>?
   private var lossHandlers: [@Sendable () -> Void] = []
 
   private static let interval: Duration = .seconds(10)
-  /// A renewal counts here for less long than there: nobody else can have the lock by then.
+  /// The local validity of a renewal; shorter than the TTL, so that it ends before another run can acquire the lock.
   private static let limit: Duration = .seconds(LockService.timeToLive - 5)
-  /// A run without a sign of life for so long was asleep with its machine, or stopped.
+  /// A longer gap between heartbeats means that the machine was asleep or the process was stopped.
   private static let longestHeartbeatGap: Duration = .seconds(25)
 
   init(
@@ -39,15 +39,15 @@ package actor HeldLock {
     self.staleHolders = staleHolders.filter { seen.insert($0.run.id).inserted }
   }
 
-  /// Calls `act` as soon as the lock is lost, which may be now.
+  /// Calls `handler` when the lock is lost, or immediately if it is already lost.
   package func onLoss(_ act: @escaping @Sendable () -> Void) {
     if loss != nil { act() } else { lossHandlers.append(act) }
   }
 
-  /// Asks once more, at once, if some step was refused by a fence.
+  /// Renews the lock immediately if a fence rejected a step, to find out how the lock was lost.
   ///
-  /// The next renewal would tell why only after the run has ended. After a pause it asks who has the
-  /// lock by now.
+  /// The next scheduled renewal would come after the run has ended. If the lock was lost during a suspension, this
+  /// looks up the current holder instead.
   package func recheck(after failures: [Diagnostic]) async {
     if pause != nil, loss != nil { return await findSuccessor() }
     guard loss == nil, failures.contains(where: { $0.evidence?.status == Fence.refused }) else {
@@ -84,7 +84,7 @@ package actor HeldLock {
 }
 
 extension HeldLock {
-  /// Each server for itself: one that hangs must not hold up the others.
+  /// Renews one server's copy periodically; each server has its own task, so that a hang does not delay the others.
   private nonisolated func keepRenewing(on server: HostName) async {
     while !Task.isCancelled {
       await renew(on: server)
@@ -116,7 +116,7 @@ extension HeldLock {
     checkMajority()
   }
 
-  /// Notices when the time of a majority is over, also while servers hang and tell nothing to judge by.
+  /// Detects the expiry of the lock, even while renewals hang without a result.
   private func watchTime() async {
     while loss == nil, let end {
       let rest = max(.zero, end - service.clock.now)
@@ -125,13 +125,13 @@ extension HeldLock {
     }
   }
 
-  /// Notes that the run goes on, and whether it stood still until now.
+  /// Records a heartbeat, and detects a suspension since the previous one.
   private func recordHeartbeat(at now: Duration) {
     if now - lastHeartbeat > Self.longestHeartbeatGap { pause = lastHeartbeat..<now }
     lastHeartbeat = now
   }
 
-  /// Names the run that came while this one stood still, if there is one.
+  /// Updates `loss` with the run that acquired the lock during the suspension, if there is one.
   private func findSuccessor() async {
     let lockState = try? await withTimeout(LockService.patience, clock: service.clock) {
       [service] in
@@ -146,13 +146,13 @@ extension HeldLock {
     loss = service.lost(kept: [], to: holder, taken: others)
   }
 
-  /// When the lock is lost unless a server renews it until then; nil when no majority has it.
+  /// The time at which the lock expires unless it is renewed; nil if no majority is held.
   private var end: Duration? {
     let newest = proven.values.sorted(by: >)
     return newest.count < service.majority ? nil : newest[service.majority - 1] + Self.limit
   }
 
-  /// Whether a majority still stands behind the run.
+  /// Marks the lock as lost if the run no longer holds a majority of the copies.
   private func checkMajority() {
     guard loss == nil, !Task.isCancelled else { return }
     let now = service.clock.now

@@ -1,9 +1,9 @@
 import HelixModel
 import HelixPlan
 
-/// Messages about a lock that cannot be taken or was lost.
+/// Diagnostics for a lock that cannot be acquired or was lost.
 extension LockService {
-  /// Somebody else has it.
+  /// Returns the error for a lock that another run holds.
   func taken(by holder: LockHolder, _ lockState: LockState) -> ClusterLock.AcquireError {
     let places = servers.filter { lockState.locks[$0]?.holder?.run.id == holder.run.id }
     let place = places.isEmpty ? "" : " on \(listed(places))"
@@ -17,7 +17,7 @@ extension LockService {
           + " holder)"))
   }
 
-  /// Too few servers answer.
+  /// Returns the error for too few reachable servers.
   func unreachable(_ lockState: LockState, lost: [String] = []) -> ClusterLock.AcquireError {
     let missing = servers.filter { lockState.locks[$0] == nil }
     let errors = missing.compactMap { lockState.connectionErrors[$0] }
@@ -25,7 +25,7 @@ extension LockService {
     let silent = missing.filter { !denying.contains($0) }
     // With access to these servers, the lock would have its quorum.
     if !denying.isEmpty, servers.count - silent.count >= majority {
-      // Unknown host keys were listed with their fix.
+      // Unknown host keys have already been reported, together with their fix.
       let unreported = errors.first { $0.isAccessDenied && !$0.isReported }
       let cause =
         unreported == nil
@@ -55,7 +55,7 @@ extension LockService {
       ] + errors)
   }
 
-  /// Servers that answered failed when the lock was to be taken.
+  /// Returns the error for reachable servers on which acquiring the lock failed.
   func serversFailed(_ faults: [Diagnostic]) -> ClusterLock.AcquireError {
     .unreachable(
       [
@@ -66,7 +66,7 @@ extension LockService {
       ] + faults)
   }
 
-  /// It was held and is no more; the run may have stood still meanwhile.
+  /// Returns the diagnostic for a lost lock; `pause` is the duration of a suspension of this process.
   func lost(
     kept: [HostName], to thief: LockHolder?, taken: [HostName], after pause: Duration? = nil
   ) -> Diagnostic {
@@ -96,7 +96,7 @@ extension LockService {
       remedy: "run apply again when no other run holds the lock; to check it: helix-infra status")
   }
 
-  /// The warning for copies that may remain after the run.
+  /// Returns the warning for copies that may remain after the run.
   func notReleased(on hosts: [HostName]) -> Diagnostic {
     Diagnostic(
       "could not release the lock on cluster \(cluster)",

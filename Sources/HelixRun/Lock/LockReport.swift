@@ -3,32 +3,32 @@ package import HelixPlan
 
 /// The state of a cluster's lock on its servers, for `unlock`.
 package struct LockReport: Sendable {
-  /// What is known of a server's copy.
+  /// The result of querying a server's copy of the lock.
   package enum Answer: Sendable {
     case seen(ServerLock)
     case silent(Diagnostic)
   }
 
-  /// In the inventory's order.
+  /// The result for each server, in inventory order.
   package let servers: [(host: HostName, answer: Answer)]
-  /// How many servers make a majority.
+  /// The number of servers that form a majority.
   package let majority: Int
   let highest: Int
 
   /// Whether too few servers answered to know who holds the lock.
   package var isMajorityUnreachable: Bool { servers.count - connectionErrors.count < majority }
 
-  /// Why servers did not answer.
+  /// The errors of the unreachable servers.
   package var connectionErrors: [Diagnostic] {
     servers.compactMap { if case .silent(let why) = $0.answer { why } else { nil } }
   }
 
-  /// Who holds a copy, alive or not.
+  /// The holders of all copies, whether active or not.
   package var holders: [LockHolder] {
     servers.compactMap { if case .seen(let lock) = $0.answer { lock.holder } else { nil } }
   }
 
-  /// A run that may well be at work.
+  /// A holder that may still be running, if there is one.
   package var living: LockHolder? {
     servers.lazy.compactMap { if case .seen(let lock) = $0.answer { lock } else { nil } }
       .first { $0.isAlive }?.holder
@@ -36,22 +36,22 @@ package struct LockReport: Sendable {
 }
 
 extension LockHolder {
-  /// Whether its process ran on this machine and has surely ended.
+  /// Whether the holder was a local process that is known to have exited.
   package var isGone: Bool { run.isGone }
 }
 
 extension RunIdentity {
-  /// Whether its process ran on this machine and has surely ended.
+  /// Whether the run was a local process that is known to have exited.
   package var isGone: Bool { LocalProcess.isGone(pid, mark: process) }
 }
 
 extension ServerLock {
-  /// Whether its holder may well be at work.
+  /// Whether the copy is unexpired and its holder may still be running.
   package var isAlive: Bool { state == .live && holder?.isGone == false }
 }
 
 extension ClusterLock {
-  /// Asks every server about its copy; changes nothing.
+  /// Reads every server's copy of the lock without changing it.
   ///
   /// - Throws: `CancellationError` only.
   package func report() async throws -> LockReport {
@@ -66,10 +66,9 @@ extension ClusterLock {
     return LockReport(servers: servers, majority: service.majority, highest: lockState.highest)
   }
 
-  /// Takes the copies away from whoever had them when they were looked at, and shuts out every number
-  /// that there was: on the servers, and on all other hosts that answer.
+  /// Removes the copies of the holders in `report`, and fences off all earlier runs on every reachable host.
   ///
-  /// - Returns: where it was done; and what went wrong on servers.
+  /// - Returns: The servers on which the lock was removed, and any errors.
   package func remove(_ report: LockReport) async -> (done: [HostName], faults: [Diagnostic]) {
     let number = report.highest + 1
     let outcomes = await withTaskGroup(of: HostAnswer<Diagnostic?>.self) { group in
@@ -103,7 +102,7 @@ extension ClusterLock {
     }
   }
 
-  /// The next run shows its number there anyway; until then the old one is to be kept out.
+  /// Raises a host's fence, to block the old run until the next run sends its own number.
   private func shutOut(_ number: Int, on host: HostName) async -> Diagnostic? {
     let fence = service.fence(number).prefix(on: host)
     do {

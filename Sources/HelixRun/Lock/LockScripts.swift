@@ -6,7 +6,7 @@ enum LockScripts {
   private static let library = ScriptLibrary(
     "lock-change.sh", PackageResources.lock_change_sh, using: [LockQuery.library(), .atomicWrite])
 
-  /// Takes a copy that is free, expired, or held by a run in `over`.
+  /// Acquires a copy that is free, expired, or held by a run in `overriding`.
   static func take(number: Int, run: RunIdentity, over: [String]) -> String {
     renderScript(
       PackageResources.lock_take_sh,

@@ -6,7 +6,7 @@ struct LockService: Sendable {
   let cluster: String
   /// All servers of the cluster, in the inventory's order.
   let servers: [HostName]
-  /// Other hosts whose fence counts when a number is chosen.
+  /// The other hosts, whose fence numbers are also considered when choosing a run number.
   let others: [HostName]
   let members: Set<HostName>
   let shells: HostShells
@@ -14,14 +14,14 @@ struct LockService: Sendable {
   let clock: any RunClock
   let warn: @Sendable (Diagnostic) -> Void
 
-  /// Seconds after a renewal for which a server believes in its holder.
+  /// The time in seconds for which a copy stays valid after a renewal.
   static let timeToLive = 60
-  /// What a script may take; it waits at most half of this for another one to end.
+  /// The timeout of a lock script, which spends at most half of it waiting for a concurrent script.
   static let patience: Duration = .seconds(10)
-  /// How long hosts are waited for once enough servers have answered.
+  /// The time to wait for the remaining hosts after a majority of the servers has responded.
   private static let grace: Duration = .seconds(3)
 
-  /// How many servers it takes.
+  /// The number of servers required to hold the lock.
   var majority: Int { servers.count / 2 + 1 }
 
   func fence(_ number: Int) -> Fence {
@@ -53,7 +53,7 @@ struct LockService: Sendable {
     }
   }
 
-  /// Asks many at once.
+  /// Runs a lock script on the hosts in parallel.
   func askAll(
     _ hosts: [HostName], _ script: String
   ) async -> [HostName: Result<ServerLock, any Error>] {
@@ -84,7 +84,7 @@ struct LockState: Sendable {
   fileprivate(set) var locks: [HostName: ServerLock] = [:]
   fileprivate(set) var connectionErrors: [HostName: Diagnostic] = [:]
 
-  /// The highest number that any of them knows.
+  /// The highest run number that any host has seen.
   var highest: Int { locks.values.map(\.highest).max() ?? 0 }
 }
 
@@ -95,10 +95,10 @@ extension LockService {
     case timeIsUp
   }
 
-  /// Looks at every server's copy, and at the numbers that other hosts know.
+  /// Reads every server's copy of the lock, and the fence numbers of the other hosts.
   ///
-  /// Whoever is slow is not waited for once a majority has answered: the connection is made all the
-  /// same, and is there for what comes next.
+  /// Unless `waitingForAll` is set, slow hosts get only a grace period once a majority has responded. They keep
+  /// connecting in the background, so that later commands can use the connections.
   ///
   /// - Throws: `CancellationError` only.
   func readState(waitingForAll: Bool = false) async throws -> LockState {

@@ -3,7 +3,7 @@ import HelixModel
 package import HelixPlan
 
 extension RunIdentity {
-  /// This process, at a command of the operator's.
+  /// Returns a new identity for this process, which is running `command`.
   package static func here(_ command: String) -> RunIdentity {
     let now = UTCTime(milliseconds: SystemClock().wallTime)
     return RunIdentity(
@@ -13,9 +13,9 @@ extension RunIdentity {
   }
 }
 
-/// Checks whether a process on this machine has ended.
+/// Checks whether a process on this machine has exited.
 enum LocalProcess {
-  /// Boot, name space and moment of birth of a living process; nil when it cannot be told.
+  /// Returns the boot ID, PID namespace and start time of a running process; nil if any is unavailable.
   static func mark(of pid: pid_t) -> String? {
     guard let boot = firstLine(of: HostPaths.bootID), let space, let birth = birth(of: pid) else {
       return nil
@@ -23,9 +23,9 @@ enum LocalProcess {
     return "\(boot) \(space) \(birth)"
   }
 
-  /// Whether a process that had such a mark has surely ended.
+  /// Returns whether the process with this PID and signature is known to have exited.
   ///
-  /// A process of another machine, boot or container may well live: nobody here can tell.
+  /// Returns false for a process from another machine, boot or container, whose state cannot be checked.
   static func isGone(_ pid: Int, mark: String) -> Bool {
     let words = mark.split(separator: " ").map(String.init)
     guard words.count == 3, let pid = pid_t(exactly: pid), pid > 0,
@@ -36,14 +36,14 @@ enum LocalProcess {
     return birth != words[2]
   }
 
-  /// Containers have the machine's boot and numbers of their own.
+  /// The PID namespace; containers share the machine's boot ID but have their own PIDs.
   private static var space: String? {
     var text = [UInt8](repeating: 0, count: 128)
     let count = readlink("/proc/self/ns/pid", &text, text.count)
     return count > 0 ? String(decoding: text.prefix(count), as: UTF8.self) : nil
   }
 
-  /// Field 22 of `stat`; the name in field 2 may hold anything, also brackets.
+  /// Returns the start time from field 22 of `stat`; the name in field 2 may contain any character, even parentheses.
   private static func birth(of pid: pid_t) -> String? {
     guard let line = firstLine(of: "/proc/\(pid)/stat"), let name = line.lastIndex(of: ")") else {
       return nil
@@ -58,7 +58,7 @@ enum LocalProcess {
   }
 }
 
-/// The name of this machine, as it calls itself.
+/// Returns the host name of this machine.
 func hostName() -> String {
   var name = [CChar](repeating: 0, count: 256)
   guard gethostname(&name, name.count - 1) == 0 else { return "unknown" }
@@ -67,7 +67,7 @@ func hostName() -> String {
   }
 }
 
-/// The name of the user; with sudo, the one who ran it.
+/// Returns the name of the current user, or of the invoking user under sudo.
 private func userName() -> String {
   if let name = getenv("SUDO_USER").map({ String(cString: $0) }), !name.isEmpty { return name }
   if let entry = getpwuid(getuid()), let name = entry.pointee.pw_name {

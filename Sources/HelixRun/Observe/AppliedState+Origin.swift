@@ -3,7 +3,7 @@ package import HelixPlan
 
 /// Decides whether a difference comes from the user's files or from the host.
 extension AppliedState {
-  /// Sets the origin of the changes of a plan, except for some resource types; `sources` is the digest of all files.
+  /// Sets the origin of each change, except for the given resource types; `sources` is the digest of all source files.
   package func attribute(_ plan: inout Plan, sources: String, except types: Set<String>) {
     let steps = plan.stepsByID
     var changedInFiles: Set<ResourceAddress> = []
@@ -22,7 +22,7 @@ extension AppliedState {
     }
   }
 
-  /// Whether a new value of a secret could explain a field; the records have the names of secrets, not their values.
+  /// Returns whether a rotated secret could explain a changed field; records cover secret names, not values.
   private static func mayBeRotation(_ change: Change, _ steps: [StepID: Step]) -> Bool {
     let instructions = change.steps.flatMap { steps[$0]?.instructions ?? [] }
     guard change.action == .update,
@@ -33,7 +33,7 @@ extension AppliedState {
       if let before = field.before {
         return before.contains("‹") || field.name == FieldChange.fingerprint
       }
-      // A Secret lacks such a key, whereas the values in a file were not read.
+      // No old value means a missing key in a Kubernetes Secret, but for a file only that the value was not read.
       guard case .write = writing else { return false }
       return true
     }
@@ -49,7 +49,7 @@ extension AppliedState {
       && removed.count == lines.count(where: { $0.hasPrefix("+") })
   }
 
-  /// Returns the host only if the desired state is the one that was applied; nil if the origin is unknown.
+  /// Returns the origin of a change, or nil if unknown; `.host` means that the desired state has not changed.
   private func origin(
     of change: Change, _ steps: [StepID: Step], sources: String
   ) -> Change.Origin? {

@@ -2,15 +2,14 @@ import Glibc
 package import HelixModel
 package import HelixPlan
 
-/// What runs have applied, as the hosts remember it: it tells whether a difference came from the files or
-/// from the host.
+/// The last applied state as recorded on the hosts, which distinguishes edits of the source files from drift.
 ///
-/// A host records the digest of all files and the build of helix-infra of the last run that left nothing to do,
-/// and the digest of each field that a run has changed.
+/// A host records a digest of each field that a run has changed. After a run that leaves no pending changes, it also
+/// records the digest of all source files and the build of helix-infra.
 package struct AppliedState: Sendable {
   private static let path = "\(HostPaths.state)/applied"
   static let sources = "sources"
-  /// Present after a command that made the host differ from the files on purpose, until a run has repaired it.
+  /// The key that marks intentional drift, such as after a restore, until a run repairs the host.
   static let unsettled = "unsettled"
   static let buildKey = "build"
 
@@ -20,11 +19,11 @@ package struct AppliedState: Sendable {
     return stat("/proc/self/exe", &status) == 0 ? "\(status.st_size)" : "unknown"
   }()
 
-  /// Digests by what they are of.
+  /// The recorded digests, by host and key.
   package private(set) var known: [HostName: [String: String]] = [:]
   /// The hosts on which the login user cannot become root, and so cannot store the state.
   private var withoutRoot: Set<HostName> = []
-  /// Scripts that write records of features which hosts lack; they are not part of the plan.
+  /// Scripts that write the feature records missing on each host; they are not part of the plan.
   package var missingRecords: [HostName: String] = [:]
 
   package static let request = FactRequest(
@@ -47,7 +46,7 @@ package struct AppliedState: Sendable {
     change.address.host ?? change.steps.first.flatMap { steps[$0]?.host }
   }
 
-  /// Returns the digests of the desired fields; a field with a diff has that of all content that the change writes.
+  /// Returns the digest of each desired field; a field with a diff uses all the content that the change writes.
   static func fields(of change: Change, _ steps: [StepID: Step]) -> [String: String] {
     let written = change.steps.flatMap { steps[$0]?.instructions ?? [] }
       .compactMap { $0.content?.shown }.joined()
@@ -119,7 +118,7 @@ extension AppliedState {
     return records
   }
 
-  /// Writes the records that have changed; a failure is ignored, because it only costs the next plan its labels.
+  /// Writes the records that have changed; ignores failures, which only leave the next plan without origin labels.
   package func store(
     _ records: [HostName: [String: String]], _ shells: HostShells, fence: Fence?
   ) async {

@@ -1,21 +1,21 @@
 package import HelixModel
 package import HelixPlan
 
-/// All queries to one host as one POSIX-sh script, and the parser of its output.
+/// A POSIX shell script that gathers all facts of one host, and the parser of its output.
 ///
-/// Every answer stands between two lines that begin with a nonce, so that neither a login's noise
-/// nor an answer that looks like a frame can be taken for one. A fact runs in a subshell, quoted as
-/// one word: what it breaks, even its own syntax, breaks for itself alone.
+/// Each fact's output is framed by lines that start with a nonce, so login banners and lookalike output cannot be
+/// mistaken for a frame. Each fact is quoted as one word and runs in a subshell, so even a syntax error does not
+/// affect other facts.
 package struct ObservationScript: Sendable {
-  /// As they are answered.
+  /// The requests, in the order of their output.
   package let requests: [FactRequest]
   let nonce: String
   let limit: Int
 
-  /// The questions in order, framed with `nonce`: letters and digits that nobody can guess.
+  /// Creates the script; `nonce` is an unpredictable alphanumeric string that frames the output.
   ///
-  /// All answers together may have `limit` bytes: the nodes of a cluster of some hundred hosts fit,
-  /// and a fact that prints without end is stopped.
+  /// `limit` caps the total output in bytes, which stops a fact with endless output. The default fits the node list of
+  /// a cluster with several hundred hosts.
   package init(_ requests: [FactRequest], nonce: String, limit: Int = 4 * 1024 * 1024) {
     let single = requests.filter { $0.together == nil }
     self.requests =
@@ -25,10 +25,10 @@ package struct ObservationScript: Sendable {
     self.limit = limit
   }
 
-  /// The script with the fingerprint key on its first line, to be sent on standard input only.
+  /// Returns the script, which must be sent only on stdin because its first line contains the fingerprint key.
   ///
-  /// It also tells the host what time it is here (`now`, in seconds since 1970), so that hosts asked
-  /// one after the other can be compared by their distance from it.
+  /// `now` is the controller's time in seconds since 1970. Hosts that are queried at different times can be compared
+  /// by their clock offset from it.
   package func text(key: SecretValue, now: Int64) -> SecretValue {
     let keyWord = shellQuoted(String(decoding: key.reveal(), as: UTF8.self))
     let script =
@@ -39,14 +39,14 @@ package struct ObservationScript: Sendable {
         "\(FactPrelude.nowVariable)=\(now)",
         ShellScript.environment, FactPrelude.script, framing, "{",
       ] + singleFacts + combinedFacts + [
-        // Said only when the first line arrived: start-up files of a shell may read it away, and
-        // every fingerprint would be made without the key.
+        // This marker proves that the first line arrived. A shell start-up file may consume that line, and every
+        // fingerprint would then be computed without the key.
         "printf '\\n%s done\\n' \"${helix_whole-}\"", "} | head -c \(limit)", "",
       ]
     return SecretValue(script.joined(separator: "\n"))
   }
 
-  /// The calls of the facts that have their own command; those with the same setup share a subshell.
+  /// The script lines for facts that have their own command; facts with the same setup share a subshell.
   private var singleFacts: [String] {
     let single = requests.enumerated().filter { $0.element.together == nil }
     return single.map(\.element.setup).uniqued().flatMap { setup in
@@ -63,7 +63,7 @@ package struct ObservationScript: Sendable {
     pieces.reduce(script) { $0.replacing("\($1)\n", with: "") }
   }
 
-  /// The calls of the programs that answer several facts each.
+  /// The script lines for programs that gather several facts each.
   private var combinedFacts: [String] {
     var lines: [String: [String]] = [:]
     for (index, request) in requests.enumerated() {
@@ -83,9 +83,9 @@ package struct ObservationScript: Sendable {
 }
 
 extension ObservationScript {
-  /// The answers in what the script printed.
+  /// Parses the facts from the script's output.
   ///
-  /// - Throws: a `Diagnostic` without a place when the last frame is missing.
+  /// - Throws: A `Diagnostic` without a location if the last frame is missing.
   package func answers(in output: String) throws(Diagnostic) -> [FactID: FactAnswer] {
     let frames = Frames(output, nonce: nonce)
     if frames.words.contains("has no sha256sum") { throw toolMissing }
@@ -137,18 +137,18 @@ extension ObservationScript {
 }
 
 extension FactRequest {
-  /// Whether it takes checksums of files that a plan may write.
+  /// Whether the request computes checksums of files that a plan may write.
   ///
-  /// What `helix-infra facts` asks does not, and is answered without sha256sum, too.
+  /// The requests of `helix-infra facts` do not, so they also work without sha256sum.
   package var comparesFiles: Bool {
     command.contains("sha256sum <\"") || command.contains("helix_fingerprint <")
   }
 }
 
-/// The answers that stand between lines with the nonce, by their numbers.
+/// The output of each fact, parsed from between the nonce lines and keyed by request index.
 private struct Frames {
   private(set) var answers: [Int: FactAnswer] = [:]
-  /// What else the script said in such lines.
+  /// The content of the other nonce lines, such as `done`.
   private(set) var words: Set<String> = []
 
   init(_ output: String, nonce: String) {

@@ -3,9 +3,9 @@ package import HelixPlan
 
 /// Reads the facts of all hosts in parallel, with one command for each user.
 ///
-/// The SSH layer limits how many logins there are at a time.
+/// The SSH layer limits the number of concurrent logins.
 package struct Observer: Sendable {
-  /// A check of Ansible goes through all tasks on all hosts.
+  /// The timeout for Ansible's check mode, which runs all tasks on all hosts.
   private static let checkTimeout: Duration = .seconds(6 * 3600)
 
   private let shells: HostShells
@@ -15,8 +15,7 @@ package struct Observer: Sendable {
   private let nonce: @Sendable () -> String
   private let events: any EventSink
 
-  /// An observer that gives each host `timeout` for all its answers and frames them with a new
-  /// `nonce`; `key` is the fingerprint key, as `Fingerprinter` holds it.
+  /// Creates an observer; `timeout` applies per host, `nonce` generates frame markers, and `key` is the fingerprint key.
   package init(
     shells: HostShells, key: SecretValue, timeout: Duration = .seconds(120),
     clock: any RunClock = SystemClock(), nonce: @escaping @Sendable () -> String = randomNonce,
@@ -30,7 +29,7 @@ package struct Observer: Sendable {
     self.events = events
   }
 
-  /// Every host's answers; a host that cannot be asked says why.
+  /// Returns the facts of every host, or the error for a host that is unreachable.
   ///
   /// - Throws: `CancellationError` only.
   package func observe(_ questions: [HostName: [FactRequest]]) async throws -> Observation {
@@ -107,7 +106,7 @@ extension Observer {
     }
   }
 
-  /// What the shell itself complained about says more than that its answers break off.
+  /// Adds the shell's stderr to a diagnostic, because it usually explains why the output is incomplete.
   private func explained(_ diagnostic: Diagnostic, by output: CommandOutput) -> Diagnostic {
     let complaints = plainLines(output.withoutPartialLines.errors)
     var explained = diagnostic

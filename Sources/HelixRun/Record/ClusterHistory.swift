@@ -13,7 +13,7 @@ package struct ClusterHistory: Sendable {
 
   /// Each line has the ID of a run, a space, and its summary as JSON.
   private static let path: String = "\(HostPaths.state)/history"
-  /// With `mostBytes` for each, they stay below the 4 MiB of output that a connection keeps.
+  /// The maximum number of summaries; at `mostBytes` each, they fit in a connection's 4 MiB output limit.
   static let mostRuns: Int = 200
   static let mostBytes: Int = 16_384
 

@@ -18,18 +18,18 @@ package enum Event: Hashable, Sendable {
 }
 
 extension Event {
-  /// Whether it belongs into records and on lines for machines.
+  /// Whether the event is written to run records and machine-readable output.
   package var isRecorded: Bool {
     if case .uploading(let uploading) = self { uploading.isMilestone } else { true }
   }
 }
 
-/// Takes events in the order in which they happen; whoever reports waits until it was taken.
+/// A receiver of events, in order; `report` returns after the event has been handled.
 package protocol EventSink: Sendable {
   func report(_ event: Event) async
 }
 
-/// Hands each event to several sinks, one after the other.
+/// Forwards each event to several sinks in sequence.
 package struct MultiplexEventSink: EventSink {
   private let sinks: [any EventSink]
 
@@ -41,34 +41,34 @@ package struct MultiplexEventSink: EventSink {
 }
 
 extension Event {
-  /// A host is being asked for its facts.
+  /// Fact gathering has started on a host.
   package struct HostAsked: Hashable, Sendable, Codable {
     package var host: HostName
     package var facts: Int
   }
 
-  /// A host gave all its answers.
+  /// A host returned all its facts.
   package struct HostAnswered: Hashable, Sendable, Codable {
     package var host: HostName
     package var seconds: Double
   }
 
-  /// A host could not be asked.
+  /// Fact gathering failed on a host.
   package struct HostSilent: Hashable, Sendable, Codable {
     package var host: HostName
     package var diagnostic: Diagnostic
   }
 
-  /// The plan in numbers, at the beginning of applying it.
+  /// A summary of the plan, reported when the run starts.
   package struct RunStarted: Hashable, Sendable, Codable {
     /// Pending changes by action.
     package var changes: [String: Int]
     package var steps: Int
     package var parallelism: Int
-    /// What the operator gave, and who and where that was; nil in records of older releases.
+    /// The command that was run; this and `user` are nil in older records.
     package var command: String?
     package var user: String?
-    /// The hosts with changes; the cluster is one.
+    /// The hosts with changes; the cluster scope counts as a host.
     package var hosts: [String]?
     /// The name of the cluster; nil without one, and in older records.
     package var cluster: String?
@@ -80,21 +80,21 @@ extension Event {
   package struct Voters: Hashable, Sendable, Codable {
     /// The members that are healthy, and that no running step can stop.
     package var healthy: Int
-    /// The other members that were healthy when a running step began that can stop them.
+    /// The members that a running step can stop, and that were healthy when the step started.
     package var changing: Int
     package var total: Int
 
     package var majority: Int { total / 2 + 1 }
   }
 
-  /// A step could begin but for the votes that it may cost; told again when the reason is another.
+  /// A ready step is waiting for etcd quorum; reported again whenever the reason changes.
   package struct StepWaiting: Hashable, Sendable, Codable {
     package var step: StepID
     package var title: String
     package var host: HostName?
-    /// What it waits for: the arithmetic, or a step that must end first.
+    /// The reason for the wait: too few healthy members, or a step that must finish first.
     package var words: String
-    /// The steps that it depends on or runs after; nil in older records.
+    /// The steps that this step depends on or runs after; nil in older records.
     package var after: [StepID]?
     package var voters: Voters?
   }
@@ -103,10 +103,10 @@ extension Event {
     package var step: StepID
     package var title: String
     package var host: HostName?
-    /// The steps that it depends on or runs after; nil in older records.
+    /// The steps that this step depends on or runs after; nil in older records.
     package var after: [StepID]?
     package var spends: QuorumCost?
-    /// The seconds for which it watches a canary.
+    /// The duration of the step's canary watch in seconds.
     package var watch: Int?
     /// Nil before the first quorum check of a run.
     package var voters: Voters?
@@ -114,31 +114,31 @@ extension Event {
 
   package struct InstructionStarted: Hashable, Sendable, Codable {
     package var step: StepID
-    /// From 1 on.
+    /// The 1-based position of the instruction in its step.
     package var number: Int
     package var of: Int
-    /// What it does, in words.
+    /// A description of the instruction.
     package var words: String
   }
 
-  /// Something worth knowing about a step under way.
+  /// A progress message from a running step.
   package struct Note: Hashable, Sendable, Codable {
     package var step: StepID
     package var text: String
-    /// True if it only reports what the step is doing now, so that a later note replaces it.
+    /// True for a transient status message, which the next note replaces.
     package var isStatus: Bool?
   }
 
-  /// A file is on its way to a step's host.
+  /// The progress of a file upload to a step's host.
   package struct Uploading: Hashable, Sendable, Codable {
     package var step: StepID
     package var file: String
-    /// Bytes of the file; as many as `total` once the host has found it right.
+    /// The number of bytes sent; equals `total` once the host has verified the file.
     package var sent: Int
     package var total: Int
-    /// Another tenth is there.
+    /// Whether the upload has reached the next multiple of 10%.
     ///
-    /// Records keep no more than that; a screen shows each percent.
+    /// Run records store only milestones, while the terminal shows every percent.
     package var isMilestone = true
 
     private enum CodingKeys: CodingKey { case step, file, sent, total }
@@ -153,21 +153,21 @@ extension Event {
     package var voters: Voters?
   }
 
-  /// Somebody asked to stop: no step begins any more, these still run.
+  /// The user requested a stop, so no further steps start.
   package struct RunStopping: Hashable, Sendable, Codable {
     package var running: [StepID]
-    /// Whether the running steps were told to end at once.
+    /// Whether the running steps are interrupted instead of being allowed to finish.
     package var atOnce: Bool
   }
 
   package struct RunEnded: Hashable, Sendable, Codable {
     package var verdict: RunSummary.Verdict
-    /// Steps by the word of their outcome.
+    /// The number of steps by outcome name.
     package var steps: [String: Int]
     package var seconds: Double
-    /// Hosts on which something was left for a later run; nil where there are none.
+    /// The hosts with deferred changes; nil if there are none.
     package var leftOut: [LeftOut]?
-    /// Hosts that have taken a change back; nil where there are none.
+    /// The hosts on which a change was rolled back; nil if there are none.
     package var rolledBackHosts: [HostName]?
     /// True if only a phase of the command has ended; otherwise nil.
     package var isPhase: Bool?

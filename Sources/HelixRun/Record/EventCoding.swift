@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-// An event is one flat object: its word under "event", beside the payload's own keys.
+// An event is encoded as one flat object: the payload's keys, plus the event name under "event".
 extension Event: Codable {
   private enum Key: String, CodingKey { case event }
 
@@ -100,12 +100,12 @@ extension Event.StepEnded: Codable {
   }
 }
 
-/// A moment in UTC, split as the Gregorian calendar splits it.
+/// A UTC date and time in the Gregorian calendar.
 package struct UTCTime: Sendable {
   private let date: CalendarDate
   private let hour, minute, second, millisecond: Int
 
-  /// - Parameter milliseconds: since 1970.
+  /// Creates a time from milliseconds since 1970.
   package init(milliseconds: Int64) {
     let perDay = 86_400_000
     let inDay = (Int(milliseconds) % perDay + perDay) % perDay
@@ -116,7 +116,7 @@ package struct UTCTime: Sendable {
     millisecond = inDay % 1000
   }
 
-  /// Returns the milliseconds since 1970 of a time as `text` writes it; nil for any other text.
+  /// Parses a time in the format of `text` into milliseconds since 1970; nil if the format differs.
   package static func milliseconds(of text: String) -> Int? {
     let fields = text.utf8.split { "-T:.Z".utf8.contains($0) }
     let numbers = fields.compactMap { $0.count <= 4 ? Int(String(Substring($0))) : nil }
@@ -125,13 +125,13 @@ package struct UTCTime: Sendable {
     return (((days * 24 + numbers[3]) * 60 + numbers[4]) * 60 + numbers[5]) * 1000 + numbers[6]
   }
 
-  /// `2026-11-21T05:45:32.120Z`.
+  /// The time in ISO 8601 format, such as `2026-11-21T05:45:32.120Z`.
   package var text: String {
     "\(padded(date.year, 4))-\(padded(date.month))-\(padded(date.day))T"
       + "\(padded(hour)):\(padded(minute)):\(padded(second)).\(padded(millisecond, 3))Z"
   }
 
-  /// `20261121T054532Z`, for names of files: sorted by name they are sorted by time.
+  /// The time in a format for file names that sorts chronologically, such as `20261121T054532Z`.
   package var compact: String {
     "\(padded(date.year, 4))\(padded(date.month))\(padded(date.day))T"
       + "\(padded(hour))\(padded(minute))\(padded(second))Z"

@@ -5,28 +5,28 @@ import HelixSystem
 
 /// The records of earlier runs.
 package enum RunHistory {
-  /// A record by its name, before anything in it was read.
+  /// A run record, described only by its file name.
   package struct Entry: Hashable, Sendable {
     package let path: String
-    /// As in the file's name: `20261121T054532Z`.
+    /// The start time from the file name, such as `20261121T054532Z`.
     package let started: String
     package let pid: Int
 
-    /// The file's name without its ending.
+    /// The file name without its extension.
     fileprivate var name: String { "\(started)-\(pid)" }
   }
 
-  /// What a record says.
+  /// The parsed contents of a run record.
   package struct Reading: Sendable {
     package let lines: [RunRecord.Line]
-    /// Whether the last line breaks off: the run was killed while it wrote.
+    /// Whether the last line is truncated because the run was killed while writing it.
     package let isCut: Bool
 
     /// Whether the run has recorded its result.
     package var isComplete: Bool { RunExcerpt(started: "", events: lines.map(\.event)).end != nil }
   }
 
-  /// All records of a folder's `runs`, oldest first; other files are passed over.
+  /// Returns the records in the `runs` subdirectory, oldest first, ignoring other files.
   package static func list(in folder: String = StateFolder.path) -> [Entry] {
     let runs = "\(folder)/runs"
     return LocalFile.names(in: runs).sorted().compactMap { name in
@@ -37,12 +37,12 @@ package enum RunHistory {
     }
   }
 
-  /// The name for the newest record.
+  /// The alias for the newest record.
   package static let last = "last"
 
   /// Returns a record by its path, the name of its file, the start time of its run, or `last`.
   ///
-  /// - Throws: a `Diagnostic` when there is none, or more than one.
+  /// - Throws: A `Diagnostic` unless exactly one record matches.
   package static func find(
     _ text: String, in folder: String = StateFolder.path
   ) throws(Diagnostic) -> Entry {
@@ -72,7 +72,7 @@ package enum RunHistory {
     return entries.first { $0.path == text } ?? Entry(path: text, started: "", pid: 0)
   }
 
-  /// The records of the runs that are applying now.
+  /// Returns the records of the runs that are in progress.
   package static func running(in folder: String = StateFolder.path) -> [Entry] {
     list(in: folder).filter { entry in
       let descriptor = open(entry.path, O_RDONLY | O_CLOEXEC)
@@ -82,7 +82,9 @@ package enum RunHistory {
     }
   }
 
-  /// - Throws: a `Diagnostic` when there is no such record, or a line in its middle is none.
+  /// Parses a run record.
+  ///
+  /// - Throws: A `Diagnostic` if the record does not exist or a complete line is invalid.
   package static func read(_ path: String) throws(Diagnostic) -> Reading {
     guard let bytes = try contents(of: path) else {
       throw Diagnostic("run record \"\(path)\" does not exist")
@@ -123,9 +125,9 @@ package enum RunHistory {
   }
 }
 
-/// The local state folder; nothing in it is needed to continue after a crash.
+/// The local state directory; resuming after a crash does not depend on it.
 package enum StateFolder {
-  /// Under the working folder.
+  /// The path relative to the working directory.
   package static let path = ".helix-infra"
 
   /// Creates the state directory, and makes git ignore it.
@@ -138,7 +140,7 @@ package enum StateFolder {
     }
   }
 
-  /// Makes a folder that only its owner may read, with the folders above it.
+  /// Creates a directory that only its owner can read, including missing parents.
   static func make(_ path: String) throws(Diagnostic) {
     do {
       try LocalFile.createFolder(path)

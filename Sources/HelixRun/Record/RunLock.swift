@@ -3,30 +3,30 @@ import Glibc
 package import HelixModel
 import HelixSystem
 
-/// Keeps two runs in one folder from applying to the same cluster at the same time.
+/// A local lock that prevents concurrent runs against the same cluster from one directory.
 ///
-/// The kernel gives the lock back when its holder dies, however it dies.
+/// The kernel releases the lock when its holder exits, even after a crash.
 package enum RunLock {
-  /// Who holds a lock, as written inside it for the next who asks.
+  /// The lock holder, stored in the lock file so that other runs can report it.
   package struct Holder: Hashable, Sendable, Codable {
     package var pid: Int
     package var host: String
-    /// UTC, as `UTCTime.text` writes it.
+    /// The start time in the format of `UTCTime.text`.
     package var started: String
   }
 
   /// Another run holds the lock.
   package struct Taken: Error {
-    /// Nil when the holder had not yet written who it is.
+    /// Nil if the holder has not written its identity yet.
     package let holder: Holder?
     package let diagnostic: Diagnostic
   }
 
   private static let file = "lock"
 
-  /// Does work while holding a folder's lock for a cluster, or for what belongs to none.
+  /// Runs `work` while holding the directory's lock for `cluster`; runs without a cluster share one lock.
   ///
-  /// - Throws: `Taken`, a `Diagnostic` when the lock cannot be made, or what the work throws.
+  /// - Throws: `Taken`, a `Diagnostic` if the lock file cannot be created, or the error from `work`.
   package static func held<Value>(
     for cluster: String? = nil, in folder: String = StateFolder.path,
     clock: any RunClock = SystemClock(),

@@ -21,7 +21,7 @@ package struct RunOverview: Hashable, Sendable, Codable {
     package var resource: String
     /// The changed settings or the names of the changed fields; may be empty.
     package var detail: String
-    /// The first of `hostCount` hosts.
+    /// The first few hosts; `hostCount` is the total.
     package var hosts: [String]
     package var hostCount: Int
 
@@ -40,7 +40,7 @@ package struct RunOverview: Hashable, Sendable, Codable {
   /// The playbooks and the options that select the work; empty if there are none.
   package var arguments: String
   package var git: Revision?
-  /// The first of `changeCount` changes.
+  /// The first changes; `changeCount` is the total.
   package var changes: [Item]
   package var changeCount: Int
 
@@ -54,7 +54,7 @@ package struct RunOverview: Hashable, Sendable, Codable {
   /// Adds the changes of a later phase of the same command.
   mutating func append(_ phase: RunOverview) {
     changes = Array((changes + phase.changes).prefix(Self.mostChanges))
-    // An edited record may have any number.
+    // Use wrapping addition, because the count in an edited record could overflow.
     changeCount &+= phase.changeCount
   }
 }

@@ -4,24 +4,24 @@ import Glibc
 package import HelixModel
 import HelixSystem
 
-/// The record of one run: a line of JSON for each event, on the disk before the run goes on.
+/// The log of one run: one JSON line per event, flushed to disk before the run continues.
 package actor RunRecord: EventSink {
-  /// Rises when a line changes in a way that older readers would misread.
+  /// The format version; increment it for changes that older readers would misinterpret.
   package static let currentVersion = 1
 
   /// One line of the record.
   package struct Line: Hashable, Sendable {
     package let version: Int
-    /// UTC, as `UTCTime.text` writes it.
+    /// The time of the event in the format of `UTCTime.text`.
     package let time: String
     package let event: Event
   }
 
   package nonisolated let path: String
-  /// Distinguishes the run from those of all operators.
+  /// An ID that is unique across the runs of all operators.
   package nonisolated let id: String = randomNonce()
   package private(set) var excerpt: RunExcerpt
-  /// The first thing that went wrong with writing; the run itself does not stop for it.
+  /// The first write error; write errors do not stop the run.
   package private(set) var failure: Diagnostic?
   /// The paths of the inventories whose servers have a summary of the run.
   package private(set) var sharedInventories: Set<String> = []
@@ -37,9 +37,9 @@ package actor RunRecord: EventSink {
     queue.asUnownedSerialExecutor()
   }
 
-  /// Creates a record in a directory's `runs`; a record with phases has no result until `endPhases`.
+  /// Creates a record in the `runs` subdirectory; a record with phases has no result until `endPhases`.
   ///
-  /// - Throws: a `Diagnostic` when the file cannot be made; a run without a record must not begin.
+  /// - Throws: A `Diagnostic` if the file cannot be created; a run must not start without a record.
   package init(
     in folder: String = StateFolder.path, hasPhases: Bool = false,
     clock: any RunClock = SystemClock()
@@ -66,7 +66,7 @@ package actor RunRecord: EventSink {
   }
 
   deinit {
-    // A child process shares the lock until it has started its program.
+    // Unlock explicitly, because a child process shares the lock until it calls exec.
     _ = flock(descriptor, LOCK_UN)
     close(descriptor)
   }
@@ -79,7 +79,7 @@ package actor RunRecord: EventSink {
     append(.runEnded(phase))
   }
 
-  /// Notes that the servers of an inventory have a summary, which the command's result must replace.
+  /// Records that an inventory's servers have an interim summary, which the final result must replace.
   package func markShared(with inventory: String) { sharedInventories.insert(inventory) }
 
   private func append(_ event: Event) {
@@ -98,15 +98,15 @@ package actor RunRecord: EventSink {
     }
   }
 
-  /// Ends a command that has phases.
+  /// Records the final result of a command that has phases.
   ///
-  /// It can fail although its last phase, such as a cleanup, succeeded. Without any phase, it leaves no record.
+  /// The command can fail even if its last phase, such as a cleanup, succeeded. If no phase ran, the record is deleted.
   package func endPhases(_ verdict: RunSummary.Verdict) {
     if excerpt.start == nil { _ = unlink(path) }
     guard var end = lastPhase else { return }
     // The result of a phase with a failed step is more specific.
     if verdict == .done || end.steps["failed"] == nil { end.verdict = verdict }
-    // The durations of all phases are added up.
+    // Readers sum the durations of all end events, so this one must add nothing.
     end.seconds = 0
     append(.runEnded(end))
   }
@@ -130,7 +130,7 @@ extension RunRecord.Line: Codable {
   }
 }
 
-/// A thread that may block: flushing to disk is not for the pool that all tasks share.
+/// An executor on a dedicated queue, so that flushing to disk does not block the cooperative thread pool.
 final class WriterQueue: SerialExecutor, Sendable {
   private let queue = DispatchQueue(label: "helix.run-record")
 

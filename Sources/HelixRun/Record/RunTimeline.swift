@@ -9,7 +9,7 @@ package struct RunTimeline: Sendable {
   package struct Span: Sendable {
     package let step: StepID
     package let title: String
-    /// Nil for a step that only marks a place in the order.
+    /// Nil for a barrier step, which only orders other steps.
     package let host: HostName?
     package let start: Double
     package fileprivate(set) var end: Double

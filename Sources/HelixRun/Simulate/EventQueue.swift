@@ -1,16 +1,16 @@
 import HelixModel
 import HelixPlan
 
-/// What is still to happen in a simulation, by its virtual time in milliseconds.
+/// The pending events of a simulation, ordered by virtual time in milliseconds.
 struct EventQueue {
-  /// How a step ends, as a run sees it.
+  /// The result of a step as the run observes it.
   enum End: Hashable {
     case done, failed, interrupted
-    /// Its end was not seen.
+    /// The run lost contact with the step, which may still be running.
     case adrift
   }
 
-  /// What happens to a server.
+  /// A change in a server's state.
   enum HostEvent {
     case stops(Int, byUs: Bool)
     case starts(Int)
@@ -21,7 +21,7 @@ struct EventQueue {
   }
 
   enum Event {
-    /// The number tells it from an end that was planned before.
+    /// A step ends; `number` distinguishes this event from a superseded one for the same step.
     case ends(Int, number: Int, End)
     case host(HostEvent)
     case counted([HostName: EtcdStatus], since: Int)
@@ -31,12 +31,12 @@ struct EventQueue {
   }
 
   private var events: [(time: Int, number: Int, event: Event)] = []
-  /// How many there ever were.
+  /// The total number of events ever added.
   private(set) var count = 0
-  /// How many times a server is still to be stopped by us.
+  /// The number of queued stops caused by the run, by server.
   private(set) var owed: [Int: Int] = [:]
 
-  /// - Returns: the event's number.
+  /// Schedules an event and returns its sequence number.
   @discardableResult
   mutating func add(_ event: Event, at time: Int) -> Int {
     count += 1
@@ -45,7 +45,7 @@ struct EventQueue {
     return count
   }
 
-  /// The earliest, and of those the one that was added first.
+  /// Removes and returns the earliest event; ties are resolved in insertion order.
   mutating func next() -> (time: Int, event: Event)? {
     guard var best = events.indices.first else { return nil }
     for index in events.indices
@@ -80,11 +80,11 @@ package struct SplitMix64: RandomNumberGenerator, Sendable {
     return mixed ^ (mixed >> 31)
   }
 
-  /// A number from a range, both ends included.
+  /// Returns a random number in the closed range.
   package mutating func number(_ range: ClosedRange<Int>) -> Int {
     range.lowerBound + Int(next() >> 33) % (range.upperBound - range.lowerBound + 1)
   }
 
-  /// Whether something happens that happens once in so many times.
+  /// Returns true with a probability of 1 in `times`.
   package mutating func once(in times: Int) -> Bool { number(1...times) == 1 }
 }

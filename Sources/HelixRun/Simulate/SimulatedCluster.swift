@@ -1,31 +1,31 @@
 import HelixModel
 import HelixPlan
 
-/// The simulated servers: which vote, which are up, and why the others are down.
+/// The etcd membership and health of the simulated servers.
 struct SimulatedCluster {
   struct Server {
     let seat: QuorumCheck.Server
     var isVoter: Bool
     var isLearner = false
-    /// Whether its k3s runs.
+    /// Whether k3s is running.
     var isUp: Bool
-    /// Whether it went down by something of ours.
+    /// Whether a step of the run stopped the server.
     var isDownByUs = false
-    /// Whether the host cannot be asked: it is gone, or boots.
+    /// Whether the host is unreachable because it is lost or rebooting.
     var isSilent = false
-    /// When it last went down by itself, and when it last came up.
+    /// The time of the last outage that the run did not cause.
     var diedAt = -1
     var cameUpAt = -1
 
-    /// Its name in etcd, as k3s makes it.
+    /// The etcd member name, in the format that k3s uses.
     var member: String { "\(seat.node)-00000000" }
   }
 
   private(set) var servers: [Server]
   private var leader: Int?
-  /// Until then nobody leads, and everybody says that etcd is not healthy.
+  /// The end of the current leader election; until then, every server reports etcd as unhealthy.
   private var electionEnds = 0
-  /// The fewest voters that were ever up, and of how many.
+  /// The running and total voting members at the time when the most members were down.
   private(set) var fewest: (up: Int, of: Int)?
 
   init(_ setup: SimulationSetup) {
@@ -42,8 +42,9 @@ struct SimulatedCluster {
   var majority: Int { voters / 2 + 1 }
   var up: Int { servers.count { $0.isVoter && $0.isUp } }
   var downByUs: Int { servers.count { $0.isVoter && !$0.isUp && $0.isDownByUs } }
-  /// How many voters may be down by our doing: as many as a majority can spare, and where none can
-  /// be spared, the one whose outage the plan announced.
+  /// The number of voting members that the run may stop without losing quorum.
+  ///
+  /// A cluster with one or two members allows one, because the plan announces that outage.
   var allowance: Int { voters <= 2 ? 1 : voters - majority }
 
   private mutating func note() {
@@ -66,7 +67,7 @@ extension SimulatedCluster {
     note()
   }
 
-  /// Its host went down by itself, whoever had taken down the voter before.
+  /// Attributes a server's outage to a host failure, even if the run had stopped the server before.
   mutating func goDown(_ number: Int) {
     servers[number].isDownByUs = false
   }
@@ -103,8 +104,7 @@ extension SimulatedCluster {
 
   mutating func silence(_ number: Int, _ isSilent: Bool) { servers[number].isSilent = isSilent }
 
-  /// What every server that can be asked says of the votes, as k3s may: a dead voter's node keeps its
-  /// condition.
+  /// Returns the etcd status from each reachable server; as in k3s, a failed member's node keeps a stale condition.
   func answers(at now: Int) -> [HostName: EtcdStatus] {
     let hasQuorum = voters > 0 && up >= majority && now >= electionEnds
     var (members, voters): ([String: Bool], [String: Bool]) = ([:], [:])

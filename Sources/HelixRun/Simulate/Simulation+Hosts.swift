@@ -1,10 +1,10 @@
 import HelixModel
 import HelixPlan
 
-// MARK: - What steps do
+// MARK: - Step effects
 
 extension Simulation {
-  /// Lays out what a step that begins now will do, and how it will end.
+  /// Schedules the effects and the result of a step that starts now.
   mutating func play(_ position: Int) {
     let step = setup.graph.steps[position]
     let effect = setup.effects[position]
@@ -27,7 +27,7 @@ extension Simulation {
     running[position] = queue.add(.ends(position, number: queue.count + 1, end), at: now + length)
   }
 
-  /// What a step does when all goes well.
+  /// Schedules the effects of a successful step.
   private mutating func affect(_ position: Int, _ length: Int) {
     switch setup.effects[position] {
     case .none: break
@@ -46,7 +46,7 @@ extension Simulation {
     }
   }
 
-  /// What a step does that fails, and that leaves its server down if it is broken.
+  /// Schedules the effects of a failing step; with `isBroken`, its server stays down.
   private mutating func fail(
     _ position: Int, _ effect: SimulationSetup.Effect, _ length: Int, isBroken: Bool
   ) {
@@ -56,7 +56,7 @@ extension Simulation {
     case .starts(let server):
       if !isBroken, random.once(in: 2) { happen(.starts(server), after: end) }
     case .stops(let server):
-      // A restart that was only ordered stops the voter shortly after the step has failed.
+      // A queued restart can stop the member shortly after the step has failed.
       if !isBroken, random.once(in: 3) { break }
       let stop = random.number(0...end + 8000)
       happen(.stops(server, byUs: true), after: stop)
@@ -72,7 +72,7 @@ extension Simulation {
     finish(position, .failed, after: end)
   }
 
-  /// A restart that goes back by itself, in the same step.
+  /// Simulates a restart that rolls itself back within the same step.
   private mutating func rollBack(_ position: Int, _ effect: SimulationSetup.Effect, _ length: Int) {
     if case .stops(let server) = effect {
       let stop = random.number(0...length / 4)
@@ -83,7 +83,7 @@ extension Simulation {
     finish(position, .failed, after: length)
   }
 
-  /// To undo what stops a voter is to stop it once more; it stays failed, whatever comes of it.
+  /// Simulates a rollback, which stops the member again; the step stays failed whatever the result.
   mutating func playUndo(_ position: Int) {
     let length = random.number(1000...120_000)
     if case .stops(let server) = setup.effects[position], !isLost(server) {
@@ -94,7 +94,7 @@ extension Simulation {
     finish(position, failures[position] ?? .failed, after: length)
   }
 
-  /// A step that goes on unseen: it is found again as it ended, or given up while it still goes on.
+  /// Simulates a lost connection: the run either reconnects and gets the result, or gives up while the step continues.
   private mutating func disconnect(_ position: Int, _ length: Int) {
     if random.once(in: 2) {
       affect(position, length)
@@ -111,7 +111,7 @@ extension Simulation {
   }
 }
 
-// MARK: - What happens to hosts
+// MARK: - Host events
 
 extension Simulation {
   mutating func take(_ event: EventQueue.HostEvent) {
@@ -150,7 +150,7 @@ extension Simulation {
     lostHosts.contains(cluster.servers[server].seat.host)
   }
 
-  /// What goes wrong by itself.
+  /// Injects a fault that no step causes.
   mutating func inject(_ fault: SimulatedFault) {
     let server = cluster.servers.firstIndex { $0.seat.host == fault.host }
     switch fault.kind {
@@ -193,7 +193,7 @@ extension Simulation {
   }
 }
 
-// MARK: - Which faults
+// MARK: - Fault scheduling
 
 extension Simulation {
   mutating func place(_ faults: [SimulatedFault]) {

@@ -3,25 +3,24 @@ package import HelixPlan
 
 /// A run in virtual time: the scheduler and quorum checks of a real run, on simulated hosts.
 ///
-/// Everything comes from the seed, so that a story can be told again. What is checked all along:
-/// etcd keeps its majority as far as it is in our hands, the run ends, no step is done twice, and
-/// none begins before its time.
+/// The seed determines all randomness, so every run is reproducible. The simulation checks that the run never causes
+/// etcd to lose quorum, that it terminates, and that no step runs twice or before its dependencies.
 package struct Simulation {
-  /// A moment worth telling.
+  /// A timestamped line of the trace.
   package struct Line: Hashable, Sendable {
     package let milliseconds: Int
     package let text: String
   }
 
-  /// How a run went.
+  /// The result of a simulated run.
   package struct Result: Sendable {
     package let ends: [(step: Step, outcome: StepOutcome)]
     package let milliseconds: Int
-    /// The fewest voters that were ever up, and of how many; nil where there are none.
+    /// The running and total voting members when the most members were down; nil if there are no members.
     package let fewestVoters: (up: Int, of: Int)?
     /// Violated safety rules; empty when there are none.
     package let violations: [String]
-    /// Empty unless the story was asked for.
+    /// The trace; empty unless `isTracing` was set.
     package let story: [Line]
   }
 
@@ -32,23 +31,23 @@ package struct Simulation {
   var cluster: SimulatedCluster
   var queue = EventQueue()
   var now = 0
-  /// What goes wrong with a step, by its place in the graph.
+  /// The fault injected into each step, by position in the graph.
   var fates: [Int: SimulatedFault.Kind] = [:]
-  /// What happens elsewhere while a step runs.
+  /// The external faults that occur while each step runs.
   var companions: [Int: [SimulatedFault]] = [:]
   var lostHosts: Set<HostName> = []
   /// Running steps and the number of the event that will end each.
   var running: [Int: Int] = [:]
-  /// How those steps failed that are to be undone, or are being so.
+  /// The failures of the steps whose rollback is pending or running.
   var failures: [Int: EventQueue.End] = [:]
   var states: [SimulationChecks.State]
   var checks = SimulationChecks()
   var isStopping = false
   private var alarm = -1
-  /// Shared on purpose: telling changes nothing of what is told about.
+  /// The trace buffer, which is a class so that tracing does not mutate the simulation.
   private let story: Story?
 
-  /// A run of a setup in which the given faults happen, or random ones when there are none given.
+  /// Creates a simulation with the given faults, or with random faults if `faults` is nil.
   package init(
     _ setup: SimulationSetup, parallelism: Int, seed: UInt64, faults: [SimulatedFault]? = nil,
     isTracing: Bool = false
@@ -63,7 +62,7 @@ package struct Simulation {
     if let faults { place(faults) } else { placeRandomFaults() }
   }
 
-  /// Plays it to its end.
+  /// Runs the simulation to completion.
   package mutating func run() -> Result {
     while checks.violations.isEmpty {
       beginSteps()
@@ -75,7 +74,7 @@ package struct Simulation {
       now = time
       take(event)
     }
-    // What steps have left behind on hosts goes on after the run.
+    // Effects that steps started on hosts continue after the run.
     while checks.violations.isEmpty, let (time, event) = queue.next() {
       now = time
       if case .host(let event) = event { take(event) }
@@ -93,7 +92,7 @@ package struct Simulation {
   private final class Story { var lines: [Line] = [] }
 }
 
-// MARK: - The walk
+// MARK: - Scheduling
 
 extension Simulation {
   private var time: Duration { .milliseconds(now) }
@@ -111,7 +110,7 @@ extension Simulation {
     queue.add(.wake, at: wake)
   }
 
-  /// The servers say what is so now; it is heard a little later.
+  /// Samples the etcd status now and delivers it after a random delay.
   private mutating func beginCount() {
     let delay = random.number(100...(cluster.hasSilent ? 10_000 : 3000))
     queue.add(.counted(cluster.answers(at: now), since: now), at: now + delay)

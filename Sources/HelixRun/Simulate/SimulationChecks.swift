@@ -7,7 +7,7 @@ struct SimulationChecks {
     case waiting, running, done, failed, skipped, interrupted
   }
 
-  /// No run of any plan comes near it.
+  /// The event count at which a run is considered stuck; far more than any plan needs.
   static let mostEvents = 2_000_000
 
   private(set) var violations: [String] = []
@@ -16,7 +16,7 @@ struct SimulationChecks {
 }
 
 extension Simulation {
-  /// A step that begins now: not twice, not before its time, not too many, and not at etcd's cost.
+  /// Checks that a step starts only once, after its dependencies, within the parallelism limit, and preserves quorum.
   mutating func checkBegin(_ position: Int, countedAt moment: Int) {
     let step = setup.graph.steps[position]
     guard case .waiting = states[position] else {
@@ -41,7 +41,7 @@ extension Simulation {
     if step.spends != nil { checkVotes(position, countedAt: moment) }
   }
 
-  /// A failed step that is undone now: once, and not at etcd's cost either.
+  /// Checks that a rollback starts only once and preserves quorum.
   mutating func checkUndo(_ position: Int, countedAt moment: Int) {
     let step = setup.graph.steps[position]
     guard failures[position] != nil, running[position] == nil else {
@@ -50,10 +50,10 @@ extension Simulation {
     if step.spends != nil { checkVotes(position, countedAt: moment) }
   }
 
-  /// A majority that is there when a step begins stays there, whatever all running steps stop.
+  /// Checks that an existing quorum survives even if all running steps stop their members.
   ///
-  /// What happened by itself since the votes were counted is none of our doing: a voter that died
-  /// is taken to be there, and a majority that came back is taken to be lost.
+  /// The scheduler cannot know about changes since its quorum check. A member that crashed since then counts as up,
+  /// and a quorum that recovered since then counts as lost.
   private mutating func checkVotes(_ position: Int, countedAt moment: Int) {
     let step = setup.graph.steps[position]
     var claimed: Set<Int> = []
@@ -93,7 +93,7 @@ extension Simulation {
       "\(step.id) started with only \(safe.count) of \(cluster.voters) voting members remaining")
   }
 
-  /// What we have taken down, we could spare.
+  /// Checks that the run has not stopped more members than the cluster tolerates.
   mutating func checkAllowance(_ server: Int) {
     guard cluster.downByUs > cluster.allowance else { return }
     checks.violate(
@@ -102,7 +102,7 @@ extension Simulation {
         + cluster.servers[server].seat.host.rawValue)
   }
 
-  /// Only what waits for a failed step is skipped for it.
+  /// Checks that a skipped step depends on the failed step that it blames.
   mutating func checkBlame(_ id: StepID, _ blame: StepID) {
     guard let position = setup.positions[id], let culprit = setup.positions[blame] else { return }
     guard case .failed = states[culprit] else {
@@ -117,7 +117,7 @@ extension Simulation {
     checks.violate("\(id) was skipped because of \(blame), which it does not depend on")
   }
 
-  /// Every step has ended, but in a run that was stopped.
+  /// Checks that every step has the expected outcome; only a stopped run may leave steps unstarted.
   mutating func checkEnds() {
     guard checks.violations.isEmpty else { return }
     for (position, (step, outcome)) in walk.outcomes.enumerated() {

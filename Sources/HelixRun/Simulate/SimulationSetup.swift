@@ -1,14 +1,14 @@
 package import HelixModel
 package import HelixPlan
 
-/// What is played: a step graph, what its steps do to etcd, and how the cluster stands before.
+/// The input of a simulation: a step graph, the effects of its steps on etcd, and the initial cluster state.
 package struct SimulationSetup: Sendable {
-  /// What a step does to the votes while it runs.
+  /// The effect of a step on an etcd member.
   enum Effect: Hashable, Sendable {
     case none
-    /// Starts a server's voter, if it is down.
+    /// Starts a server's member if it is down.
     case starts(Int)
-    /// Stops a server's voter, and starts it again.
+    /// Stops a server's member and starts it again.
     case stops(Int)
     case adds(Int)
     case takesOut(Int)
@@ -16,19 +16,19 @@ package struct SimulationSetup: Sendable {
 
   package let graph: StepGraph
   package let quorum: QuorumCheck?
-  /// Which servers vote before the run, and which of those are down already.
+  /// The servers that are voting members before the run.
   let voters: Set<Int>
   let ghosts: Set<Int>
-  /// In the order of the graph.
+  /// The effect of each step, in graph order.
   let effects: [Effect]
   let after: [[Int]]
   let follows: [[Int]]
   let positions: [StepID: Int]
 
-  /// A setup whose servers all vote, but for those that a step adds first.
+  /// Creates a setup in which every server is initially a voting member, unless its first membership change adds it.
   ///
-  /// `additions` are the steps that make a member of the server they are about; other steps that
-  /// spend `membership` take it out. Servers in `gone` vote and are down until a step starts them.
+  /// `additions` are the steps that add a member; all other membership changes remove one. Servers in `gone` are
+  /// voting members that are down until a step starts them.
   package init(
     _ graph: StepGraph, quorum: QuorumCheck?, additions: Set<StepID>, gone: Set<HostName> = []
   ) {
@@ -48,7 +48,7 @@ package struct SimulationSetup: Sendable {
       guard let seat = claim.subject.flatMap({ seats[$0] }) else { return .none }
       guard claim.cost.changesMembers else { return .stops(seat) }
       let isAddition = additions.contains(step.id)
-      // What a server's first such step does tells what it was before.
+      // If a server's first membership change is an addition, it was not a member before the run.
       if settled.insert(seat).inserted, isAddition { voters.remove(seat) }
       return isAddition ? .adds(seat) : .takesOut(seat)
     }
@@ -61,8 +61,7 @@ package struct SimulationSetup: Sendable {
 }
 
 extension SimulationSetup {
-  /// A plan to be played: whatever voters it does not add are there before, and well, but for those
-  /// that it replaces.
+  /// Creates the setup for a plan; all servers start as healthy members, except those that the plan adds or replaces.
   package init(_ plan: Plan) {
     var additions: Set<StepID> = []
     var gone: Set<HostName> = []
@@ -80,7 +79,7 @@ extension SimulationSetup {
     self.init(plan.graph, quorum: plan.quorum, additions: additions, gone: gone)
   }
 
-  /// Every host that a step runs on or that votes, sorted.
+  /// All servers and all hosts that run a step, sorted.
   package var hosts: [HostName] {
     Set(graph.steps.compactMap(\.host) + (quorum?.seats.map(\.host) ?? [])).sorted()
   }
@@ -88,30 +87,29 @@ extension SimulationSetup {
 
 /// A fault in a simulated run.
 package struct SimulatedFault: Hashable, Sendable {
-  /// What goes wrong.
   package enum Kind: String, Hashable, Sendable, CaseIterable {
-    /// A step fails; what it stopped comes back, sooner or later.
+    /// A step fails; any member that it stopped eventually recovers.
     case fail
-    /// A restart brings a change that is bad, and that the host takes back.
+    /// A restart applies a bad change, which the host rolls back.
     case badChange = "bad-change"
-    /// The connection is lost during a step: what it does there goes on unseen.
+    /// The connection is lost during a step, which continues on the host.
     case disconnect
-    /// A host is gone for good.
+    /// A host is permanently lost.
     case lost
-    /// A host reboots by itself.
+    /// A host reboots unexpectedly.
     case reboot
     /// A step fails and leaves k3s on its host down.
     case broken
-    /// An etcd voter dies by itself; now and then it comes back.
+    /// A voting etcd member crashes, and may recover later.
     case voterDies = "voter-dies"
-    /// The operator asks to stop.
+    /// The operator presses Ctrl-C.
     case ctrlC = "ctrl-c"
   }
 
   package var kind: Kind
-  /// Where; nil for wherever the step runs.
+  /// The affected host; nil for the step's host.
   package var host: HostName?
-  /// While which step runs; nil for some moment.
+  /// The step during which the fault occurs; nil for a random time.
   package var step: StepID?
 
   package init(_ kind: Kind, host: HostName? = nil, step: StepID? = nil) {

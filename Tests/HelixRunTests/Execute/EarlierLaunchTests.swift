@@ -19,7 +19,7 @@ struct EarlierLaunchTests {
   private static let started = "released started\n"
   private static let ended = started + "released ended\n"
 
-  /// Starts `web-1/test#only` with the exact input that 4621a412 sends to `sh -s`.
+  /// Starts `web-1/test#only` with the exact input that commit 4621a412 sends to `sh -s`.
   private func hostWithReleasedStep(in scratch: borrowing ScratchFolder) async throws -> FakeHost {
     let machine = try FakeHost("web-1", in: scratch)
     let bytes = try #require(try contents(of: fixture("launch-4621a412.txt")))
@@ -63,7 +63,7 @@ struct EarlierLaunchTests {
       ])
   }
 
-  @Test("tells its own script that it has waited, so that the work is not repeated")
+  @Test("sets a variable for the new script after waiting, so that the work is not repeated")
   func reportsWait() async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)

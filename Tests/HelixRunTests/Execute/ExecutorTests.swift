@@ -10,9 +10,9 @@ private let broken: ScriptedShell.Answer = { _ in
   CommandOutput(status: 7, output: "one\n", errors: "\u{1B}[31mno space left\u{1B}[0m\n")
 }
 
-@Suite("the executor runs the plan")
+@Suite("the executor")
 struct ExecutorTests {
-  /// One step at a time, of which `a` takes ten minutes.
+  /// Returns a run with a parallelism of one, in which step `a` takes ten minutes.
   private func slowRun(_ clock: ManualClock) -> TestRun {
     let slow: ScriptedShell.Answer = { _ in
       try await clock.sleep(for: .seconds(600))
@@ -22,7 +22,7 @@ struct ExecutorTests {
       shells: [ScriptedShell("web-1", [("do-a;", slow)])], clock: clock, parallelism: 1)
   }
 
-  @Test("a failed step skips only its dependents, and they name it")
+  @Test("skips only the dependents of a failed step, and records it as the cause")
   func failureAndSkip() async throws {
     let run = TestRun(shells: [ScriptedShell("web-1", [("do-b;", broken), ("do-", fine)])])
     let summary = try await run.apply([
@@ -62,7 +62,7 @@ struct ExecutorTests {
     #expect(failure(summary, "a")?.remedy == "did you mean \"web-2\"?")
   }
 
-  @Test("a barrier step needs no host, and begins when all steps before it have ended")
+  @Test("a barrier step needs no host, and starts when its predecessors have finished")
   func marker() async throws {
     let run = TestRun(shells: [ScriptedShell("web-1", [("do-a;", broken), ("do-b;", fine)])])
     var marker = step("marker", follows: ["a"], instructions: [])
@@ -71,7 +71,7 @@ struct ExecutorTests {
     #expect(summary.ends.map(\.outcome.name) == ["failed", "done", "done"])
   }
 
-  @Test("no more steps than allowed run at once", arguments: [1, 4])
+  @Test("respects the parallelism limit", arguments: [1, 4])
   func parallelism(most: Int) async throws {
     let gauge = ConcurrencyCounter()
     let shell = ScriptedShell(
@@ -118,7 +118,7 @@ struct ExecutorTests {
     #expect(gauge.most == 1)
   }
 
-  @Test("a step that takes too long times out, by the run's clock")
+  @Test("times out a slow step using the run's clock")
   func timeout() async throws {
     let clock = ManualClock()
     let shell = ScriptedShell(
@@ -194,7 +194,7 @@ struct ExecutorTests {
     #expect(try await applying.value.ends.map(\.outcome) == [.done, .notBegun])
   }
 
-  @Test("cancelling the task is like a second Ctrl-C")
+  @Test("interrupts running steps when the task is cancelled")
   func cancelled() async throws {
     let clock = ManualClock()
     let run = slowRun(clock)
@@ -204,7 +204,7 @@ struct ExecutorTests {
     #expect(try await applying.value.ends.map(\.outcome) == [.interrupted, .notBegun])
   }
 
-  @Test("events come in the order in which things happen")
+  @Test("reports events in chronological order")
   func eventOrder() async throws {
     let run = TestRun(shells: [ScriptedShell("web-1", [("do-", fine)])])
     _ = try await run.apply([step("a"), step("b", after: ["a"])])

@@ -5,9 +5,9 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("a walk through the step graph")
+@Suite("step scheduling")
 struct GraphWalkTests {
-  /// A graph without cycles: each step waits only for earlier ones.
+  /// Returns a random acyclic graph, in which each step depends only on earlier steps.
   private static func randomSteps(_ generator: inout SeededGenerator) -> [Step] {
     (0..<Int.random(in: 1...40, using: &generator)).map { number in
       let earlier = (0..<number).filter { _ in Int.random(in: 0..<6, using: &generator) == 0 }
@@ -19,7 +19,7 @@ struct GraphWalkTests {
     }
   }
 
-  @Test("the rules hold on every graph, whatever fails and whenever steps end", arguments: 1...200)
+  @Test("respects dependencies and limits on random graphs with random failures", arguments: 1...200)
   func laws(seed: UInt64) throws {
     var generator = SeededGenerator(seed: seed)
     let graph = try StepGraph(Self.randomSteps(&generator))
@@ -56,7 +56,7 @@ struct GraphWalkTests {
       Dictionary(uniqueKeysWithValues: walk.outcomes.map { ($0.step.id, $0.outcome) }) == outcomes)
   }
 
-  @Test("among steps that may begin, the first in the plan goes first")
+  @Test("starts ready steps in plan order")
   func order() throws {
     var walk = GraphWalk(try StepGraph(["c", "a", "b"].map { step($0) }))
     let first = walk.begin(atMost: 2).begun.map(\.id)
@@ -65,7 +65,7 @@ struct GraphWalkTests {
     #expect([first, second] == [[id("c"), id("a")], [id("b")]])
   }
 
-  @Test("a step that waits for the quorum does not hold up others")
+  @Test("a step that waits for quorum does not block other steps")
   func quorumQueue() throws {
     var walk = GraphWalk(
       try StepGraph([

@@ -86,7 +86,7 @@ struct PendingHooksTests {
     ]
   }
 
-  @Test("a run that is interrupted between the hooks names those that are left")
+  @Test("a run that is interrupted between hooks lists the pending hooks")
   func interrupted() async throws {
     let stop = StopRequest()
     let shell = ScriptedShell(

@@ -95,7 +95,7 @@ struct InstructionTests {
     #expect(error?.summary == "cannot write /x: the value \"join address\" is not known yet")
   }
 
-  @Test("write: a folder in the way is an error")
+  @Test("write: fails if the path is a directory")
   func folderInTheWay() async throws {
     let scratch = try ScratchFolder()
     let error = await #expect(throws: Diagnostic.self) {
@@ -106,7 +106,7 @@ struct InstructionTests {
   }
 
   @Test(
-    "learn: one line or an error", arguments: ["true", "echo; echo", "echo a; echo b", "false"])
+    "learn: fails unless the script succeeds and prints exactly one line", arguments: ["true", "echo; echo", "echo a; echo b", "false"])
   func learn(script: String) async throws {
     let error = await #expect(throws: Diagnostic.self) {
       try await TestRun(shells: [SpyShell()]).perform(.learn(LearnedName("it"), script: script))
@@ -114,7 +114,7 @@ struct InstructionTests {
     #expect(error?.summary == "failed to read the value \"it\"")
   }
 
-  @Test("only commands without changes are repeated", .needsRootOrUserNamespace)
+  @Test("marks only read-only commands as retryable queries", .needsRootOrUserNamespace)
   func effects() async throws {
     let scratch = try ScratchFolder()
     let spy = SpyShell()
@@ -141,7 +141,7 @@ struct InstructionTests {
     #expect(try scratch.text(of: ".kube/config") == "config\nmore\n")
   }
 
-  @Test("fetch: a local file that is a link stays one")
+  @Test("fetch: preserves a symlink and replaces its target")
   func fetchThroughLink() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old", to: "dotfiles/config")
@@ -182,7 +182,7 @@ struct ArtifactInstallTests {
     return TestRun(shells: [shell], artifacts: FixedArtifacts(path: scratch("artifact")))
   }
 
-  @Test("a fresh host gets the file, executable, and nothing else", .needsRootOrUserNamespace)
+  @Test("installs an executable on a new host and leaves no other files", .needsRootOrUserNamespace)
   func fresh() async throws {
     let scratch = try ScratchFolder()
     try await run(scratch, SpyShell()).perform(install(scratch))
@@ -191,7 +191,7 @@ struct ArtifactInstallTests {
     #expect(scratch.names == ["artifact", "bin"])
   }
 
-  @Test("the previous file is kept, and the right one is not sent again", .needsRootOrUserNamespace)
+  @Test("backs up the previous file, and does not upload an up-to-date file again", .needsRootOrUserNamespace)
   func again() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old program\n", to: "bin/k3s")
@@ -266,7 +266,7 @@ struct ArtifactInstallTests {
   }
 }
 
-/// A host on which everything works, and which tells of given numbers of bytes while it is sent to.
+/// A shell on which every command succeeds, and whose uploads report the given byte counts as progress.
 private struct TalkativeShell: Shell {
   let host: HostName = "web-1"
   let steps: [Int]

@@ -10,7 +10,6 @@ import Testing
 
 @Suite("background steps on a real shell")
 struct LaunchTests {
-  /// A run that finds the machine at its usual place.
   private func run(
     _ machine: FakeHost, _ id: String = "run-1", user: String = "alice",
     clock: any RunClock = SystemClock()
@@ -26,7 +25,7 @@ struct LaunchTests {
     )
   }
 
-  /// The folder of the only step's record.
+  /// Returns the record directory of the test's only step.
   private func record(_ machine: FakeHost) -> String {
     let names = LocalFile.names(in: "\(machine.folder)/state/steps").filter {
       $0.hasPrefix("web-1-test-only")
@@ -34,7 +33,7 @@ struct LaunchTests {
     return "state/steps/\(names.first ?? "none")"
   }
 
-  @Test("it runs to the end, with a record only root can read, and nothing in argv")
+  @Test("runs to completion, with a root-only record and no script in argv")
   func runs() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -109,7 +108,7 @@ struct LaunchTests {
   }
 
   @Test(
-    "disconnected, it keeps running; the next run attaches to it, or uses its result",
+    "keeps running after a disconnect, and the next run reuses the result if it is kept",
     arguments: [true, false])
   func cut(_ keepsResult: Bool) async throws {
     let scratch = try ScratchFolder()
@@ -119,7 +118,7 @@ struct LaunchTests {
       while [ ! -e \(scratch("go")) ]; do sleep 0.1; done
       echo it is done
       """
-    // Its time passes only while it tries to connect again.
+    // This clock advances only while the run waits to reconnect.
     let first = run(machine, clock: EagerClock())
     let long = launch(script, keepsResult: keepsResult)
     let performing = Task { try await first.perform(long) }
@@ -140,12 +139,12 @@ struct LaunchTests {
     #expect(second.log.notes == (keepsResult ? [told] : []))
     let done = keepsResult ? "x\n" : "x\nx\n"
     #expect(try scratch.text(of: "count") == done)
-    // Now somebody has seen it: wanted once more, it is done once more.
+    // The result has now been acknowledged, so the next run executes the step again.
     try await run(machine, "run-3").perform(long)
     #expect(try scratch.text(of: "count") == done + "x\n")
   }
 
-  @Test("after a lost connection it is attached to again")
+  @Test("reattaches after a lost connection")
   func reattached() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -164,7 +163,7 @@ struct LaunchTests {
     #expect(try scratch.text(of: "count") == "x\n")
   }
 
-  @Test("an old success is not reused")
+  @Test("does not reuse an expired successful result")
   func stale() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -179,7 +178,7 @@ struct LaunchTests {
     }
   }
 
-  @Test("a step that a reboot or a kill ended is started again by the next run")
+  @Test("the next run restarts a step that was killed or interrupted by a reboot")
   func rebooted() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -210,7 +209,7 @@ struct LaunchTests {
     let run = run(machine)
     let performing = Task { try await run.perform(launch(script)) }
     #expect(await eventually { (try? scratch.text(of: "again")) == "" })
-    // Another boot, in which nothing of the first one runs.
+    // Simulate a reboot: the boot ID changes, and the step's processes exit.
     try machine.boot("boot-2", uptime: 20)
     try scratch.write("", to: "go")
     try await performing.value
@@ -222,7 +221,7 @@ struct LaunchTests {
   func killed() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
-    // The runner is the script's grandparent: timeout stands between them.
+    // The runner is the script's grandparent, because timeout(1) is its parent.
     let script = """
       echo going on
       read -r _ _ _ runner _ </proc/$PPID/stat
@@ -266,7 +265,7 @@ struct LaunchTests {
     #expect(parts.map(\.utf8.count).reduce(0, +) >= 65_536)
   }
 
-  @Test("interrupted, it keeps running, and the message says where to look")
+  @Test("keeps running after cancellation, and reports the command to check its status")
   func interrupted() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -300,7 +299,7 @@ struct LaunchTests {
     #expect(record(machine) != "state/steps/none")
   }
 
-  @Test("the operator's own machine has no connection to lose")
+  @Test("on the controller, runs the script in the foreground and refuses to reboot")
   func local() async throws {
     let scratch = try ScratchFolder()
     let shell = ScriptedShell(.controller, [("do-it", { _ in CommandOutput(status: 0) })])
@@ -324,7 +323,7 @@ struct LaunchTests {
 
 @Suite("reboots on a real shell")
 struct RebootTests {
-  /// A machine whose orders to reboot are only written down.
+  /// Returns a host that logs reboot requests instead of rebooting.
   private func machine(_ scratch: borrowing ScratchFolder) throws -> FakeHost {
     let machine = try FakeHost("web-1", in: scratch)
     for program in ["setsid", "systemd-run", "systemctl", "reboot"] {
@@ -338,7 +337,7 @@ struct RebootTests {
     machine.text(of: "orders")?.split(separator: "\n").count ?? 0
   }
 
-  /// Lets time pass until the machine was asked so often.
+  /// Advances the clock until the host has received `count` commands.
   private func passing(_ clock: ManualClock, until count: Int, asked machine: FakeHost) async {
     #expect(
       await eventually {
@@ -347,7 +346,7 @@ struct RebootTests {
       })
   }
 
-  @Test("it is done when the host answers with a new boot ID")
+  @Test("succeeds when the host reports a new boot ID")
   func reboot() async throws {
     let scratch = try ScratchFolder()
     let machine = try machine(scratch)
@@ -368,12 +367,12 @@ struct RebootTests {
     try await rebooting.value
     #expect(
       run.log.notes == ["rebooting, boot ID was boot-1", "host is back online, boot ID boot-2"])
-    // The same step of the same run has had its reboot.
+    // Repeating the step in the same run does not reboot again.
     try await run.perform(.reboot(Reboot(timeout: 100)))
     #expect(orders(machine) == 1)
   }
 
-  @Test("after a lost answer the host is not rebooted twice")
+  @Test("does not reboot twice if the response is lost")
   func answerLost() async throws {
     let scratch = try ScratchFolder()
     let machine = try machine(scratch)
@@ -382,7 +381,7 @@ struct RebootTests {
     #expect(orders(machine) == 1)
   }
 
-  @Test("a host that does not come back is an error")
+  @Test("times out if the host does not come back online")
   func lost() async throws {
     let scratch = try ScratchFolder()
     let machine = try machine(scratch)
@@ -391,12 +390,12 @@ struct RebootTests {
       try await run.perform(.reboot(Reboot(timeout: 9)))
     }
     #expect(error?.summary == "timed out after 9 s waiting for the host to reboot")
-    // On this clock every limit is over at once.
+    // With `EagerClock`, every query times out immediately.
     #expect(error?.reason == "the host is unreachable")
   }
 }
 
-/// Loses the first answer, and the machine has been rebooted when it can be asked again.
+/// A shell that drops the first response, and simulates a reboot before the next command.
 private final class DisconnectingShell: Shell {
   let host: HostName
   private let machine: FakeHost

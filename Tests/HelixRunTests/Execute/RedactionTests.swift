@@ -5,12 +5,12 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("secrets are redacted")
+@Suite("secret redaction")
 struct RedactionTests {
   private static let canary = "c4n4ry/7f3a+9b=!"
 
   @Test(
-    "not in events, record, summary or argv, even when a host repeats it", .needsRootOrUserNamespace
+    "keeps a secret out of events, the record, the summary and argv, even if a host prints it", .needsRootOrUserNamespace
   )
   func canary() async throws {
     let scratch = try ScratchFolder()
@@ -116,7 +116,7 @@ struct RedactionTests {
         == ["‹secret someone:‹secret token›|b64encode›"])
   }
 
-  @Test("a value inside another one is redacted completely")
+  @Test("fully redacts a secret that contains another secret")
   func nested() {
     let redactor = Redactor(
       values: [("short", SecretValue("abcdef")), ("long", SecretValue("abcdefghi"))])

@@ -4,14 +4,14 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("output is redacted before it is truncated")
+@Suite("redaction of truncated output")
 struct TruncatedSecretTests {
   private static let secret = "c4n4ry-0123456789-abcdefghij-t41l"
   /// A line in which the secret crosses the width limit.
   private static let line = String(repeating: "x", count: 380) + secret + "\n"
   private static let redacted = String(repeating: "x", count: 380) + "‹secret token›"
 
-  /// Applies one step with a secret that the run knows; returns everything that the run reported.
+  /// Applies one step with a registered secret, and returns the failure's last lines and all reported text.
   private func apply(
     _ instruction: Instruction, on shell: any Shell, secret: String = secret,
     clock: any RunClock = ManualClock()
@@ -32,7 +32,7 @@ struct TruncatedSecretTests {
   }
 
   @Test(
-    "a secret that crosses the width limit",
+    "redacts a secret that crosses the width limit",
     arguments: [
       Instruction.run(script: "it"), .write(FileWrite(path: "/f", content: "x")),
       .learn(LearnedName("it"), script: "it"), .reboot(Reboot()),
@@ -46,7 +46,7 @@ struct TruncatedSecretTests {
     #expect(!everything.contains("c4n4ry"))
   }
 
-  @Test("a secret that is longer than the width limit")
+  @Test("redacts a secret that is longer than the width limit")
   func long() async throws {
     let token = String(repeating: "eyJhbGciOi", count: 90)
     let output = CommandOutput(status: 1, errors: "invalid token \(token)\n")
@@ -62,7 +62,7 @@ struct TruncatedSecretTests {
     #expect(lines == (32...50).map(String.init) + [String(repeating: "x", count: 400) + "…"])
   }
 
-  @Test("a secret of several lines that begins before the last 20 lines")
+  @Test("redacts a multi-line secret that starts before the last 20 lines")
   func severalLines() async throws {
     let key = "c4n4ry-first\nc4n4ry-second\nAQ=="
     let output = CommandOutput(status: 1, errors: key + String(repeating: "\nmore", count: 18))
@@ -71,7 +71,7 @@ struct TruncatedSecretTests {
   }
 
   @Test(
-    "a secret whose white space changes in the output",
+    "redacts a secret whose white space changes in the output",
     arguments: [
       ("c4n4ry\tt41l", "c4n4ry\tt41l"), ("c4n4ry-t41l ", "c4n4ry-t41l "),
       ("c4n4ry  t41l", "c4n4ry t41l"), ("key:\n    c4n4ry-t41l", "c4n4ry-t41l"),
@@ -82,7 +82,7 @@ struct TruncatedSecretTests {
     #expect(lines == ["got ‹secret token›"])
   }
 
-  @Test("a secret that crosses the byte limit of a connection")
+  @Test("drops a line that the connection's byte limit cut inside a secret")
   func byteLimit() async throws {
     let output = CommandOutput(status: 1, output: "first\ntoken c4n4ry-01", isTruncated: true)
     let (lines, _) = try await apply(.run(script: "it"), on: shell(output))
@@ -105,7 +105,7 @@ struct TruncatedSecretTests {
     #expect(try scratch.text(of: "f") == output.output)
   }
 
-  @Test("a background step whose last line is long, or only partly written")
+  @Test("hides a secret in a background step's long or partly written last line")
   func progress() async throws {
     let running = "helix-step running - 1 run-1 alice\n"
     let outputs = shell(
@@ -120,7 +120,7 @@ struct TruncatedSecretTests {
   }
 
   @Test(
-    "a background step whose output is cut on the host",
+    "hides a secret in background output that is truncated on the host",
     arguments: [8192, 65536])
   func hostLimit(bytes: Int) async throws {
     let scratch = try ScratchFolder()
@@ -137,7 +137,7 @@ struct TruncatedSecretTests {
     #expect(lines?.contains { $0.contains("t41l") } == false)
   }
 
-  @Test("the fingerprint key in the error of a fact script")
+  @Test("redacts the fingerprint key in the error of a fact script")
   func facts() async throws {
     let observer = Observer(
       shells: HostShells(

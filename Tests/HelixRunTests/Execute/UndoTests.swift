@@ -7,7 +7,7 @@ import Testing
 private let fine: ScriptedShell.Answer = { _ in CommandOutput(status: 0) }
 private let broken: ScriptedShell.Answer = { _ in CommandOutput(status: 7, errors: "no\n") }
 
-@Suite("a failed step is undone")
+@Suite("rollback of failed steps")
 struct UndoTests {
   private func undoable(_ scripts: String...) -> Step {
     var step = step("a")
@@ -15,7 +15,7 @@ struct UndoTests {
     return step
   }
 
-  @Test("its undo runs in order and is reported, and the step stays failed")
+  @Test("runs and reports the undo instructions in order, and the step stays failed")
   func undone() async throws {
     let shell = ScriptedShell("web-1", [("do-a;", broken), ("undo-", fine)])
     let run = TestRun(shells: [shell])
@@ -27,7 +27,7 @@ struct UndoTests {
     #expect(shell.commands.count == 3)
   }
 
-  @Test("a step whose condition is met after the timeout is not undone")
+  @Test("skips the rollback if the condition is met after the timeout")
   func comeTrue() async throws {
     let shell = ScriptedShell(
       "web-1",
@@ -48,7 +48,7 @@ struct UndoTests {
     #expect(run.log.notes == ["the condition is now met; no rollback is needed"])
   }
 
-  @Test("a failed undo reports what is left to undo by hand")
+  @Test("a failed rollback lists the remaining manual steps")
   func notUndone() async throws {
     let shell = ScriptedShell(
       "web-1", [("do-a;", broken), ("undo-2;", broken), ("undo-", fine)])
@@ -63,7 +63,7 @@ struct UndoTests {
     )
   }
 
-  @Test("a failed undo is reported with its cause")
+  @Test("a failed rollback is reported with its cause")
   func cause() async throws {
     let cut: ScriptedShell.Answer = { _ in throw Diagnostic("line cut", reason: "broken pipe") }
     let shell = ScriptedShell("web-1", [("do-a;", broken), ("undo-1;", cut)])
@@ -71,7 +71,7 @@ struct UndoTests {
     #expect(told?.reason?.hasSuffix("also failed: line cut: broken pipe") == true, "\(told as Any)")
   }
 
-  @Test("when everything was undone but is unhealthy, nothing is left to undo by hand")
+  @Test("suggests no manual steps if only the rollback's health check fails")
   func notWell() {
     let wait = Instruction.wait(Wait("web-1 runs", script: "", timeout: 60, interval: 2))
     let failure = Diagnostic("it failed", remedy: "mend it")
@@ -84,7 +84,7 @@ struct UndoTests {
         == "roll back manually on web-1: run undo;; then mend it")
   }
 
-  @Test("a step that is done or interrupted is not undone")
+  @Test("does not roll back a successful or interrupted step")
   func leftAlone() async throws {
     let clock = ManualClock()
     let stop = StopRequest()

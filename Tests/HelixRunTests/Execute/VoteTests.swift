@@ -8,9 +8,9 @@ import Testing
 
 private let fine: ScriptedShell.Answer = { _ in CommandOutput(status: 0) }
 
-@Suite("steps wait for quorum")
+@Suite("quorum checks before steps")
 struct VoteTests {
-  /// Servers that all say the same of a cluster in which some voters are down.
+  /// Returns servers that consistently report the members in `down` as unhealthy.
   private func servers(
     _ count: Int, down: @escaping @Sendable () -> Set<Int> = { [] },
     _ rules: [(String, ScriptedShell.Answer)] = []
@@ -56,7 +56,7 @@ struct VoteTests {
     }
   }
 
-  @Test("of five servers two restart at once, never three", .timeLimit(.minutes(5)))
+  @Test("restarts at most two of five servers at once", .timeLimit(.minutes(5)))
   func twoOfFive() async throws {
     let gauge = ConcurrencyCounter()
     let meeting = Barrier(of: 2)
@@ -98,7 +98,7 @@ struct VoteTests {
       ])
   }
 
-  @Test("a server whose step ends while votes are counted still counts as away in that count")
+  @Test("treats a server as unavailable if its step finishes during the quorum check")
   func endedDuringCount() {
     let claim = { (number: Int) in
       QuorumTracker.Claim(.voter(HostName("m\(number)")), subject: HostName("m\(number)"))
@@ -123,7 +123,7 @@ struct VoteTests {
     #expect(verdicts == [true, false])
   }
 
-  @Test("a step waits until a server is back and reports why, while others continue")
+  @Test("a step reports why it waits for a server to recover, while other steps continue")
   func waitsUntilBack() async throws {
     let asked = Atomic(0)
     let shells = servers(
@@ -175,14 +175,13 @@ struct VoteTests {
     #expect(failure(summary, "m1")?.reason?.contains("not healthy: m3") == true)
   }
 
-  /// A restart that fails on the first of three servers while the third goes down, for so many looks,
-  /// and that another restart undoes.
+  /// A restart that fails on the first of three servers while the third goes down; its rollback is another restart.
   private struct FailingRestart {
     let run: TestRun
     let step: Step
     let shell: ScriptedShell
 
-    /// What the first server was told to do.
+    /// The commands sent to the first server, excluding quorum checks.
     var commands: [String] {
       shell.commands.map(\.wholeText).filter { !$0.contains("count-votes") }
     }
@@ -207,7 +206,7 @@ struct VoteTests {
       run: TestRun(shells: shells, clock: clock), step: step, shell: shells[0])
   }
 
-  @Test("a failed restart is undone by another restart only when a majority remains without it")
+  @Test("delays the rollback of a restart until the other servers have quorum")
   func undoWaits() async throws {
     let failing = failing(for: 9)
     let summary = try await apply(failing.run, [failing.step], quorum(3))
@@ -220,7 +219,7 @@ struct VoteTests {
       ])
   }
 
-  @Test("when undoing could lose quorum, the server is left as it is, and that is reported")
+  @Test("skips a rollback that could lose quorum, and reports why")
   func undoneNever() async throws {
     let failing = failing(for: .max)
     let summary = try await apply(failing.run, [failing.step], quorum(3, patience: 20))
@@ -232,7 +231,7 @@ struct VoteTests {
   }
 
   @Test(
-    "after a second Ctrl-C or a cancel, pending undos are skipped and reported",
+    "skips and reports pending rollbacks after a second Ctrl-C or cancellation",
     arguments: [true, false])
   func stoppedBeforeUndo(isAsked: Bool) async throws {
     let failing = failing(for: .max, clock: ManualClock())

@@ -15,7 +15,7 @@ private let joining = TimeoutDiagnosis(
     .init("loop", cause: "it loops", remedy: "see \(TimeoutDiagnosis.KnownError.host)"),
   ], urgentPrefix: "loop: ")
 
-@Suite("waits")
+@Suite("wait instructions")
 struct WaitTests {
   private let clock = EagerClock()
 
@@ -40,7 +40,7 @@ struct WaitTests {
     }
   }
 
-  @Test("there is no wait for a host that comes back with another host key")
+  @Test("fails immediately if the host key has changed")
   func otherHostKey() async {
     let changed: ScriptedShell.Answer = { _ in throw Diagnostic("another host key") }
     #expect(await failure([("is-ready;", changed)])?.summary == "another host key")
@@ -55,13 +55,13 @@ struct WaitTests {
     #expect(clock.now == .zero)
   }
 
-  @Test("it ends as soon as the condition is met")
+  @Test("returns as soon as the condition is met")
   func soon() async throws {
     _ = try await wait([("is-ready;", inTurn([no, no, yes]))])
     #expect(clock.now == .seconds(4))
   }
 
-  @Test("one that backs off checks often at first, and diagnoses no sooner than others")
+  @Test("with backoff, polls more often at first but does not diagnose earlier")
   func backsOff() async throws {
     var wait = Wait("ready", script: "is-ready;", timeout: 600, interval: 2, diagnosis: "joining")
     wait.backsOff = true
@@ -93,7 +93,7 @@ struct WaitTests {
     #expect(shell.commands.allSatisfy { $0.effect == .query })
   }
 
-  @Test("after a timeout it reports the cause from the newest matching line")
+  @Test("reports the cause from the newest matching line after a timeout")
   func outOfTime() async throws {
     let journal = CommandOutput(
       status: 0, output: "token mismatch\ndial: connection refused\nsomething else\n")
@@ -142,7 +142,7 @@ struct WaitTests {
     #expect(error?.reason == "the token is another cluster's")
   }
 
-  @Test("without a diagnosis the last output is the evidence")
+  @Test("quotes the last check's output if there is no diagnosis")
   func noDiagnosis() async throws {
     let error = await failure([("is-ready;", inTurn([no]))], diagnosis: nil)
     #expect(error?.evidence?.lastLines == ["NotReady"])
@@ -160,7 +160,7 @@ struct WaitTests {
     #expect(error?.reason == "the token is another cluster's")
   }
 
-  @Test("a fatal cause that goes away again does not end it")
+  @Test("keeps waiting if a fatal error does not persist")
   func fatalOnce() async throws {
     let fatal = CommandOutput(status: 0, output: "token mismatch\n")
     let calm = CommandOutput(status: 0, output: "connection refused\n")
@@ -172,7 +172,7 @@ struct WaitTests {
       ], timeout: 600)
   }
 
-  @Test("after a lost connection it reconnects, with longer pauses each time")
+  @Test("reconnects with exponential backoff after a lost connection")
   func reconnect() async throws {
     let run = try await wait([("is-ready;", inTurn([no, nil, nil, nil, no, yes]))])
     #expect(
@@ -183,7 +183,7 @@ struct WaitTests {
     #expect(clock.now == .seconds(18))
   }
 
-  @Test("a host that comes back late gets extra time to start")
+  @Test("extends the timeout for a host that becomes reachable near the deadline")
   func backLate() async throws {
     var answers = [CommandOutput?](repeating: nil, count: 7)
     answers += [CommandOutput?](repeating: no, count: 20)
@@ -211,7 +211,7 @@ struct WaitTests {
     #expect(run.log.notes == ["waiting until web-1 is ready (59 s left)"])
   }
 
-  @Test("a long wait reports a lasting cause once, before it times out")
+  @Test("a long wait reports a persistent error once, before it times out")
   func reportsCause() async throws {
     let answers = [CommandOutput?](repeating: no, count: 28)
     let journal = CommandOutput(status: 0, output: "dial: connection refused\n")
@@ -235,7 +235,7 @@ struct WaitTests {
     #expect(run.log.notes == ["log: loop: exit", "possible cause: it loops; fix: see web-1"])
   }
 
-  @Test("a host that never answers again is reported with its last error")
+  @Test("reports the last connection error of a host that stays unreachable")
   func neverBack() async throws {
     let error = await failure([("is-ready;", inTurn([nil])), ("read-journal;", inTurn([nil]))])
     #expect(error?.evidence?.lastLines == ["connection lost: broken pipe"])

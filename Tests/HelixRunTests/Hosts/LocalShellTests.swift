@@ -32,7 +32,7 @@ struct LocalShellTests {
     #expect(try await run("wc -c", input: .text("")).output == "0\n")
   }
 
-  @Test("a file is streamed in")
+  @Test("streams a file to stdin")
   func file() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("content", to: "file")
@@ -42,7 +42,7 @@ struct LocalShellTests {
     }
   }
 
-  @Test("a command that does not read its input can end normally")
+  @Test("a command that does not read stdin exits normally")
   func unread() async throws {
     let text = String(repeating: "x", count: 1_000_000)
     #expect(try await run("exec <&-; echo done", input: .text(text)).output == "done\n")
@@ -68,7 +68,7 @@ struct LocalShellTests {
     #expect(kill(pid, 0) == -1)
   }
 
-  @Test("cancelled, the command ends")
+  @Test("kills the command when the task is cancelled")
   func cancelled() async throws {
     let scratch = try ScratchFolder()
     let path = scratch("pid")
@@ -88,7 +88,7 @@ struct LocalShellTests {
   }
 
   @Test(
-    "as another user it reads its own input, whether or not sudo asks", arguments: [true, false])
+    "passes stdin through sudo, with or without a password prompt", arguments: [true, false])
   func escalation(asks: Bool) async throws {
     let scratch = try ScratchFolder()
     try scratch.write("in a file", to: "file")
@@ -111,7 +111,7 @@ struct LocalShellTests {
     }
   }
 
-  @Test("localhost is local when the inventory says so, and is never rebooted")
+  @Test("treats localhost as local only with ansible_connection: local")
   func inventory() async throws {
     func shells(_ host: Host) -> HostShells {
       HostShells(hosts: [host], remote: ScriptedProvider([]))
@@ -128,14 +128,14 @@ struct LocalShellTests {
     #expect(try await shells(local).shell(to: .controller) is LocalShell)
   }
 
-  @Test("a host named here does not get the commands that are for this machine")
+  @Test("does not confuse an inventory host named 'here' with the local machine")
   func hostNamedHere() async throws {
     let shells = HostShells(hosts: [host("here")], remote: ScriptedProvider([]))
     #expect(try await shells.shell(to: .here) is LocalShell)
     #expect(!shells.isHere("here"))
   }
 
-  @Test("a pseudo-host is local and unprivileged only if the caller names it")
+  @Test("runs only registered pseudo-hosts locally, without privilege escalation")
   func pseudoHosts() async throws {
     let shells = HostShells(hosts: [], remote: ScriptedProvider([]), localHosts: ["cloud"])
     #expect(try await shells.shell(to: "cloud") is LocalShell)
@@ -143,7 +143,7 @@ struct LocalShellTests {
     await #expect(throws: Diagnostic.self) { try await shells.shell(to: "other") }
   }
 
-  @Test("Ansible alone gets the sudo password that was asked for")
+  @Test("passes the prompted sudo password only to Ansible")
   func becomePassword() async throws {
     let shells = HostShells(
       hosts: [], remote: ScriptedProvider([]),
@@ -164,11 +164,11 @@ struct LocalShellTests {
     }
   }
 
-  @Test("parallel commands do not mix, and leak no descriptors")
+  @Test("parallel commands keep their output separate and leak no file descriptors")
   func leaks() async throws {
     let before = LocalFile.names(in: "/proc/self/fd").count
     for _ in 0..<15 { try await runMany(20) }
-    // Other tests run beside this one and have descriptors of their own.
+    // Allow for the file descriptors of tests that run concurrently.
     #expect(LocalFile.names(in: "/proc/self/fd").count < before + 150)
   }
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("exec runs one command on many hosts")
+@Suite("parallel execution on many hosts")
 struct ParallelExecTests {
   private func run(
     _ shells: [ScriptedShell], on hosts: [HostName]? = nil, parallelism: Int = 10,
@@ -21,7 +21,7 @@ struct ParallelExecTests {
     return Dictionary(uniqueKeysWithValues: answers.withLock { $0 }.map { ($0.host, $0.outcome) })
   }
 
-  @Test("each host has its own result, and an unreachable one has the reason")
+  @Test("returns each host's output or connection error")
   func answers() async {
     let shells = [
       ScriptedShell("web-1", [("uptime", { _ in CommandOutput(status: 0, output: "up\n") })]),
@@ -40,7 +40,7 @@ struct ParallelExecTests {
   }
 
   @Test(
-    "no more hosts than allowed run it at once, and all get their turn", arguments: [1, 3, 40])
+    "runs on every host within the parallelism limit", arguments: [1, 3, 40])
   func bounded(parallelism: Int) async {
     let gauge = ConcurrencyCounter()
     let shells = (1...25).map { number in
@@ -61,7 +61,7 @@ struct ParallelExecTests {
     #expect(gauge.most > (parallelism == 1 ? 0 : 1))
   }
 
-  @Test("on Ctrl-C it stops running commands, starts no more, and keeps the results so far")
+  @Test("Ctrl-C cancels running commands, starts no more, and keeps the completed results")
   func stopped() async {
     let clock = ManualClock()
     let waiting: ScriptedShell.Answer = { _ in

@@ -30,7 +30,7 @@ struct SudoPasswordsTests {
     #expect(try await use(passwords, on: "b") { nil } == nil)
   }
 
-  @Test("Ansible gets no refused password, and no sudo on the hosts that share it")
+  @Test("withholds a rejected password from Ansible, and blocks sudo on the hosts that share it")
   func ansible() async throws {
     let passwords = SudoPasswords()
     let hosts = zip(["a", "b", "c"] as [HostName], ["horse", "horse", "other"]).map {
@@ -70,8 +70,7 @@ struct SudoPasswordsTests {
     #expect(folder.text(of: "failures") == (withholds ? "" : "\n"))
   }
 
-  /// Recorded from sudo 1.9.16 and sudo-rs 0.2.5; the lines that start with "sudo: " and are worded like
-  /// sudo-rs's follow its version 0.2.13.
+  /// Errors recorded from sudo 1.9.16 and sudo-rs 0.2.5; sudo-rs messages with the prefix "sudo: " follow 0.2.13.
   private static let failures: [(errors: String, hasPassword: Bool, problem: BecomeProblem)] = [
     ("sudo: interactive authentication is required", false, .passwordNeeded),
     ("sudo-rs: PAM error: Permission denied", false, .passwordNeeded),

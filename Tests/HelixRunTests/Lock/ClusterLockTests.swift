@@ -7,9 +7,9 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("the lock of a cluster")
+@Suite("the cluster lock")
 struct ClusterLockTests {
-  @Test("of many concurrent runs exactly one gets it", arguments: [1, 3, 5])
+  @Test("exactly one of many concurrent runs acquires the lock", arguments: [1, 3, 5])
   func race(count: Int) async throws {
     let servers = try LockServers(count)
     for round in 1...3 {
@@ -35,7 +35,7 @@ struct ClusterLockTests {
     }
   }
 
-  @Test("it is stored on every server, and numbers only increase")
+  @Test("is stored on every server, with increasing run numbers")
   func holder() async throws {
     let servers = try LockServers(3)
     for number in 1...3 {
@@ -50,11 +50,11 @@ struct ClusterLockTests {
       }
       await held.release()
     }
-    // What may have been done under a number stays shut to all below it.
+    // The fence remains after the release, because the run may have made changes.
     #expect(servers.machines[2].text(of: "state/fence") == "3 alice on laptop\n")
   }
 
-  @Test("it expires by the servers' uptime only")
+  @Test("expires based only on the servers' uptime")
   func uptime() async throws {
     let servers = try LockServers(3)
     let first = try await servers.take(runIdentity("first"))
@@ -71,7 +71,7 @@ struct ClusterLockTests {
     #expect(servers.holders() == ["second", "second", "second"])
   }
 
-  @Test("the fact about the lock reports the same, and changes nothing")
+  @Test("the lock fact reports the state without changing it")
   func fact() async throws {
     let servers = try LockServers(1)
     let machine = servers.machines[0]
@@ -99,7 +99,7 @@ struct ClusterLockTests {
     #expect(try await ask().state == .free)
   }
 
-  @Test("an incomplete answer about the lock is an error")
+  @Test("rejects an incomplete lock fact")
   func factBrokenOff() {
     for answer in [
       FactAnswer(status: 1, output: "helix-lock seen free\n"), FactAnswer(status: 0, output: ""),
@@ -108,7 +108,7 @@ struct ClusterLockTests {
     }
   }
 
-  @Test("a reboot frees the lock on a server, and the holder takes it again with the same number")
+  @Test("restores a server's copy with the same run number after a reboot")
   func reboot() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -124,7 +124,7 @@ struct ClusterLockTests {
     #expect(await held.loss == nil)
   }
 
-  @Test("a lock whose process on this machine has ended blocks nobody")
+  @Test("overrides a lock whose local holder process has exited")
   func gone() async throws {
     let servers = try LockServers(3)
     let mine = try #require(LocalProcess.mark(of: getpid()))
@@ -138,7 +138,7 @@ struct ClusterLockTests {
     let refused = await lockRefusal { _ = try await servers.lock(runIdentity("next")).acquire() }
     #expect(refused?.isTaken == true)
     await living.release()
-    // The same number, but of a process that was born at another time, or elsewhere.
+    // The same PID, first in another PID namespace and then with another start time.
     let elsewhere = identity("elsewhere", "\(words[0]) pid:[1] 1")
     let far = try await servers.lock(elsewhere).acquire()
     let again = await lockRefusal { _ = try await servers.lock(runIdentity("next")).acquire() }
@@ -150,7 +150,7 @@ struct ClusterLockTests {
     #expect(next.fence.number == dead.fence.number + 1)
   }
 
-  @Test("one silent server does not block the lock, a silent majority does")
+  @Test("tolerates one unreachable server, but not an unreachable majority")
   func silence() async throws {
     let servers = try LockServers(3)
     servers.machines[0].isCut = true
@@ -218,7 +218,7 @@ struct ClusterLockTests {
     servers.machines[2].isMute = false
     // The renewal that hangs times out, and the next one succeeds.
     for _ in 1...2 {
-      // One for each server, and one for the expiry of the lock.
+      // One timer for each server, and one for the expiry of the lock.
       await clock.hasSleepers(4)
       clock.advance(by: .seconds(10))
     }
@@ -239,7 +239,7 @@ struct ClusterLockTests {
     #expect(servers.holders() == [nil, nil, nil])
   }
 
-  @Test("the number is higher than any host has seen, including agents")
+  @Test("chooses a run number higher than any server or agent has seen")
   func numbers() async throws {
     let servers = try LockServers(3)
     let agent = try FakeHost("worker-1", in: servers.scratch)
@@ -250,7 +250,7 @@ struct ClusterLockTests {
     #expect(agent.text(of: "state/lock/holder") == nil)
   }
 
-  @Test("a run that is cancelled while taking it leaves nothing behind", arguments: 1...6)
+  @Test("releases all copies if the run is cancelled during acquisition", arguments: 1...6)
   func givenUp(moment: Int) async throws {
     let servers = try LockServers(3)
     let taking = Task { try await servers.lock(runIdentity("first")).acquire() }

@@ -14,7 +14,7 @@ struct FenceTests {
     TestRun(shells: [machine], fence: fence(number, who))
   }
 
-  @Test("a host remembers the highest number, and refuses lower ones")
+  @Test("a host stores the highest run number and rejects lower ones")
   func refused() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -46,7 +46,7 @@ struct FenceTests {
     #expect(try scratch.text(of: "done") == nil)
   }
 
-  @Test("every command that changes something sends the number, and no query does")
+  @Test("fences every change, but no query")
   func everyDeed() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -79,7 +79,7 @@ struct FenceTests {
     #expect(asked.allSatisfy { $0.effect == .query && !$0.wholeText.contains("helix_fence") })
   }
 
-  @Test("a host that cannot store the number refuses the command, and says why")
+  @Test("a host that cannot store the run number rejects the command and reports why")
   func unkept() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -92,7 +92,7 @@ struct FenceTests {
     #expect(try scratch.text(of: "done") == nil)
   }
 
-  @Test("concurrent commands never lower the number")
+  @Test("concurrent commands never lower the stored run number")
   func race() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)

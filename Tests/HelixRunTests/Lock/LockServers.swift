@@ -6,7 +6,7 @@ import Testing
 
 @testable import HelixRun
 
-/// Servers, each a folder, and the runs that want their lock.
+/// Fake servers for lock tests, each backed by a directory.
 final class LockServers: Sendable {
   let scratch: ScratchFolder
   let machines: [FakeHost]
@@ -31,18 +31,18 @@ final class LockServers: Sendable {
       clock: clock, warn: { [weak self] warning in self?.warnings.withLock { $0.append(warning) } })
   }
 
-  /// Takes the lock, and returns when its first renewals are through.
+  /// Acquires the lock and waits for the first renewals to finish.
   func take(_ run: RunIdentity, clock: ManualClock = ManualClock()) async throws -> HeldLock {
     let held = try await lock(run, clock: clock).acquire()
     await settle(clock)
     return held
   }
 
-  /// Waits until every renewal has come to its end, and the next ones lie ahead.
+  /// Waits until all renewals have finished and the next ones are scheduled.
   func settle(_ clock: ManualClock) async {
     var quiet = 0
     for _ in 0..<12_000 where quiet < 5 {
-      // One sleeper for each server, and one who watches the time.
+      // One timer for each server, and one for the expiry of the lock.
       let isQuiet = clock.sleeperCount > machines.count && !machines.contains(where: \.isBusy)
       quiet = isQuiet ? quiet + 1 : 0
       try? await Task.sleep(for: .milliseconds(5))
@@ -50,7 +50,7 @@ final class LockServers: Sendable {
     if quiet < 5 { Issue.record("renewals never came to rest") }
   }
 
-  /// Lets a renewal's interval pass.
+  /// Advances the clock by one renewal interval.
   func tick(_ clock: ManualClock) async {
     clock.advance(by: .seconds(10))
     await settle(clock)
@@ -60,7 +60,7 @@ final class LockServers: Sendable {
     for machine in machines { try machine.boot("boot-1", uptime: 1000 + seconds) }
   }
 
-  /// Who holds each server's copy, by the name of the run.
+  /// Returns the ID of the run that holds each server's copy.
   func holders() -> [String?] {
     machines.map { machine in
       machine.text(of: "state/lock/holder")?.split(separator: "\n")
@@ -69,7 +69,7 @@ final class LockServers: Sendable {
   }
 }
 
-/// Why a run may not begin.
+/// Expects `work` to throw an `AcquireError`, and returns the error.
 func lockRefusal(_ work: () async throws -> Void) async -> ClusterLock.AcquireError? {
   await #expect(throws: ClusterLock.AcquireError.self) { try await work() }
 }

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("losing the lock of a cluster")
 struct LostLockTests {
-  @Test("a run that was paused too long learns who has taken over")
+  @Test("a run whose lock expired stops and reports the new holder")
   func stolen() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -29,7 +29,7 @@ struct LostLockTests {
     #expect(await second.loss == nil)
   }
 
-  @Test("after the machine slept, the run says so and who holds the lock now")
+  @Test("reports the suspension and the new holder after the machine has slept")
   func slept() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -51,7 +51,7 @@ struct LostLockTests {
     #expect(await held.loss?.reason?.hasPrefix("bob on laptop (apply") == true)
   }
 
-  @Test("the run ends when a majority of servers is unreachable for too long, not a minority")
+  @Test("loses the lock only when a majority of the servers stays unreachable")
   func unreachable() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -64,7 +64,7 @@ struct LostLockTests {
     servers.machines[1].isCut = true
     for _ in 1...5 { await servers.tick(clock) }
     #expect(await held.loss == nil)
-    // Not at the next renewal, but when its time is over.
+    // The loss is detected at the expiry time, before the next renewal.
     clock.advance(by: .seconds(5))
     #expect(await eventually { stop.isRequested })
     #expect(
@@ -84,7 +84,7 @@ struct LostLockTests {
     #expect(servers.machines.map(\.commands.count) == asked)
   }
 
-  @Test("a lock that was removed by hand is lost, and its number is refused")
+  @Test("detects a manually removed lock, and fences off its run number")
   func unlocked() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -108,7 +108,7 @@ struct LostLockTests {
     }
   }
 
-  @Test("a run that a host refused learns at once that its lock is lost")
+  @Test("detects the loss immediately when a fence rejects a command")
   func refused() async throws {
     let servers = try LockServers(3)
     let held = try await servers.take(runIdentity("first"))
@@ -121,7 +121,7 @@ struct LostLockTests {
     #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
   }
 
-  @Test("only the holder that was shown is removed")
+  @Test("does not remove the lock if its holder has changed")
   func changed() async throws {
     let servers = try LockServers(1)
     _ = try await servers.take(runIdentity("first"))

@@ -5,13 +5,13 @@ import Testing
 
 @testable import HelixRun
 
-/// Shells that hosts are known to have; those not on this machine are left out.
+/// The shells commonly found on hosts, limited to those installed on this machine.
 private let shells = ["dash", "bash", "bash --posix", "busybox sh"].filter { line in
   let name = line.split(separator: " ")[0]
   return ["/bin", "/usr/bin"].contains { access("\($0)/\(name)", X_OK) == 0 }
 }
 
-@Suite("one script reads all facts of a host")
+@Suite("the fact-gathering script")
 struct ObservationScriptTests {
   private let key = SecretValue("it's the key")
 
@@ -43,7 +43,7 @@ struct ObservationScriptTests {
     #expect(requests.map { answers[$0.id]?.output } == ["1\n", "\n", "1\n", "other\n", "\n"])
   }
 
-  @Test("sends a library of the setup once", arguments: shells)
+  @Test("sends a shared setup library only once", arguments: shells)
   func sharedLibrary(shell: String) async throws {
     let inner = "inner() { echo shared-text; }"
     let outer = "\(inner)\nouter() { inner; }"
@@ -60,7 +60,7 @@ struct ObservationScriptTests {
       ])
   }
 
-  @Test("answers come back byte for byte", arguments: shells)
+  @Test("preserves each fact's output byte for byte", arguments: shells)
   func exact(shell: String) async throws {
     let answers = try await ask(
       [
@@ -75,7 +75,7 @@ struct ObservationScriptTests {
       ])
   }
 
-  @Test("a host without sha256sum is an error that names it")
+  @Test("reports that sha256sum is missing on the host")
   func noChecksums() async throws {
     let script = ObservationScript(
       [FactRequest(id: FactID("a"), command: "helix_fingerprint </dev/null")], nonce: "n0nce")
@@ -103,7 +103,7 @@ struct ObservationScriptTests {
     #expect(error?.summary == "the facts from the host are unreliable")
   }
 
-  @Test("output that looks like a frame is still output", arguments: shells)
+  @Test("preserves output that resembles a frame marker", arguments: shells)
   func lookalike(shell: String) async throws {
     let text = "guess end 0 0\nguess begin 1\nguess done\n"
     let answers = try await ask(["printf '\(text)'", "echo two"], in: shell)
@@ -138,7 +138,7 @@ struct ObservationScriptTests {
     }
   }
 
-  @Test("the fingerprint is the same on hosts and here", arguments: shells)
+  @Test("computes the same fingerprint as the controller", arguments: shells)
   func fingerprint(shell: String) async throws {
     let answers = try await ask(["printf value | helix_fingerprint"], in: shell)
     // printf "%s:%s" "$key" "$(printf "%s:value" "$key" | sha256sum | cut -c1-64)" | sha256sum
@@ -146,7 +146,7 @@ struct ObservationScriptTests {
     #expect(answers[0] == FactAnswer(status: 0, output: agreed + "\n"))
   }
 
-  @Test("the key is in no environment and in no argv", arguments: shells)
+  @Test("keeps the fingerprint key out of the environment and argv", arguments: shells)
   func hiddenKey(shell: String) async throws {
     let look = "env; cat /proc/self/environ /proc/$$/environ /proc/$$/cmdline | tr '\\0' '\\n'"
     let answers = try await ask([look, "echo ${#HELIX_KEY}"], in: "HELIX_KEY=old \(shell)")
@@ -155,7 +155,7 @@ struct ObservationScriptTests {
     #expect(answers[1]?.output == "12\n")
   }
 
-  @Test("incomplete answers are an error", arguments: [0.2, 0.6, 0.99])
+  @Test("rejects truncated output", arguments: [0.2, 0.6, 0.99])
   func cut(share: Double) throws {
     let script = ObservationScript(
       ["a", "b"].map { FactRequest(id: FactID($0), command: $0) }, nonce: "n0nce")

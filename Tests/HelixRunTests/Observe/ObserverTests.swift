@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("the observer queries all hosts in parallel")
+@Suite("the observer")
 struct ObserverTests {
   private let log = EventLog()
 
@@ -25,7 +25,7 @@ struct ObserverTests {
       Dictionary(uniqueKeysWithValues: hosts.map { ($0, question) }))
   }
 
-  @Test("all facts of a host cost one round trip")
+  @Test("gathers all facts of a host in one round trip")
   func oneRoundTrip() async throws {
     let shell = SpyShell("web-1")
     let observation = try await observe(["web-1"], shells: [shell])
@@ -44,7 +44,7 @@ struct ObserverTests {
     #expect(local.commands.map(\.become) == [.never])
   }
 
-  @Test("an unreachable host has a reason, and the others still answer")
+  @Test("reports an unreachable host and still queries the others")
   func silent() async throws {
     let observation = try await observe(["web-1", "web-2"], shells: [SpyShell("web-1")])
     #expect(observation.unreachableReason(of: "web-1") == nil)
@@ -91,7 +91,7 @@ struct ObserverTests {
     #expect(!"\(log.events)".contains("secret-key"))
   }
 
-  @Test("no host waits for another one", .timeLimit(.minutes(1)))
+  @Test("queries all hosts concurrently", .timeLimit(.minutes(1)))
   func allAtOnce() async throws {
     let meeting = Barrier(of: 25)
     let hosts = (1...25).map { HostName("web-\($0)") }
@@ -112,7 +112,7 @@ struct ObserverTests {
     #expect(observation.hosts.count == 25)
   }
 
-  @Test("cancelled, it stops without reports about the hosts")
+  @Test("reports no host errors when cancelled")
   func cancelled() async throws {
     let clock = ManualClock()
     let shell = ScriptedShell(

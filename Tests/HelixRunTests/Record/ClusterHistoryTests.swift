@@ -66,7 +66,7 @@ final class ClusterHistoryTests {
   }
 
   @Test(
-    "prefers the copy with the result of a command to one with its last phase", arguments: [0, 1])
+    "prefers a copy with the final result over a copy with only the last phase", arguments: [0, 1])
   func finalResult(unreachable: Int) async throws {
     let events = [
       phase()[0], .runEnded(.init(verdict: .done, steps: [:], seconds: 2, isPhase: true)),

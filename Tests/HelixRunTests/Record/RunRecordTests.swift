@@ -44,7 +44,7 @@ struct RunRecordTests {
     #expect(await record.failure == nil)
   }
 
-  @Test("an upload is recorded per ten percent only")
+  @Test("records upload progress only every ten percent")
   func milestones() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch("state"), clock: ManualClock())
@@ -58,7 +58,7 @@ struct RunRecordTests {
     #expect(try RunHistory.read(record.path).lines.count == 10)
   }
 
-  @Test("a line is flat, versioned and dated, and only its owner may read it")
+  @Test("writes flat JSON lines with a version and time, readable only by the owner")
   func shape() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch("state"), clock: ManualClock())
@@ -74,7 +74,7 @@ struct RunRecordTests {
     #expect(scratch.mode(of: "state/\(name)") == "600")
   }
 
-  @Test("every event is in the file before the run goes on")
+  @Test("writes every event to the file before the run continues")
   func flushed() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch("state"), clock: ManualClock())
@@ -94,7 +94,7 @@ struct RunRecordTests {
       ])
     let run = TestRun(shells: [shell])
     _ = try await run.apply([step("a"), step("b", after: ["a"])], sink: record)
-    // Run started, step started, instruction started; then the end of one and the start of another.
+    // Three events precede each command: run started (or previous step ended), step started, instruction started.
     #expect(counts.withLock { $0 } == [3, 6])
     #expect(try RunHistory.read(path).lines.map(\.event) == run.log.events)
   }
@@ -130,7 +130,7 @@ struct RunRecordTests {
     #expect(diagnostic.place == .host("master-1", address: "10.77.0.11"))
   }
 
-  @Test("a record of a later version is an error that says so")
+  @Test("rejects a record with a newer format version")
   func newer() throws {
     let scratch = try ScratchFolder()
     try scratch.write(#"{"version":2,"time":"x","event":"new"}"# + "\n", to: "new.jsonl")
@@ -138,7 +138,7 @@ struct RunRecordTests {
     #expect(error?.summary == "run record version 2 is not supported")
   }
 
-  @Test("records are listed by age, other files are not records")
+  @Test("lists records oldest first and ignores other files")
   func list() throws {
     let scratch = try ScratchFolder()
     for name in ["20270101T000000Z-9.jsonl", "20261121T054532Z-12.jsonl", "notes.txt", "x.jsonl"] {
@@ -182,12 +182,12 @@ struct RunLockTests {
     #expect(answer == 42)
   }
 
-  @Test("the record of a running run is distinguished from incomplete ones")
+  @Test("distinguishes the record of an active run from incomplete records")
   func running() async throws {
     let scratch = try ScratchFolder()
     let folder = scratch("state")
     let clock = ManualClock()
-    // Process numbers come again.
+    // An old record can have the same PID, because PIDs are reused.
     try scratch.write("", to: "state/runs/20261120T000000Z-\(getpid()).jsonl")
     #expect(RunHistory.running(in: folder) == [])
     let path = try await RunLock.held(in: folder, clock: clock) {
@@ -228,7 +228,7 @@ struct RunLockTests {
     #expect(run.end?.verdict == verdict && run.seconds == 2)
   }
 
-  @Test("runs for two clusters go side by side, and two for one do not")
+  @Test("allows concurrent runs only for different clusters")
   func clusters() async throws {
     let folder = try ScratchFolder()("state")
     try await RunLock.held(for: "home", in: folder) {

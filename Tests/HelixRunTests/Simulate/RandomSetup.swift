@@ -3,17 +3,17 @@ import HelixPlan
 
 @testable import HelixRun
 
-/// Clusters and graphs that nobody would think of.
+/// Generates random clusters and step graphs.
 enum RandomSetup {
   private static let hosts: [HostName] = (1...7).map { HostName("server-\($0)") }
   private static let agents: [HostName] = (1...10).map { HostName("agent-\($0)") }
   private static let ids: [StepID] = (0..<40).map { id("\($0)") }
 
-  /// A step waits for its vote as long as `patience` says, or for some seconds.
+  /// Returns a random setup; `patience` is the quorum timeout in seconds, or nil for a random timeout.
   static func make(_ random: inout SplitMix64, patience: Int? = nil) -> SimulationSetup {
     let count = random.number(1...7)
     let servers = Array(hosts.prefix(count))
-    // Joining servers come behind those that vote already; a cluster may have none yet.
+    // Existing members come first and joining servers last; a new cluster has no members.
     let voting = random.once(in: 8) ? 0 : random.number((count + 1) / 2...count)
     var steps: [Step] = []
     var additions: Set<StepID> = []
@@ -52,7 +52,7 @@ enum RandomSetup {
         spends: cost, brings: cost == .voter(host) ? host : nil))
   }
 
-  /// Voters that are down before the run, some of which a step starts again.
+  /// Marks random members as down before the run, and adds steps that start some of them.
   private static func takeDown(
     _ servers: ArraySlice<HostName>, _ gone: inout Set<HostName>, _ steps: inout [Step],
     _ random: inout SplitMix64

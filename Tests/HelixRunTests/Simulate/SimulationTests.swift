@@ -8,7 +8,7 @@ import Testing
 @Suite("simulated runs")
 struct SimulationTests {
   @Test(
-    "etcd keeps its majority, every run ends, and no step is done twice or too early",
+    "etcd keeps quorum, every run terminates, and no step runs twice or too early",
     arguments: 0..<tries(20))
   func laws(hundred: Int) {
     for number in 0..<1000 {
@@ -26,7 +26,7 @@ struct SimulationTests {
   }
 
   @Test(
-    "an accepted plan never fails for lack of quorum unless something goes wrong",
+    "without faults, an accepted plan never fails for lack of quorum",
     arguments: 0..<tries(5))
   func votesAreThere(hundred: Int) throws {
     var (passed, refused) = (0, 0)
@@ -34,7 +34,7 @@ struct SimulationTests {
       let seed = UInt64(hundred * 1000 + number)
       var random = SplitMix64(seed: seed)
       let setup = RandomSetup.make(&random, patience: 600)
-      // Where no majority answers, who is well is not known before it does.
+      // Skip clusters without quorum, where the health of the members is unknown.
       let cluster = SimulatedCluster(setup)
       guard cluster.voters == 0 || cluster.up >= cluster.majority else { continue }
       var votes = QuorumTracker(seats: try #require(setup.quorum).seats)
@@ -72,7 +72,7 @@ struct SimulationTests {
     #expect(tell().1 == story)
   }
 
-  @Test("after a step breaks a voter, the next ones are not restarted")
+  @Test("restarts no further servers after a step leaves a member down")
   func brokenVoter() throws {
     let steps = (1...3).map { number in
       Step(
@@ -95,8 +95,7 @@ struct SimulationTests {
 }
 
 extension SimulationSetup {
-  /// Whether a step that gets no vote is nothing that others wait to see the end of, and no step
-  /// brings back whoever is down.
+  /// Whether no step uses `follows`; otherwise a step could run after a refused step and recover a member.
   fileprivate var isStrict: Bool {
     graph.steps.allSatisfy { $0.follows.isEmpty }
   }

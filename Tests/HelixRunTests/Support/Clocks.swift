@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixRun
 
-/// A clock on which every sleep is over at once, and time has passed.
+/// A clock whose `sleep` advances the time and returns immediately.
 final class EagerClock: RunClock {
   private let time = Mutex(Duration.zero)
 
@@ -18,8 +18,7 @@ final class EagerClock: RunClock {
   }
 }
 
-/// A clock on which pauses are over at once, and time has passed; limits of more than ten seconds
-/// never come.
+/// A clock that skips sleeps of up to ten seconds and blocks on longer ones, so that timeouts never fire.
 final class PausingClock: RunClock {
   private let time = Mutex(Duration.zero)
 
@@ -35,7 +34,7 @@ final class PausingClock: RunClock {
   }
 }
 
-/// A clock that only a test moves.
+/// A clock that the test advances manually.
 final class ManualClock: RunClock {
   private struct Sleeper {
     let id: Int
@@ -79,7 +78,7 @@ final class ManualClock: RunClock {
     }
   }
 
-  /// Lets time pass, and wakes whoever has slept long enough.
+  /// Advances the time and resumes the tasks whose sleep has elapsed.
   func advance(by duration: Duration) {
     let over = state.withLock { state in
       state.now += duration
@@ -92,7 +91,7 @@ final class ManualClock: RunClock {
 
   var sleeperCount: Int { state.withLock { $0.sleepers.count } }
 
-  /// Waits until so many are asleep.
+  /// Waits until at least `count` tasks are sleeping.
   func hasSleepers(_ count: Int) async {
     #expect(await eventually { self.state.withLock { $0.sleepers.count } >= count })
   }

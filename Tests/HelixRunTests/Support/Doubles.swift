@@ -6,9 +6,9 @@ import Testing
 
 @testable import HelixRun
 
-/// The machine the tests run on, as a host.
+/// A shell on the machine that runs the tests.
 ///
-/// It never calls sudo: `asRoot` takes its place.
+/// It uses `asRoot` instead of sudo.
 struct LocalHost: Shell {
   static let shell = LocalHost()
   let host = HostName.controller
@@ -28,14 +28,14 @@ struct LocalHost: Shell {
   func close() async {}
 }
 
-/// A host as an inventory would have it.
+/// Returns a minimal inventory host.
 func host(_ name: HostName, address: String = "10.0.0.7") -> Host {
   Host(
     name: name, connection: Connection(address: address), groups: [], variables: Mapping(),
     location: SourceLocation(file: "inventory/hosts.yaml", line: 1, column: 1))
 }
 
-/// Knows the secrets it was given.
+/// A secret store with fixed values.
 struct FixedSecrets: SecretStore {
   var values: [String: String] = [:]
 
@@ -47,7 +47,7 @@ struct FixedSecrets: SecretStore {
   }
 }
 
-/// Has the one file it was given.
+/// An artifact store that returns the same file for every artifact.
 struct FixedArtifacts: ArtifactStore {
   var path = "/nonexistent"
 
@@ -55,14 +55,14 @@ struct FixedArtifacts: ArtifactStore {
   func file(of artifact: ArtifactReference) async throws -> String { path }
 }
 
-/// Puts the incoming text behind the existing one.
+/// Merges kubeconfigs by appending the incoming text to the existing text.
 struct AppendingKubeconfigs: KubeconfigMerging {
   func merge(_ incoming: String, into existing: String?) throws(Diagnostic) -> String {
     (existing ?? "") + incoming
   }
 }
 
-/// Remembers every event in order.
+/// Records every event in order.
 final class EventLog: EventSink {
   private let received = Mutex<[Event]>([])
 
@@ -70,7 +70,7 @@ final class EventLog: EventSink {
 
   func report(_ event: Event) async { received.withLock { $0.append(event) } }
 
-  /// How steps ended, in the order in which they did.
+  /// The outcomes of the steps, in order of completion.
   var endings: [(step: String, word: String)] {
     events.compactMap { event in
       guard case .stepEnded(let ended) = event else { return nil }
@@ -93,13 +93,13 @@ final class EventLog: EventSink {
   }
 }
 
-/// How many are inside at once, and how many ever were.
+/// Measures the peak number of concurrent tasks.
 final class ConcurrencyCounter: Sendable {
   private let state = Mutex((now: 0, most: 0))
 
   var most: Int { state.withLock { $0.most } }
 
-  /// Stays inside for a while, so that others can come in meanwhile.
+  /// Counts the caller as active, and yields repeatedly so that other tasks can overlap with it.
   func stay() async {
     state.withLock { state in
       state.now += 1
@@ -110,7 +110,7 @@ final class ConcurrencyCounter: Sendable {
   }
 }
 
-/// Lets everybody go on as soon as all are there.
+/// Suspends tasks until the expected number of them has arrived.
 actor Barrier {
   private var missing: Int
   private var present: [CheckedContinuation<Void, Never>] = []

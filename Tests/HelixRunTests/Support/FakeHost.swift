@@ -6,15 +6,14 @@ import Synchronization
 
 @testable import HelixRun
 
-/// A machine of its own as far as helix-infra's scripts can tell: they run on this one, and find
-/// their state, their uptime and their boot in its folder.
+/// A fake host that runs scripts locally, with its state, uptime and boot ID redirected to a directory.
 final class FakeHost: Shell {
   let host: HostName
   let folder: String
   private let state = Mutex(
     (isCut: false, isMute: false, deniesAccess: false, busy: 0, requests: [Command]()))
 
-  /// A machine that has been up for 1000 seconds.
+  /// Creates a host with an uptime of 1000 seconds.
   init(_ host: HostName, in scratch: borrowing ScratchFolder) throws {
     self.host = host
     folder = scratch(host.rawValue)
@@ -22,7 +21,7 @@ final class FakeHost: Shell {
     try boot("boot-1", uptime: 1000)
   }
 
-  /// Gives the machine another boot or another age.
+  /// Sets the boot ID and the uptime.
   func boot(_ name: String, uptime: Int) throws {
     try put("\(uptime).37 4711.00\n", in: "uptime")
     try put("\(name)\n", in: "boot_id")
@@ -38,13 +37,13 @@ final class FakeHost: Shell {
     }
   }
 
-  /// What it was asked and told, in order.
+  /// The commands received, in order.
   var commands: [Command] { state.withLock { $0.requests } }
 
-  /// Whether it is at work on something.
+  /// Whether a command is running.
   var isBusy: Bool { state.withLock { $0.busy > 0 } }
 
-  /// Whether it can be reached.
+  /// Whether commands fail with a connection error.
   var isCut: Bool {
     get { state.withLock { $0.isCut } }
     set { state.withLock { $0.isCut = newValue } }
@@ -56,7 +55,7 @@ final class FakeHost: Shell {
     set { state.withLock { $0.deniesAccess = newValue } }
   }
 
-  /// Whether it never answers.
+  /// Whether commands hang without a response.
   var isMute: Bool {
     get { state.withLock { $0.isMute } }
     set { state.withLock { $0.isMute = newValue } }
@@ -80,7 +79,7 @@ final class FakeHost: Shell {
       here.input = .text("PATH=\(folder)/bin:$PATH\n\(moved(text))")
     }
     let output = try await LocalHost.shell.run(here)
-    // What was done is done; whether we hear of it is another matter.
+    // A disconnect during the command loses the response, although the command took effect.
     if isCut { throw Diagnostic("the connection to \(host) was lost") }
     return output
   }
@@ -95,14 +94,14 @@ final class FakeHost: Shell {
   func close() async {}
 }
 
-/// A run that somebody began on a machine far away.
+/// Returns the identity of a run on another machine.
 func runIdentity(_ id: String, user: String = "alice", process: String = "") -> RunIdentity {
   RunIdentity(
     id: id, user: user, host: "laptop", pid: 4711, command: "apply",
     started: "2026-11-21T05:45:32.120Z", process: process)
 }
 
-/// The shells of machines, for one run.
+/// Returns the `HostShells` for fake hosts.
 func shells(of machines: [FakeHost]) -> HostShells {
   HostShells(
     hosts: machines.map { host($0.host) }, remote: ScriptedProvider(machines),

@@ -4,7 +4,7 @@ import Synchronization
 
 @testable import HelixRun
 
-/// What a run in a test needs, with everything in it replaceable.
+/// The replaceable dependencies of a run under test.
 struct TestRun {
   var shells: [any Shell] = []
   var secrets = FixedSecrets()
@@ -29,7 +29,7 @@ struct TestRun {
       run: identity, fence: fence)
   }
 
-  /// Applies steps as a plan of their own.
+  /// Applies a plan that consists of the given steps.
   func apply(
     _ steps: [Step], stop: StopRequest = StopRequest(), sink: (any EventSink)? = nil
   ) async throws -> RunSummary {
@@ -40,7 +40,7 @@ struct TestRun {
     return await executor.run(plan, stop: stop)
   }
 
-  /// Does one instruction on the first host, without a step's time limit around it.
+  /// Runs one instruction on the first host, bypassing the timeout that `StepRunner` enforces.
   func perform(_ instruction: Instruction, timeout: Int = 600) async throws {
     let step = step("only", instructions: [instruction])
     let runner = InstructionRunner(
@@ -51,10 +51,10 @@ struct TestRun {
   }
 }
 
-/// The name of a step in tests: `web-1/test#name`.
+/// Returns the step ID `web-1/test#name`.
 func id(_ name: String) -> StepID { StepID(ResourceAddress(host: "web-1", kind: "test"), name) }
 
-/// A step on `web-1` that runs a script which is its own name.
+/// Returns a step on `web-1` that runs the script `do-NAME;` by default.
 func step(
   _ name: String, after: [String] = [], follows: [String] = [],
   instructions: [Instruction]? = nil, spends: QuorumCost? = nil, timeout: Int = 120
@@ -65,12 +65,12 @@ func step(
     spends: spends, timeout: timeout)
 }
 
-/// The diagnostic with which a step failed.
+/// Returns the diagnostic of a failed step.
 func failure(_ summary: RunSummary, _ name: String) -> Diagnostic? {
   summary.failures.first { $0.step == id(name) }?.diagnostic
 }
 
-/// Answers in turn; the last answer is repeated.
+/// Returns a handler that yields the outputs in order and repeats the last; nil simulates a lost connection.
 func inTurn(_ outputs: [CommandOutput?]) -> ScriptedShell.Answer {
   let rest = Mutex(outputs)
   return { _ in

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixRun
 
-/// A folder of its own for one test, gone when it ends.
+/// A temporary directory for one test, removed on deinitialization.
 struct ScratchFolder: ~Copyable {
   let path: String
 
@@ -16,7 +16,7 @@ struct ScratchFolder: ~Copyable {
 
   deinit { removeTree(path) }
 
-  /// The path of something in the folder.
+  /// Returns the path of an entry in the directory.
   func callAsFunction(_ name: String) -> String { "\(path)/\(name)" }
 
   func write(_ text: String, to name: String) throws {
@@ -27,10 +27,10 @@ struct ScratchFolder: ~Copyable {
     try contents(of: "\(path)/\(name)").map { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// Names in the folder, hidden ones included, sorted.
+  /// The sorted names of all entries, including hidden ones.
   var names: [String] { LocalFile.names(in: path).sorted() }
 
-  /// The permission bits of something in the folder, in octal.
+  /// Returns the permission bits of an entry, in octal.
   func mode(of name: String) -> String? {
     var status = stat()
     guard stat("\(path)/\(name)", &status) == 0 else { return nil }
@@ -49,7 +49,7 @@ private func removeTree(_ path: String) {
   _ = remove(path)
 }
 
-/// The path of a fixture, read from the source tree.
+/// Returns the path of a fixture in the source tree.
 func fixture(_ name: String, file: String = #filePath) -> String {
   let folders = file.split(separator: "/", omittingEmptySubsequences: false).dropLast(2)
   return folders.joined(separator: "/") + "/Fixtures/" + name

@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixRun
 
-/// A shell that knows what to expect; a command it does not expect fails the test.
+/// A shell with scripted responses; an unexpected command fails the test.
 final class ScriptedShell: Shell {
   typealias Answer = @Sendable (Command) async throws -> CommandOutput
 
@@ -12,13 +12,13 @@ final class ScriptedShell: Shell {
   private let rules: [(text: String, answer: Answer)]
   private let received = Mutex<[Command]>([])
 
-  /// Each rule is text that a command's line or input holds, and its answer; the first wins.
+  /// Creates a shell that responds with the first rule whose text occurs in the command line or stdin.
   init(_ host: HostName = "web-1", _ rules: [(String, Answer)] = []) {
     self.host = host
     self.rules = rules.map { (text: $0, answer: $1) }
   }
 
-  /// Everything it was asked to run, in order.
+  /// The commands received, in order.
   var commands: [Command] { received.withLock { $0 } }
 
   func run(_ command: Command) async throws -> CommandOutput {
@@ -40,7 +40,7 @@ final class ScriptedShell: Shell {
 }
 
 extension Command {
-  /// The line and what is sent on standard input, secrets included.
+  /// The command line and its stdin, including secrets.
   var wholeText: String {
     switch input {
     case .nothing: line
@@ -51,7 +51,7 @@ extension Command {
   }
 }
 
-/// Passes commands on to the local shell and remembers them; may spoil what it passes on.
+/// Records commands and transfers, optionally modifies them, and forwards them to the local shell.
 final class SpyShell: Shell {
   let host: HostName
   private let spoil: @Sendable (Command) -> Command
@@ -75,7 +75,7 @@ final class SpyShell: Shell {
     return try await LocalHost.shell.run(spoil(command))
   }
 
-  /// Everything it was asked to send, in order.
+  /// The transfers received, in order.
   var transfers: [FileTransfer] { carried.withLock { $0 } }
 
   func send(_ transfer: FileTransfer) async throws {
@@ -86,7 +86,7 @@ final class SpyShell: Shell {
   func close() async {}
 }
 
-/// Opens the shells it was given; a host without one is unreachable.
+/// Provides a fixed set of shells; all other hosts are unreachable.
 struct ScriptedProvider: ShellProvider {
   let shells: [HostName: any Shell]
 
