@@ -8,33 +8,34 @@ struct AgeSpeed {
   static func main() {
     do {
       try run(Array(CommandLine.arguments.dropFirst()))
-      print("peak \(peak()) KiB")
+      print("peak \(peakMemory()) KiB")
     } catch {
-      let words = (error as? AgeProblem)?.reason ?? "\(error)"
-      FileHandle.standardError.write(Data("age-speed: \(words)\n".utf8))
+      let message = (error as? AgeProblem)?.reason ?? "\(error)"
+      FileHandle.standardError.write(Data("age-speed: \(message)\n".utf8))
       exit(1)
     }
   }
 
-  private static func run(_ words: [String]) throws {
-    guard words.count >= 4 else { throw Usage() }
-    let source = open(words[2], O_RDONLY | O_CLOEXEC)
-    let target = open(words[3], O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
+  private static func run(_ arguments: [String]) throws {
+    guard arguments.count >= 4 else { throw Usage() }
+    let source = open(arguments[2], O_RDONLY | O_CLOEXEC)
+    let target = open(arguments[3], O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
     guard source >= 0, target >= 0 else { throw Usage() }
     defer {
       close(source)
       close(target)
     }
-    switch words[0] {
+    switch arguments[0] {
     case "encrypt":
       try AgeFile.encrypt(
         from: reader(of: source), to: writer(to: target),
-        for: [AgeKeys().recipient(words[1])], armored: words.dropFirst(4).contains("armored"))
+        for: [AgeKeys().recipient(arguments[1])],
+        armored: arguments.dropFirst(4).contains("armored"))
     case "decrypt":
-      let keys = try Data(contentsOf: URL(fileURLWithPath: words[1]))
+      let keys = try Data(contentsOf: URL(fileURLWithPath: arguments[1]))
       try AgeFile.decrypt(
         from: reader(of: source), to: writer(to: target),
-        with: AgeKeys().identities(in: SecretValue([UInt8](keys)), path: words[1]))
+        with: AgeKeys().identities(in: SecretValue([UInt8](keys)), path: arguments[1]))
     default: throw Usage()
     }
   }
@@ -51,8 +52,8 @@ struct AgeSpeed {
     { bytes in
       var rest = bytes[...]
       while !rest.isEmpty {
-        let some = UnsafeRawBufferPointer(rebasing: rest)
-        let count = write(descriptor, some.baseAddress, some.count)
+        let chunk = UnsafeRawBufferPointer(rebasing: rest)
+        let count = write(descriptor, chunk.baseAddress, chunk.count)
         guard count > 0 else { throw POSIXError(.EIO) }
         rest = rest.dropFirst(count)
       }
@@ -65,7 +66,7 @@ struct AgeSpeed {
   }
 
   /// Returns the peak resident set size in KiB.
-  private static func peak() -> Int {
+  private static func peakMemory() -> Int {
     let status = (try? String(contentsOfFile: "/proc/self/status", encoding: .utf8)) ?? ""
     let line = status.split(separator: "\n").first { $0.hasPrefix("VmHWM:") }
     return line?.split(whereSeparator: { !$0.isNumber }).first.flatMap { Int($0) } ?? 0

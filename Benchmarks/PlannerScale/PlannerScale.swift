@@ -18,13 +18,14 @@ enum PlannerScale {
       return try measurePool(answers)
     }
     guard arguments.count >= 3, let answers = arguments.first else {
-      say("usage: planner-scale ANSWERS PLAYBOOKS HOSTS...")
+      printLine("usage: planner-scale ANSWERS PLAYBOOKS HOSTS...")
       exit(64)
     }
     let folder = arguments[arguments.startIndex + 1]
     let recorded = try JSONDecoder().decode(
       Observation.self, from: Data(contentsOf: URL(fileURLWithPath: answers)))
-    say("hosts  resources   steps   load s   plan s  render s  total s  us/resource  peak MiB")
+    printLine(
+      "hosts  resources   steps   load s   plan s  render s  total s  us/resource  peak MiB")
     for count in arguments.dropFirst(2).compactMap({ Int($0) }) {
       try measure(hosts: count, recorded: recorded, playbooks: folder)
     }
@@ -35,7 +36,7 @@ enum PlannerScale {
       Observation.self, from: Data(contentsOf: URL(fileURLWithPath: answers)))
     let inventory = RecordedInventory(hosts: 1, recorded: recorded, playbooks: "playbooks")
     let ratio = try PoolScale.measure(recorded, fingerprints: inventory.fingerprints)
-    say("a pool of 500 machines costs a plan \(decimal(ratio)) times what one of 50 does")
+    printLine("a pool of 500 machines costs a plan \(decimal(ratio)) times what one of 50 does")
     if ratio > 12 { exit(1) }
   }
 
@@ -55,12 +56,12 @@ enum PlannerScale {
     let rendered = clock.now
 
     guard plan.refusals.isEmpty, plan.deferred.isEmpty, !text.isEmpty else {
-      say("the plan is not whole: \(plan.refusals.first?.summary ?? "changes are deferred")")
+      printLine("the plan is not whole: \(plan.refusals.first?.summary ?? "changes are deferred")")
       exit(1)
     }
     let resources = plan.changes.count
     let total = seconds(rendered - start)
-    say(
+    printLine(
       [
         padded("\(hosts)", 5), padded("\(resources)", 10), padded("\(plan.graph.steps.count)", 7),
         padded(decimal(seconds(loaded - start)), 8), padded(decimal(seconds(planned - loaded)), 8),
@@ -91,7 +92,7 @@ enum PlannerScale {
       ?? 0
   }
 
-  private static func say(_ text: String) {
+  private static func printLine(_ text: String) {
     FileHandle.standardOutput.write(Data("\(text)\n".utf8))
   }
 }

@@ -14,11 +14,11 @@ enum PoolScale {
 
   /// Returns the ratio of the two times, using the fastest of several rounds because the machine may be busy.
   static func measure(_ recorded: Observation, fingerprints: KeyedFingerprinter) throws -> Double {
-    var least: [Int: Double] = [:]
+    var fastest: [Int: Double] = [:]
     for _ in 0..<rounds {
       for count in [50, 500] {
         let inventory = PoolInventory(machines: count)
-        let observation = told(recorded, machines: count)
+        let observation = replicate(recorded, machines: count)
         let start = clock()
         let project = try Project.load(
           PlanRequest(inventory: "inventory", playbooks: ["playbooks/linode.yaml"]),
@@ -29,21 +29,23 @@ enum PoolScale {
         let text = PlanText().render(plan, hostCount: project.hosts.count)
         let seconds = Double(clock() - start) / Double(CLOCKS_PER_SEC)
         guard text.contains("\(count) -> \(count - 1)") else { throw Diagnostic(text) }
-        least[count] = min(least[count] ?? .infinity, seconds)
+        fastest[count] = min(fastest[count] ?? .infinity, seconds)
       }
     }
-    return (least[500] ?? 0) / (least[50] ?? 1)
+    return (fastest[500] ?? 0) / (fastest[50] ?? 1)
   }
 
   /// Replicates the recorded machine; `machines` exceeds the pool's maximum by one, so the plan has a change.
-  private static func told(_ recorded: Observation, machines: Int) -> Observation {
+  private static func replicate(_ recorded: Observation, machines: Int) -> Observation {
     var observation = recorded
     for (host, answers) in recorded.hosts {
       guard case .answered(var answers) = answers else { continue }
       let nodes = /[^\n]*burst-1[^\n]*/
       let machine = /{[^{}]*"burst-1"[^{}]*}/
-      for (id, one, separator) in [("k3s-nodes", nodes, "\n"), ("linode-machines", machine, ",")] {
-        answers[FactID(id)]?.output.replace(one) { found in
+      for (id, pattern, separator) in [
+        ("k3s-nodes", nodes, "\n"), ("linode-machines", machine, ","),
+      ] {
+        answers[FactID(id)]?.output.replace(pattern) { found in
           (1...machines).map { number in
             found.output.replacing("burst-1", with: "burst-\(number)")
               .replacing("linode://103", with: "linode://\(1000 + number)")

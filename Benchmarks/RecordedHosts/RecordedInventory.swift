@@ -25,18 +25,20 @@ package struct RecordedInventory: SourceReader {
   package var observation: Observation {
     var answers: [HostName: Observation.HostAnswers] = [:]
     for number in 1...servers {
-      answers[HostName("master-\(number)")] = told("master-1", as: "master-\(number)", number)
+      answers[HostName("master-\(number)")] = copyFacts("master-1", as: "master-\(number)", number)
     }
     for number in 0..<agents {
       let name = "worker-\(number + 1)"
-      answers[HostName(name)] = told("worker-1", as: name, servers + number + 1)
+      answers[HostName(name)] = copyFacts("worker-1", as: name, servers + number + 1)
     }
     answers[.controller] = recorded.hosts[.controller]
     return Observation(hosts: answers, checksums: recorded.checksums)
   }
 
   /// Returns a recorded host's facts with another host name and machine ID.
-  private func told(_ host: HostName, as name: String, _ number: Int) -> Observation.HostAnswers? {
+  private func copyFacts(_ host: HostName, as name: String, _ number: Int) -> Observation
+    .HostAnswers?
+  {
     guard case .answered(let answers) = recorded.hosts[host] else { return recorded.hosts[host] }
     let machine = answers[FactID("k3s-machine")]?.output ?? ""
     let id =
@@ -109,11 +111,11 @@ package struct RecordedInventory: SourceReader {
 extension KeyedFingerprinter {
   /// A fingerprinter that needs no real secrets, for hosts that have none to compare.
   package static var placeholder: KeyedFingerprinter {
-    KeyedFingerprinter(key: SecretValue("benchmark"), secrets: OneSecret())
+    KeyedFingerprinter(key: SecretValue("benchmark"), secrets: ConstantSecretStore())
   }
 }
 
 /// A secret store that returns the same value for every name.
-private struct OneSecret: SecretStore {
+private struct ConstantSecretStore: SecretStore {
   package func value(of name: SecretName) throws -> SecretValue { SecretValue("benchmark") }
 }

@@ -1,13 +1,13 @@
 import Foundation
 
 /// The maximum number of polls; the total wait is several minutes, to allow for machines under load.
-private let tries = 12_000
+private let maxPolls = 12_000
 private let pause = 0.02
 
 /// Polls until the condition is true; returns false after a timeout or cancellation.
-package func eventually(_ isSo: () async throws -> Bool) async rethrows -> Bool {
-  for _ in 0..<tries where !Task.isCancelled {
-    if try await isSo() { return true }
+package func eventually(_ condition: () async throws -> Bool) async rethrows -> Bool {
+  for _ in 0..<maxPolls where !Task.isCancelled {
+    if try await condition() { return true }
     try? await Task.sleep(for: .seconds(pause))
   }
   return false
@@ -16,12 +16,12 @@ package func eventually(_ isSo: () async throws -> Bool) async rethrows -> Bool 
 /// Blocks the thread until the condition is true; returns false after a timeout.
 ///
 /// A slow check, such as one that starts processes, gets a longer pause so that it does not starve the awaited work.
-package func waited(until isSo: () throws -> Bool) rethrows -> Bool {
-  var left = Double(tries) * pause
+package func waited(until condition: () throws -> Bool) rethrows -> Bool {
+  var left = Double(maxPolls) * pause
   while left > 0 {
-    let begun = ContinuousClock.now
-    if try isSo() { return true }
-    let rest = min(max(pause, 2 * ((ContinuousClock.now - begun) / .seconds(1))), 0.5)
+    let start = ContinuousClock.now
+    if try condition() { return true }
+    let rest = min(max(pause, 2 * ((ContinuousClock.now - start) / .seconds(1))), 0.5)
     Thread.sleep(forTimeInterval: rest)
     left -= rest
   }

@@ -5,14 +5,14 @@ package final class ProcessWatch: @unchecked Sendable {
   // Only the scanning thread writes `seen` and `looks`, and they are read after it has exited.
   package private(set) var seen: [String] = []
   package private(set) var looks = 0
-  private let isOver = NSLock()
+  private let stopSignal = NSLock()
   private let done = DispatchSemaphore(value: 0)
 
   package init(for canaries: [String]) {
-    isOver.lock()
+    stopSignal.lock()
     Thread {
-      while !self.isOver.try() {
-        self.look(for: canaries)
+      while !self.stopSignal.try() {
+        self.scan(for: canaries)
         self.looks += 1
         Thread.sleep(forTimeInterval: 0.05)
       }
@@ -21,12 +21,12 @@ package final class ProcessWatch: @unchecked Sendable {
   }
 
   package func end() {
-    isOver.unlock()
+    stopSignal.unlock()
     done.wait()
   }
 
   /// Scans once, using system calls because a scan with Foundation is too slow to catch most processes.
-  private func look(for canaries: [String]) {
+  private func scan(for canaries: [String]) {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
     withUnsafeTemporaryAllocation(byteCount: 4 << 20, alignment: 1) { buffer in
       guard let start = buffer.baseAddress else { return }

@@ -23,7 +23,7 @@ package struct RandomFiles {
   private var folders: [String]
   private var files: [String] = []
   /// The paths whose mode a task has set; tasks that set different modes on one path cannot run natively.
-  private var settled: Set<String> = []
+  private var pathsWithMode: Set<String> = []
   private var tasks: [String] = []
   private var commands: [String]
 
@@ -51,25 +51,26 @@ package struct RandomFiles {
     case 0...1:
       let path = newPath()
       folders.append(path)
-      let written = any([path, "\(path)/", "/\(path)"])
+      let written = pick([path, "\(path)/", "/\(path)"])
       return "file: { path: \(quoted(written)), state: directory\(attributes(of: path)) }"
     case 2...4:
       let path = newPath()
       files.append(path)
-      let content = chance(4) ? any(Self.contents) : quoted(texts[tasks.count % texts.count])
+      let content = chance(4) ? pick(Self.contents) : quoted(texts[tasks.count % texts.count])
       return "copy: { dest: \(quoted(path)), content: \(content)\(force())\(attributes(of: path)) }"
     case 5:
       let path = newPath()
       let up = String(
         repeating: "../", count: path.dropFirst(root.count).utf8.count { $0 == 47 } - 1)
-      let target = any(files + folders)
+      let target = pick(files + folders)
       let written = chance(2) ? target : "\(up).\(target.dropFirst(root.count))"
       return "file: { path: \(quoted(path)), src: \(quoted(written)), state: link }"
     case 6:
-      guard let path = files.randomElement(using: &random), settled.insert(path).inserted else {
+      guard let path = files.randomElement(using: &random), pathsWithMode.insert(path).inserted
+      else {
         return nil
       }
-      return "file: { path: \(quoted(path)), mode: \(any(Self.modes)) }"
+      return "file: { path: \(quoted(path)), mode: \(pick(Self.modes)) }"
     case 7:
       return "file: { path: \(quoted(chance(2) ? newPath() : existingPath())), state: absent }"
     case 8:
@@ -77,12 +78,12 @@ package struct RandomFiles {
       return "file: { path: \(quoted(path))\(attributes(of: path)) }"
     case 9:
       let path = "\(newPath())/"
-      let mode = any(["", ", directory_mode: \"0750\"", ", directory_mode: g+w"])
-      let source = any(["one.conf", "tree"])
+      let mode = pick(["", ", directory_mode: \"0750\"", ", directory_mode: g+w"])
+      let source = pick(["one.conf", "tree"])
       return "copy: { src: \(source), dest: \(quoted(path))\(mode)\(attributes(of: path)) }"
     default:
       let path = chance(4) ? newPath() : existingPath()
-      let call = any([
+      let call = pick([
         "copy: { src: one.conf", "copy: { src: one.conf", "template: { src: plain",
         "template: { src: sum", "template: { src: none",
       ])
@@ -94,7 +95,7 @@ package struct RandomFiles {
   private mutating func existingPath() -> String {
     let name = "old-\(tasks.count)"
     commands.append(
-      any([
+      pick([
         "echo one >\(name) && chmod 6755 \(name)", "echo two >\(name) && chown 5:33 \(name)",
         "mkdir -m 2755 \(name)", "mkdir \(name).d && ln -s \(name).d \(name)",
         "echo one >\(name).f && ln -s \(name).f \(name)",
@@ -103,25 +104,25 @@ package struct RandomFiles {
   }
 
   private mutating func force() -> String {
-    chance(6) ? ", force: \(any(["false", "\"No \""]))" : ""
+    chance(6) ? ", force: \(pick(["false", "\"No \""]))" : ""
   }
 
   /// Returns an unused path in an existing directory.
   private mutating func newPath() -> String {
-    let path = "\(any(folders))/\(any(Self.names))"
+    let path = "\(pick(folders))/\(pick(Self.names))"
     return used.insert(path).inserted ? path : "\(path) \(tasks.count)"
   }
 
   private var used: Set<String> = []
 
   private mutating func attributes(of path: String) -> String {
-    let mode = chance(2) ? ", mode: \(any(Self.modes))" : ""
-    if !mode.isEmpty { settled.insert(path) }
-    let owner = chance(3) ? ", owner: \(any(["games", "root", "5", "\"005\""]))" : ""
-    return mode + owner + (chance(4) ? ", group: \(any(["\"33\"", "games"]))" : "")
+    let mode = chance(2) ? ", mode: \(pick(Self.modes))" : ""
+    if !mode.isEmpty { pathsWithMode.insert(path) }
+    let owner = chance(3) ? ", owner: \(pick(["games", "root", "5", "\"005\""]))" : ""
+    return mode + owner + (chance(4) ? ", group: \(pick(["\"33\"", "games"]))" : "")
   }
 
-  private mutating func any(_ values: [String]) -> String {
+  private mutating func pick(_ values: [String]) -> String {
     values[Int.random(in: values.indices, using: &random)]
   }
 

@@ -35,9 +35,10 @@ package final class RunningProcess {
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     try Data(input.utf8).write(to: folder.appendingPathComponent("input"))
     // posix_spawn has no portable way to change the directory, so a shell does it; exec keeps the PID.
-    let there = workingFolder.map { ["/bin/sh", "-c", #"cd "$0" && exec "$@""#, $0.path] } ?? []
+    let changeDirectory =
+      workingFolder.map { ["/bin/sh", "-c", #"cd "$0" && exec "$@""#, $0.path] } ?? []
     pid = try Self.spawn(
-      there + [program] + arguments, environment: environment, streams: folder)
+      changeDirectory + [program] + arguments, environment: environment, streams: folder)
   }
 
   package var isRunning: Bool {
@@ -93,7 +94,7 @@ package final class RunningProcess {
     for descriptor in openDescriptors() where descriptor > 2 {
       posix_spawn_file_actions_addclose(&actions, descriptor)
     }
-    var attributes = unblocked()
+    var attributes = attributesWithUnblockedSignals()
     defer { posix_spawnattr_destroy(&attributes) }
     let argv = arguments.map { strdup($0) } + [nil]
     let envp = environment.map { strdup("\($0.key)=\($0.value)") } + [nil]
@@ -109,7 +110,7 @@ package final class RunningProcess {
     return (names ?? []).compactMap { Int32($0) }
   }
 
-  private static func unblocked() -> posix_spawnattr_t {
+  private static func attributesWithUnblockedSignals() -> posix_spawnattr_t {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     var none = sigset_t()

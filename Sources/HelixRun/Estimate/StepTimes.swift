@@ -27,7 +27,7 @@ struct StepTimes {
   }
 
   /// The number of records, newest first, that are searched for durations.
-  private static let mostRecords = 20
+  private static let maxRecords = 20
 
   /// The mean duration in seconds, excluding canary watches, from the newest run that did the work.
   private var means: [Work: Double] = [:]
@@ -37,7 +37,7 @@ struct StepTimes {
   /// Reads run records until every step of the plan has a duration; unreadable records are skipped.
   init(for plan: Plan, in directory: String) {
     let wanted = Set(plan.graph.steps.lazy.filter { $0.host != nil }.map(Work.init))
-    for entry in RunHistory.list(in: directory).reversed().prefix(Self.mostRecords) {
+    for entry in RunHistory.list(in: directory).reversed().prefix(Self.maxRecords) {
       guard wanted.contains(where: { means[$0] == nil }) else { return }
       guard let reading = try? RunHistory.read(entry.path) else { continue }
       learn(from: reading.lines.map(\.event), cluster: plan.cluster)
@@ -46,14 +46,14 @@ struct StepTimes {
 
   /// Adds the durations of a run's successful steps, unless a run that was added earlier has them.
   mutating func learn(from events: [Event], cluster: String?) {
-    var isOfCluster = false
+    var isSameCluster = false
     var running: [StepID: Event.StepStarted] = [:]
     var samples: [Work: [Double]] = [:]
     for event in events {
       switch event {
-      case .runStarted(let run): isOfCluster = run.cluster == cluster
+      case .runStarted(let run): isSameCluster = run.cluster == cluster
       // Skip the older record format (`after` is nil), which identifies neither the cluster nor the canaries.
-      case .stepStarted(let start) where isOfCluster && start.after != nil:
+      case .stepStarted(let start) where isSameCluster && start.after != nil:
         running[start.step] = start
       case .stepEnded(let end):
         guard let start = running.removeValue(forKey: end.step), end.outcome == .done else {

@@ -32,8 +32,8 @@ package struct Executor: Sendable {
           user: context.run.who, hosts: plan.changedScopes, cluster: plan.cluster,
           overview: overview)))
     var walk = GraphWalk(plan.graph, quorum: plan.quorum)
-    let votes = plan.quorum.map { QuorumQuery(context: context, quorum: $0) }
-    var progress = Progress(census: VoterCensus(seats: plan.quorum?.seats ?? []))
+    let quorumQuery = plan.quorum.map { QuorumQuery(context: context, quorum: $0) }
+    var state = LoopState(voterCounter: VoterCensus(seats: plan.quorum?.seats ?? []))
     let runner = StepRunner(
       context: context, learned: LearnedValues(),
       confidential: confidential.map { "\(secret: $0)" } + plan.graph.confidential,
@@ -45,9 +45,9 @@ package struct Executor: Sendable {
       }
       group.addTask {
         await stop.requestedTwice()
-        return .mustStop
+        return .immediateStopRequested
       }
-      while await advance(&walk, runner, votes, &progress, stop, &group) {}
+      while await advance(&walk, runner, quorumQuery, &state, stop, &group) {}
       group.cancelAll()
     }
     let summary = summary(
@@ -67,29 +67,29 @@ extension Executor {
   private enum LoopEvent: Sendable {
     case ended(Step, StepOutcome)
     /// A quorum check returned the etcd status of each server.
-    case counted([HostName: EtcdStatus])
+    case quorumChecked([HostName: EtcdStatus])
     /// The next quorum check is due.
-    case timeToCount
+    case quorumCheckDue
     case stopRequested
-    case mustStop
+    case immediateStopRequested
   }
 
   /// The state that is kept between iterations of the scheduling loop.
-  private struct Progress {
+  private struct LoopState {
     /// The time at which the timer for the next quorum check fires.
-    var alarm: Duration?
+    var timerDeadline: Duration?
     /// The start time of each running step.
-    var starts: [StepID: Duration] = [:]
-    var census: VoterCensus
+    var startTimes: [StepID: Duration] = [:]
+    var voterCounter: VoterCensus
 
     /// Returns the event for a step that ends now; the duration is zero if the step never started.
     mutating func end(_ step: Step, _ outcome: StepOutcome, at now: Duration) -> Event {
-      let start = starts.removeValue(forKey: step.id)
-      if start != nil { census.end(step, outcome) }
+      let start = startTimes.removeValue(forKey: step.id)
+      if start != nil { voterCounter.end(step, outcome) }
       return .stepEnded(
         .init(
           step: step.id, outcome: outcome, seconds: start.map { (now - $0).seconds } ?? 0,
-          voters: census.voters))
+          voters: voterCounter.voters))
     }
   }
 
@@ -97,52 +97,54 @@ extension Executor {
   ///
   /// - Returns: Whether the loop should continue.
   private func advance(
-    _ walk: inout GraphWalk, _ runner: StepRunner, _ votes: QuorumQuery?,
-    _ progress: inout Progress, _ stop: StopRequest, _ group: inout TaskGroup<LoopEvent>
+    _ walk: inout GraphWalk, _ runner: StepRunner, _ quorumQuery: QuorumQuery?,
+    _ state: inout LoopState, _ stop: StopRequest, _ group: inout TaskGroup<LoopEvent>
   ) async -> Bool {
     // After a stop request no new step starts, but failed steps are still rolled back.
     var mayBegin: Bool { !stop.isRequested && !Task.isCancelled }
-    let turn = walk.begin(atMost: mayBegin ? parallelism : 0, now: context.clock.now)
-    await reportWaiting(turn.waiting, progress)
-    for (step, failure) in turn.undone { undo(step, failure, runner, &group) }
-    for step in turn.begun { await begin(step, runner, &progress, &group) }
-    if turn.countsVotes, let votes { group.addTask { .counted(await votes.answers()) } }
-    setAlarm(walk, &progress, &group)
+    let batch = walk.begin(atMost: mayBegin ? parallelism : 0, now: context.clock.now)
+    await reportWaiting(batch.waiting, state)
+    for (step, failure) in batch.undone { undo(step, failure, runner, &group) }
+    for step in batch.begun { await begin(step, runner, &state, &group) }
+    if batch.needsQuorumCheck, let quorumQuery {
+      group.addTask { .quorumChecked(await quorumQuery.answers()) }
+    }
+    scheduleQuorumCheck(walk, &state, &group)
     guard !walk.isOver, let event = await group.next() else { return false }
     switch event {
-    case .ended(let step, let outcome): await end(step, outcome, &walk, &progress)
-    case .counted(let answers):
-      progress.census.take(answers)
-      let tally = walk.take(answers, now: context.clock.now, mayBegin: mayBegin)
+    case .ended(let step, let outcome): await end(step, outcome, &walk, &state)
+    case .quorumChecked(let answers):
+      state.voterCounter.record(answers)
+      let result = walk.applyQuorumCheck(answers, now: context.clock.now, mayBegin: mayBegin)
       // Report finished steps first, because the next step may have been waiting for them.
-      await report(tally, &progress)
-      if let (step, failure) = tally.undone { undo(step, failure, runner, &group) }
-      if let step = tally.begun { await begin(step, runner, &progress, &group) }
-    case .timeToCount: progress.alarm = nil
+      await report(result, &state)
+      if let (step, failure) = result.rollback { undo(step, failure, runner, &group) }
+      if let step = result.started { await begin(step, runner, &state, &group) }
+    case .quorumCheckDue: state.timerDeadline = nil
     case .stopRequested:
       guard walk.stop(.afterRunning) else { return true }
       // Let running steps finish: each has its own timeout, and an interrupted restart is worse than a long wait.
       await events.report(.runStopping(.init(running: walk.running, atOnce: false)))
-    case .mustStop:
+    case .immediateStopRequested:
       guard walk.stop(.atOnce) else { return true }
       await events.report(.runStopping(.init(running: walk.running, atOnce: true)))
-      await report(walk.leaveUndone(), &progress)
+      await report(walk.abandonRollbacks(), &state)
       group.cancelAll()
     }
     return true
   }
 
   private func begin(
-    _ step: Step, _ runner: StepRunner, _ progress: inout Progress,
+    _ step: Step, _ runner: StepRunner, _ state: inout LoopState,
     _ group: inout TaskGroup<LoopEvent>
   ) async {
-    progress.starts[step.id] = context.clock.now
-    progress.census.begin(step)
+    state.startTimes[step.id] = context.clock.now
+    state.voterCounter.begin(step)
     await events.report(
       .stepStarted(
         .init(
           step: step.id, title: step.title, host: step.host, after: step.after + step.follows,
-          spends: step.spends, watch: step.watch, voters: progress.census.voters)))
+          spends: step.spends, watch: step.watch, voters: state.voterCounter.voters)))
     group.addTask { .ended(step, await runner.run(step)) }
   }
 
@@ -154,36 +156,35 @@ extension Executor {
   }
 
   /// Sets a timer that wakes the loop when the next quorum check is due.
-  private func setAlarm(
-    _ walk: GraphWalk, _ progress: inout Progress, _ group: inout TaskGroup<LoopEvent>
+  private func scheduleQuorumCheck(
+    _ walk: GraphWalk, _ state: inout LoopState, _ group: inout TaskGroup<LoopEvent>
   ) {
     let now = context.clock.now
-    guard let next = walk.nextCount(after: now), progress.alarm.map({ next < $0 }) ?? true
+    guard let next = walk.nextCheck(after: now), state.timerDeadline.map({ next < $0 }) ?? true
     else { return }
-    progress.alarm = next
+    state.timerDeadline = next
     group.addTask {
       try? await context.clock.sleep(for: next - now)
-      return .timeToCount
+      return .quorumCheckDue
     }
   }
 
-  private func reportWaiting(_ waiting: [(step: Step, reason: String)], _ progress: Progress) async
-  {
+  private func reportWaiting(_ waiting: [(step: Step, reason: String)], _ state: LoopState) async {
     for (step, reason) in waiting {
       await events.report(
         .stepWaiting(
           .init(
             step: step.id, title: step.title, host: step.host, words: reason,
-            after: step.after + step.follows, voters: progress.census.voters)))
+            after: step.after + step.follows, voters: state.voterCounter.voters)))
     }
   }
 
-  private func report(_ tally: GraphWalk.Tally, _ progress: inout Progress) async {
-    await reportWaiting(tally.waiting, progress)
-    for (step, diagnostic) in tally.failed {
-      await events.report(progress.end(step, .failed(diagnostic), at: context.clock.now))
+  private func report(_ result: GraphWalk.QuorumCheckResult, _ state: inout LoopState) async {
+    await reportWaiting(result.waiting, state)
+    for (step, diagnostic) in result.failed {
+      await events.report(state.end(step, .failed(diagnostic), at: context.clock.now))
     }
-    await report(skipped: tally.skipped)
+    await report(skipped: result.skipped)
   }
 
   private func report(skipped: [(step: Step, blame: StepID)]) async {
@@ -194,13 +195,13 @@ extension Executor {
   }
 
   private func end(
-    _ step: Step, _ outcome: StepOutcome, _ walk: inout GraphWalk, _ progress: inout Progress
+    _ step: Step, _ outcome: StepOutcome, _ walk: inout GraphWalk, _ state: inout LoopState
   ) async {
     if let skipped = walk.end(step.id, outcome) {
-      await events.report(progress.end(step, outcome, at: context.clock.now))
+      await events.report(state.end(step, outcome, at: context.clock.now))
       await report(skipped: skipped)
     } else if walk.stopping == .atOnce {
-      await report(walk.leaveUndone(), &progress)
+      await report(walk.abandonRollbacks(), &state)
     }
   }
 

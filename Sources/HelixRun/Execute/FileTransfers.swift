@@ -5,7 +5,7 @@ import HelixSystem
 extension InstructionRunner {
   /// Installs an artifact unless the host already has it; the checksum is verified locally and on the host.
   func install(_ install: ArtifactInstall) async throws {
-    guard try await !isThere(install) else {
+    guard try await !isInstalled(install) else {
       return await note("\(install.path) is already at \(install.artifact.release)")
     }
     let file = try await context.artifacts.file(of: install.artifact)
@@ -25,26 +25,26 @@ extension InstructionRunner {
   ) async throws {
     await note("uploading \(name)")
     let shell = try await context.shells.shell(to: host)
-    let (news, latest) = AsyncStream.makeStream(
+    let (updates, continuation) = AsyncStream.makeStream(
       of: FileTransfer.Progress.self, bufferingPolicy: .bufferingNewest(1))
     let transfer = FileTransfer(
       source: file, destination: destination, sha256: sha256,
-      become: become, timeout: remaining, progress: { latest.yield($0) })
-    async let telling: Void = report(news, of: name)
+      become: become, timeout: remaining, progress: { continuation.yield($0) })
+    async let reporting: Void = report(updates, of: name)
     do {
       try await shell.send(transfer)
     } catch {
-      latest.finish()
-      await telling
+      continuation.finish()
+      await reporting
       throw error
     }
-    latest.finish()
-    await telling
+    continuation.finish()
+    await reporting
   }
 
-  private func report(_ news: AsyncStream<FileTransfer.Progress>, of file: String) async {
+  private func report(_ updates: AsyncStream<FileTransfer.Progress>, of file: String) async {
     var reported = 0
-    for await progress in news where progress.total > 0 {
+    for await progress in updates where progress.total > 0 {
       let percent = progress.sent * 100 / progress.total
       guard percent > reported else { continue }
       let isMilestone = percent / 10 > reported / 10
@@ -57,7 +57,7 @@ extension InstructionRunner {
     }
   }
 
-  private func isThere(_ install: ArtifactInstall) async throws -> Bool {
+  private func isInstalled(_ install: ArtifactInstall) async throws -> Bool {
     let output = try await execute(
       .inline(
         fence + HostScripts.check, [install.path, install.mode, install.sha256], input: .nothing,
@@ -69,56 +69,58 @@ extension InstructionRunner {
 
 extension InstructionRunner {
   /// The number of bytes to download per command; a command's output is buffered in memory.
-  private static let pieceSize = 2 << 20
+  private static let chunkSize = 2 << 20
 
   /// Downloads a file from the host in chunks, and removes the partial file on failure.
   func download(_ download: FileDownload) async throws {
-    let found = try await ask(download.script)
+    let found = try await runQuery(download.script)
     guard let path = plainLines(found).last else {
       throw Diagnostic(
         "cannot find the file to download on \(host)", reason: "the host returned no path")
     }
-    let size = try await ask("stat -c %s \(shellQuoted(path))")
+    let size = try await runQuery("stat -c %s \(shellQuoted(path))")
     let folder = OperatorFile(download.folder, home: context.home).path
     let name = path.split(separator: "/").last.map(String.init) ?? "file"
-    let (target, draft) = ("\(folder)/\(name)", LocalFile.sibling(of: "\(folder)/\(name)", "new"))
+    let (target, temporaryPath) = (
+      "\(folder)/\(name)", LocalFile.sibling(of: "\(folder)/\(name)", "new")
+    )
     do {
       // The file may contain secrets, and the directory may be inside a Git repository.
       if try LocalFile.createFolder(folder) { try LocalFile.ignoreInGit(folder) }
-      try LocalFile.create(draft, [])
+      try LocalFile.create(temporaryPath, [])
       var offset = 0
       while true {
-        let piece = try await piece(of: path, at: offset)
-        try LocalFile.append(piece, to: draft)
-        offset += piece.count
-        if piece.count < Self.pieceSize { break }
+        let chunk = try await readChunk(of: path, at: offset)
+        try LocalFile.append(chunk, to: temporaryPath)
+        offset += chunk.count
+        if chunk.count < Self.chunkSize { break }
       }
       guard offset == plainLines(size).last.flatMap({ Int($0) }) else {
-        throw cutShort(path, at: offset)
+        throw incompleteDownload(path, at: offset)
       }
-      try LocalFile.publish(draft, as: target, mode: 0o600)
+      try LocalFile.publish(temporaryPath, as: target, mode: 0o600)
     } catch let error as SystemError {
-      try? LocalFile.remove(draft)
+      try? LocalFile.remove(temporaryPath)
       throw error.diagnostic("cannot write \(target)")
     } catch {
-      try? LocalFile.remove(draft)
+      try? LocalFile.remove(temporaryPath)
       throw error
     }
     await note("downloaded to \(target)")
   }
 
-  private func cutShort(_ path: String, at size: Int) -> Diagnostic {
+  private func incompleteDownload(_ path: String, at size: Int) -> Diagnostic {
     Diagnostic(
       "the download of \(path) is incomplete", reason: "received only \(size) bytes",
       remedy: "check dmesg on \(host) for disk errors, then run the command again",
       at: .host(host, address: nil))
   }
 
-  private func piece(of path: String, at offset: Int) async throws -> [UInt8] {
-    let number = offset / Self.pieceSize
+  private func readChunk(of path: String, at offset: Int) async throws -> [UInt8] {
+    let number = offset / Self.chunkSize
     // uutils 0.0.30 drops the end of a large output block if more than 1 KiB follows its last newline.
-    let output = try await ask(
-      "dd if=\(shellQuoted(path)) ibs=\(Self.pieceSize) obs=512 skip=\(number) count=1 2>/dev/null"
+    let output = try await runQuery(
+      "dd if=\(shellQuoted(path)) ibs=\(Self.chunkSize) obs=512 skip=\(number) count=1 2>/dev/null"
         + " | base64 -w 0")
     guard let bytes = Base64.decode(output.filter { !$0.isWhitespace }) else {
       throw Diagnostic(
@@ -128,7 +130,7 @@ extension InstructionRunner {
     return bytes
   }
 
-  private func ask(_ script: String) async throws -> String {
+  private func runQuery(_ script: String) async throws -> String {
     try await execute(
       .script(ShellScript(script, .stopsOnFailure), .query, become: become, timeout: remaining),
       orFail: "failed to download the file from \(host)"

@@ -16,9 +16,9 @@ struct GraphWalk {
     case waiting
     case running
     /// The step failed, and its rollback is pending, possibly waiting for a quorum check.
-    case toUndo(Diagnostic)
+    case awaitingRollback(Diagnostic)
     /// The step failed with this diagnostic, and is being rolled back.
-    case undoing(Diagnostic)
+    case rollingBack(Diagnostic)
     case ended(StepOutcome)
   }
 
@@ -28,33 +28,33 @@ struct GraphWalk {
   /// The dependents of each step, and whether they require the step to succeed.
   private var dependents: [[(position: Int, needsSuccess: Bool)]]
   /// The number of unfinished dependencies of each step.
-  private var pendings: [Int]
+  private var pendingCounts: [Int]
   /// The sorted positions of the steps whose dependencies have finished.
   private var ready: [Int] = []
   /// The positions of the steps that await rollback, in order of failure.
-  private var toUndo: [Int] = []
+  private var awaitingRollback: [Int] = []
   private(set) var stopping: Stopping?
   private(set) var runningCount = 0
-  private var votes: QuorumScheduler
+  private var scheduler: QuorumScheduler
 
   init(_ graph: StepGraph, quorum: QuorumCheck? = nil) {
     steps = graph.steps
-    votes = QuorumScheduler(quorum)
+    scheduler = QuorumScheduler(quorum)
     states = steps.map { _ in .waiting }
     dependents = steps.map { _ in [] }
-    pendings = steps.map { _ in 0 }
+    pendingCounts = steps.map { _ in 0 }
     for (position, step) in steps.enumerated() { positions[step.id] = position }
     for (position, step) in steps.enumerated() {
       add(step.after, to: position, needsSuccess: true)
       add(step.follows, to: position, needsSuccess: false)
     }
-    ready = steps.indices.filter { pendings[$0] == 0 }
+    ready = steps.indices.filter { pendingCounts[$0] == 0 }
   }
 
   private mutating func add(_ waits: [StepID], to position: Int, needsSuccess: Bool) {
     for dependency in waits.compactMap({ positions[$0] }) {
       dependents[dependency].append((position, needsSuccess))
-      pendings[position] += 1
+      pendingCounts[position] += 1
     }
   }
 }
@@ -64,7 +64,7 @@ extension GraphWalk {
   var running: [StepID] {
     steps.indices.filter { position in
       switch states[position] {
-      case .running, .toUndo, .undoing: true
+      case .running, .awaitingRollback, .rollingBack: true
       case .waiting, .ended: false
       }
     }.map { steps[$0].id }
@@ -75,7 +75,8 @@ extension GraphWalk {
     zip(steps, states).map { step, state in
       switch state {
       case .ended(let outcome): (step, outcome)
-      case .toUndo(let diagnostic), .undoing(let diagnostic): (step, .failed(diagnostic))
+      case .awaitingRollback(let diagnostic), .rollingBack(let diagnostic):
+        (step, .failed(diagnostic))
       case .waiting, .running: (step, .notBegun)
       }
     }
@@ -84,23 +85,24 @@ extension GraphWalk {
   /// Prevents further steps from starting.
   ///
   /// - Returns: Whether the stop mode changed.
-  mutating func stop(_ how: Stopping) -> Bool {
-    guard stopping == nil || (stopping == .afterRunning && how == .atOnce) else { return false }
-    stopping = how
+  mutating func stop(_ mode: Stopping) -> Bool {
+    guard stopping == nil || (stopping == .afterRunning && mode == .atOnce) else { return false }
+    stopping = mode
     return true
   }
 
   /// Whether no step is running and no further step will start.
   var isOver: Bool {
-    runningCount == 0 && (stopping != nil || (ready.isEmpty && !votes.isCounting))
+    runningCount == 0 && (stopping != nil || (ready.isEmpty && !scheduler.isChecking))
   }
 
   /// Returns the time of the next quorum check; nil if it is already due or no step is waiting for it.
-  func nextCount(after now: Duration) -> Duration? {
-    guard votes.nextCount > now else { return nil }
+  func nextCheck(after now: Duration) -> Duration? {
+    guard scheduler.nextCheck > now else { return nil }
     let isAwaited =
-      toUndo.contains(where: spends) || stopping == nil && ready.contains(where: spends)
-    return isAwaited ? votes.nextCount : nil
+      awaitingRollback.contains(where: affectsQuorum)
+      || stopping == nil && ready.contains(where: affectsQuorum)
+    return isAwaited ? scheduler.nextCheck : nil
   }
 
   /// The actions that the caller must take now.
@@ -110,7 +112,7 @@ extension GraphWalk {
     /// The steps to roll back, with their failures.
     var undone: [(step: Step, failure: Diagnostic)] = []
     /// Whether the caller must run a quorum check and pass the result to `applyQuorumCheck`.
-    var countsVotes = false
+    var needsQuorumCheck = false
     /// The steps that are waiting for quorum for a reason not yet reported.
     var waiting: [(step: Step, reason: String)] = []
   }
@@ -120,41 +122,45 @@ extension GraphWalk {
   /// A running quorum check occupies one slot, so that the step it admits can start immediately. A step that is
   /// waiting between two checks occupies no slot.
   mutating func begin(atMost parallelism: Int, now: Duration = .zero) -> Batch {
-    var turn = Batch()
-    beginToUndo(&turn, now)
-    guard stopping == nil else { return turn }
-    var left: [Int] = []
+    var batch = Batch()
+    startRollbacks(&batch, now)
+    guard stopping == nil else { return batch }
+    var stillReady: [Int] = []
     var rest = ready[...]
-    while runningCount + (votes.isCounting ? 1 : 0) < parallelism, let position = rest.popFirst() {
+    while runningCount + (scheduler.isChecking ? 1 : 0) < parallelism,
+      let position = rest.popFirst()
+    {
       guard let claim = QuorumTracker.Claim(steps[position]) else {
         run(position)
-        turn.begun.append(steps[position])
+        batch.begun.append(steps[position])
         continue
       }
-      switch votes.ask(for: claim, at: position, now: now) {
-      case .goesAhead:
-        votes.grant(claim, to: position)
+      switch scheduler.request(for: claim, at: position, now: now) {
+      case .proceed:
+        scheduler.grant(claim, to: position)
         run(position)
-        turn.begun.append(steps[position])
+        batch.begun.append(steps[position])
         continue
-      case .counts: turn.countsVotes = true
+      case .startCheck: batch.needsQuorumCheck = true
       case .waits(let blame):
         let reason = "\"\(steps[blame].title)\" must finish first"
-        if votes.isNews(reason, of: position) { turn.waiting.append((steps[position], reason)) }
-      case .waitsForCount: break
+        if scheduler.updateWaitReason(reason, of: position) {
+          batch.waiting.append((steps[position], reason))
+        }
+      case .waitForCheck: break
       }
-      left.append(position)
+      stillReady.append(position)
     }
-    ready = left + rest
-    return turn
+    ready = stillReady + rest
+    return batch
   }
 
   /// The scheduling decisions that follow from a quorum check.
-  struct Tally {
+  struct QuorumCheckResult {
     /// The step to start, which is already marked as running.
-    var begun: Step?
+    var started: Step?
     /// The step to roll back, with its failure.
-    var undone: (step: Step, failure: Diagnostic)?
+    var rollback: (step: Step, failure: Diagnostic)?
     var waiting: [(step: Step, reason: String)] = []
     /// The steps that failed while waiting for quorum; their dependents are in `skipped`.
     var failed: [(step: Step, diagnostic: Diagnostic)] = []
@@ -162,52 +168,54 @@ extension GraphWalk {
   }
 
   /// Applies the result of a quorum check; starts at most one step or rollback, because each needs its own check.
-  mutating func take(
+  mutating func applyQuorumCheck(
     _ answers: [HostName: EtcdStatus], now: Duration, mayBegin: Bool = true
-  ) -> Tally {
-    votes.take(answers, at: now)
-    var tally = Tally()
-    undoByVotes(&tally, now)
-    if stopping == nil, mayBegin, tally.undone == nil { beginByVotes(&tally, now) }
-    votes.pause(hasGranted: tally.begun != nil || tally.undone != nil, now: now)
-    return tally
+  ) -> QuorumCheckResult {
+    scheduler.record(answers, at: now)
+    var result = QuorumCheckResult()
+    startRollbackAfterCheck(&result, now)
+    if stopping == nil, mayBegin, result.rollback == nil { startStepAfterCheck(&result, now) }
+    scheduler.finishCheck(hasGranted: result.started != nil || result.rollback != nil, now: now)
+    return result
   }
 
-  private mutating func beginByVotes(_ tally: inout Tally, _ now: Duration) {
-    var left: [Int] = []
+  private mutating func startStepAfterCheck(_ result: inout QuorumCheckResult, _ now: Duration) {
+    var stillReady: [Int] = []
     var refused: [Int] = []
     var rest = ready[...]
-    while tally.begun == nil, let position = rest.popFirst() {
+    while result.started == nil, let position = rest.popFirst() {
       guard let claim = QuorumTracker.Claim(steps[position]) else {
-        left.append(position)
+        stillReady.append(position)
         continue
       }
-      switch votes.decide(claim, at: position, now: now, isIdle: runningCount == 0) {
+      switch scheduler.decide(claim, at: position, now: now, isIdle: runningCount == 0) {
       case .granted:
-        votes.grant(claim, to: position)
+        scheduler.grant(claim, to: position)
         run(position)
-        tally.begun = steps[position]
+        result.started = steps[position]
       case .waits(let reason):
-        left.append(position)
-        if votes.isNews(reason, of: position) { tally.waiting.append((steps[position], reason)) }
-      case .failed(let reason, let patience):
-        let diagnostic = noVote(for: steps[position], reason, patience)
+        stillReady.append(position)
+        if scheduler.updateWaitReason(reason, of: position) {
+          result.waiting.append((steps[position], reason))
+        }
+      case .failed(let reason, let timeout):
+        let diagnostic = quorumFailure(for: steps[position], reason, timeout)
         states[position] = .ended(.failed(diagnostic))
-        tally.failed.append((steps[position], diagnostic))
+        result.failed.append((steps[position], diagnostic))
         refused.append(position)
       }
     }
-    ready = left + rest
-    for position in refused { tally.skipped += release(from: position) }
+    ready = stillReady + rest
+    for position in refused { result.skipped += release(from: position) }
   }
 
   private mutating func run(_ position: Int) {
     states[position] = .running
     runningCount += 1
-    votes.startOver()
+    scheduler.resetTimeouts()
   }
 
-  private func spends(_ position: Int) -> Bool { steps[position].spends != nil }
+  private func affectsQuorum(_ position: Int) -> Bool { steps[position].spends != nil }
 
   /// Records the outcome of a running step or of its rollback.
   ///
@@ -217,22 +225,22 @@ extension GraphWalk {
     guard let position = positions[id] else { return [] }
     switch (states[position], outcome) {
     case (.running, .failed(let failure)) where !steps[position].undo.isEmpty:
-      states[position] = .toUndo(failure)
-      toUndo.append(position)
-      votes.startOver()
-      votes.hurry()
+      states[position] = .awaitingRollback(failure)
+      awaitingRollback.append(position)
+      scheduler.resetTimeouts()
+      scheduler.expediteCheck()
       return nil
-    case (.running, _), (.undoing, _): return settle(position, outcome)
-    case (.waiting, _), (.toUndo, _), (.ended, _): return []
+    case (.running, _), (.rollingBack, _): return finish(position, outcome)
+    case (.waiting, _), (.awaitingRollback, _), (.ended, _): return []
     }
   }
 
-  private mutating func settle(
+  private mutating func finish(
     _ position: Int, _ outcome: StepOutcome
   ) -> [(step: Step, blame: StepID)] {
     runningCount -= 1
-    votes.startOver()
-    votes.release(position, outcome)
+    scheduler.resetTimeouts()
+    scheduler.release(position, outcome)
     states[position] = .ended(outcome)
     // Only a run that is being stopped interrupts its steps.
     if outcome == .interrupted { stopping = stopping ?? .atOnce }
@@ -245,13 +253,13 @@ extension GraphWalk {
     var queue = [start]
     while let position = queue.popLast() {
       for (dependent, needsSuccess) in dependents[position] {
-        pendings[dependent] -= 1
+        pendingCounts[dependent] -= 1
         guard case .waiting = states[dependent] else { continue }
         if needsSuccess, let blame = blame(for: position), !tolerates(dependent, position, blame) {
           states[dependent] = .ended(.skipped(blame: blame))
           skipped.append((steps[dependent], blame))
           queue.append(dependent)
-        } else if pendings[dependent] == 0 {
+        } else if pendingCounts[dependent] == 0 {
           insertReady(dependent)
         }
       }
@@ -280,7 +288,7 @@ extension GraphWalk {
   }
 
   private mutating func insertReady(_ position: Int) {
-    if spends(position) { votes.hurry() }
+    if affectsQuorum(position) { scheduler.expediteCheck() }
     var low = 0
     var high = ready.count
     while low < high {
@@ -290,11 +298,11 @@ extension GraphWalk {
     ready.insert(position, at: low)
   }
 
-  private func noVote(for step: Step, _ reason: String, _ patience: Int?) -> Diagnostic {
+  private func quorumFailure(for step: Step, _ reason: String, _ timeout: Int?) -> Diagnostic {
     Diagnostic(
       "step \"\(step.title)\" was not started: it could cost etcd its quorum"
-        + (patience.map { " (waited \($0) s)" } ?? ""),
-      reason: reason, remedy: votes.remedy,
+        + (timeout.map { " (waited \($0) s)" } ?? ""),
+      reason: reason, remedy: scheduler.remedy,
       at: .resource(step.id.address))
   }
 }
@@ -303,66 +311,68 @@ extension GraphWalk {
 
 extension GraphWalk {
   /// Starts the rollbacks that need no quorum check, and requests a check for the others.
-  private mutating func beginToUndo(_ turn: inout Batch, _ now: Duration) {
-    for position in toUndo {
+  private mutating func startRollbacks(_ batch: inout Batch, _ now: Duration) {
+    for position in awaitingRollback {
       if let claim = QuorumTracker.Claim(steps[position]) {
-        switch votes.ask(for: claim, at: position, now: now) {
-        case .goesAhead: break
-        case .counts:
-          turn.countsVotes = true
+        switch scheduler.request(for: claim, at: position, now: now) {
+        case .proceed: break
+        case .startCheck:
+          batch.needsQuorumCheck = true
           continue
-        case .waits, .waitsForCount: continue
+        case .waits, .waitForCheck: continue
         }
       }
-      if let begun = undo(position) { turn.undone.append(begun) }
+      if let rollback = undo(position) { batch.undone.append(rollback) }
     }
   }
 
-  private mutating func undoByVotes(_ tally: inout Tally, _ now: Duration) {
-    let isIdle = runningCount == toUndo.count
-    for position in toUndo where tally.undone == nil {
+  private mutating func startRollbackAfterCheck(_ result: inout QuorumCheckResult, _ now: Duration)
+  {
+    let isIdle = runningCount == awaitingRollback.count
+    for position in awaitingRollback where result.rollback == nil {
       guard let claim = QuorumTracker.Claim(steps[position]) else { continue }
-      switch votes.decide(claim, at: position, now: now, isIdle: isIdle) {
-      case .granted: tally.undone = undo(position)
+      switch scheduler.decide(claim, at: position, now: now, isIdle: isIdle) {
+      case .granted: result.rollback = undo(position)
       case .waits(let reason):
-        guard votes.isNews(reason, of: position) else { continue }
-        tally.waiting.append(
+        guard scheduler.updateWaitReason(reason, of: position) else { continue }
+        result.waiting.append(
           (steps[position], "the step failed, and its rollback is on hold: \(reason)"))
       case .failed(let reason, _):
-        let remedy = votes.remedy
-        leave(position, &tally) { failure, _ in
-          failure.notUndone(lackingQuorum: reason, remedy: remedy)
+        let remedy = scheduler.remedy
+        abandonRollback(position, &result) { failure, _ in
+          failure.notRolledBack(lackingQuorum: reason, remedy: remedy)
         }
       }
     }
   }
 
   private mutating func undo(_ position: Int) -> (step: Step, failure: Diagnostic)? {
-    guard case .toUndo(let failure) = states[position] else { return nil }
-    toUndo.removeAll { $0 == position }
-    states[position] = .undoing(failure)
+    guard case .awaitingRollback(let failure) = states[position] else { return nil }
+    awaitingRollback.removeAll { $0 == position }
+    states[position] = .rollingBack(failure)
     return (steps[position], failure)
   }
 
   /// Marks all steps that await rollback as failed without rolling them back, for an immediate stop.
-  mutating func leaveUndone() -> Tally {
-    var tally = Tally()
-    for position in toUndo {
-      leave(position, &tally) { failure, step in
-        failure.notUndone(
+  mutating func abandonRollbacks() -> QuorumCheckResult {
+    var result = QuorumCheckResult()
+    for position in awaitingRollback {
+      abandonRollback(position, &result) { failure, step in
+        failure.notRolledBack(
           step.undo, "the step was not rolled back because the run was stopped", on: step.host)
       }
     }
-    return tally
+    return result
   }
 
-  private mutating func leave(
-    _ position: Int, _ tally: inout Tally, describedBy describe: (Diagnostic, Step) -> Diagnostic
+  private mutating func abandonRollback(
+    _ position: Int, _ result: inout QuorumCheckResult,
+    describedBy describe: (Diagnostic, Step) -> Diagnostic
   ) {
-    guard case .toUndo(let failure) = states[position] else { return }
-    toUndo.removeAll { $0 == position }
+    guard case .awaitingRollback(let failure) = states[position] else { return }
+    awaitingRollback.removeAll { $0 == position }
     let diagnostic = describe(failure, steps[position])
-    tally.failed.append((steps[position], diagnostic))
-    tally.skipped += settle(position, .failed(diagnostic))
+    result.failed.append((steps[position], diagnostic))
+    result.skipped += finish(position, .failed(diagnostic))
   }
 }

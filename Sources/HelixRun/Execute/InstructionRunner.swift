@@ -80,16 +80,16 @@ extension InstructionRunner {
     var command = Command.script(
       ShellScript(script, .stopsOnFailure, fence: prologue), .change, become: become,
       timeout: remaining)
-    let (notes, told) = AsyncStream.makeStream(of: String.self)
-    command.note = { told.yield($0) }
+    let (notes, continuation) = AsyncStream.makeStream(of: String.self)
+    command.note = { continuation.yield($0) }
     // Failing to answer a question must cancel the command, which would otherwise wait forever.
     let output = try await withThrowingTaskGroup(of: CommandOutput?.self) { group in
       group.addTask { [command] in
-        defer { told.finish() }
+        defer { continuation.finish() }
         return try await execute(command)
       }
       group.addTask {
-        try await tell(notes)
+        try await handleNotes(notes)
         return nil
       }
       var output = CommandOutput(status: 0)
@@ -104,7 +104,7 @@ extension InstructionRunner {
     await reportHookOutput(output)
   }
 
-  private func tell(_ notes: AsyncStream<String>) async throws {
+  private func handleNotes(_ notes: AsyncStream<String>) async throws {
     for await text in notes {
       if let question = Question(note: text) {
         try question.answer(await context.ask(question))
@@ -115,7 +115,7 @@ extension InstructionRunner {
   }
 
   private func feed(_ feed: StdinScript) async throws {
-    let content = try await filledIn(feed.input, for: feed.title)
+    let content = try await resolve(feed.input, for: feed.title)
     let output = try await execute(
       .inline(
         "\(ShellScript.environment)\n\(fence)set -eu\n\(feed.script)", [], input: .secret(content),
@@ -128,7 +128,7 @@ extension InstructionRunner {
   }
 
   private func write(_ file: FileWrite) async throws {
-    var content = try await filledIn(file.content, for: file.path)
+    var content = try await resolve(file.content, for: file.path)
     if file.isEncoded == true {
       guard let bytes = Base64.decode(String(decoding: content.reveal(), as: UTF8.self)) else {
         throw Diagnostic(
@@ -188,19 +188,19 @@ extension InstructionRunner {
       throw Diagnostic(
         "unknown provider \"\(change.provider)\" in the plan", remedy: "run plan again")
     }
-    try await handler.apply(change.base) { try await filledIn($0, for: $1) }
+    try await handler.apply(change.base) { try await resolve($0, for: $1) }
   }
 }
 
 extension InstructionRunner {
   /// Substitutes secrets and learned values into a text; the result is for immediate use and is not stored.
-  func filledIn(_ text: TemplateText, for path: String) async throws -> SecretValue {
+  func resolve(_ text: TemplateText, for path: String) async throws -> SecretValue {
     let filled = try context.secrets.fill(text, learned: await learned.values)
-    if let name = filled.missing { throw unlearned(name, path) }
+    if let name = filled.missing { throw missingValueError(name, path) }
     return filled.value
   }
 
-  private func unlearned(_ name: LearnedName, _ path: String) -> Diagnostic {
+  private func missingValueError(_ name: LearnedName, _ path: String) -> Diagnostic {
     Diagnostic(
       "cannot write \(path): the value \"\(name.rawValue)\" is not known yet",
       reason: "no earlier step of this run has read it",

@@ -3,10 +3,10 @@ import HelixPlan
 
 extension InstructionRunner {
   /// The wait of each successive poll in seconds; the first polls are shorter, for steps that finish quickly.
-  private static let waits = [2, 5, 10, 20]
+  private static let pollSeconds = [2, 5, 10, 20]
   /// The maximum number of attempts to send a command if the connection is lost.
   private static let attempts = 5
-  private static let pauses: [Duration] = [1, 2, 4, 8, 15].map { .seconds($0) }
+  private static let retryDelays: [Duration] = [1, 2, 4, 8, 15].map { .seconds($0) }
 
   /// Starts the script detached from the connection, or attaches to a running one, and waits for it to finish.
   func launch(_ launch: BackgroundScript) async throws {
@@ -86,7 +86,7 @@ extension InstructionRunner {
         return value
       } catch {
         try Task.checkCancellation()
-        let pause = Self.pauses[min(failed, Self.pauses.count - 1)]
+        let pause = Self.retryDelays[min(failed, Self.retryDelays.count - 1)]
         failed += 1
         guard !isFinal(error), failed < attempts, remaining > pause else { throw error }
         if failed == 1 { await note("connection lost; reconnecting") }
@@ -141,8 +141,8 @@ extension InstructionRunner {
     var polls = 0
     while remaining > .zero {
       // Poll more often if the script has a diagnosis, because it may report a cause at any time.
-      let longest = scripts.launch.diagnosis == nil ? Self.waits.count - 1 : 1
-      let wait = Self.waits[min(polls, longest)]
+      let longest = scripts.launch.diagnosis == nil ? Self.pollSeconds.count - 1 : 1
+      let wait = Self.pollSeconds[min(polls, longest)]
       let command = Command.script(
         ShellScript(scripts.attach(waiting: wait), .stopsOnFailure), .query, become: become,
         timeout: .seconds(wait + 30))
@@ -194,12 +194,12 @@ extension InstructionRunner {
       let lines = state.lines.dropFirst(heading ?? 0).filter {
         !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
       }
-      if let sign = knownError(in: Array(lines), of: scripts.launch) {
-        failure.reason = [sign.cause, failure.reason].compactMap(\.self).joined(separator: "; ")
+      if let known = knownError(in: Array(lines), of: scripts.launch) {
+        failure.reason = [known.cause, failure.reason].compactMap(\.self).joined(separator: "; ")
         if heading == nil {
-          let isComplete = sign.remedy.contains("helix-infra ")
+          let isComplete = known.remedy.contains("helix-infra ")
           failure.remedy =
-            sign.remedy(on: host) + (isComplete ? "" : "; then run: helix-infra apply")
+            known.remedy(on: host) + (isComplete ? "" : "; then run: helix-infra apply")
         }
       }
       failure.evidence = evidence(status: status, state.lines)

@@ -7,8 +7,8 @@ struct OperatorFile {
   /// The path, with `~` expanded.
   let path: String
 
-  init(_ written: String, home: String) {
-    path = written == "~" || written.hasPrefix("~/") ? home + written.dropFirst() : written
+  init(_ rawPath: String, home: String) {
+    path = rawPath == "~" || rawPath.hasPrefix("~/") ? home + rawPath.dropFirst() : rawPath
   }
 
   /// Returns the file's text; nil if the file does not exist.

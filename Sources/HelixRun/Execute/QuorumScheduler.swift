@@ -4,7 +4,7 @@ import HelixPlan
 /// Tracks which steps hold or await a claim on etcd quorum, and schedules the quorum checks of a run.
 struct QuorumScheduler {
   /// The delay before the next quorum check if the previous check granted no claim.
-  static let pause: Duration = .seconds(5)
+  static let retryInterval: Duration = .seconds(5)
 
   private let quorum: QuorumCheck?
   private var tracker: QuorumTracker
@@ -13,14 +13,14 @@ struct QuorumScheduler {
   /// The claims of steps that failed or were interrupted.
   private var failed: [QuorumTracker.GrantedClaim] = []
   /// The claims held when the running quorum check started, which count against its result; nil between checks.
-  private var heldAtCount: [QuorumTracker.GrantedClaim]?
+  private var heldAtCheckStart: [QuorumTracker.GrantedClaim]?
   /// The hosts whose steps finished during the quorum check, so that their reported status may be stale.
-  private var doubted: [HostName?] = []
+  private var staleHosts: [HostName?] = []
   /// Whether the scheduling state changed during the quorum check.
   private var isOutdated = false
-  private(set) var nextCount = Duration.zero
+  private(set) var nextCheck = Duration.zero
   /// The time since which each step has been refused with no other step running that could recover a member.
-  private var since: [Int: Duration] = [:]
+  private var refusedSince: [Int: Duration] = [:]
   /// The last reported reason for each waiting step.
   private var reported: [Int: String] = [:]
 
@@ -29,7 +29,7 @@ struct QuorumScheduler {
     tracker = QuorumTracker(seats: quorum?.seats ?? [])
   }
 
-  var isCounting: Bool { heldAtCount != nil }
+  var isChecking: Bool { heldAtCheckStart != nil }
   /// The suggested fix for the result of the latest quorum check.
   var remedy: String { tracker.remedy }
 
@@ -40,36 +40,36 @@ struct QuorumScheduler {
 
 extension QuorumScheduler {
   /// The response to a request for a claim.
-  enum Answer {
+  enum Response {
     /// The plan has no quorum check, and no other step holds a claim.
-    case goesAhead
+    case proceed
     /// A quorum check is due, and the caller must run it.
-    case counts
-    case waitsForCount
+    case startCheck
+    case waitForCheck
     /// The running step at this position must finish first.
     case waits(for: Int)
   }
 
   /// Requests a claim for the step at `position`; a step that already holds one requests it again for its rollback.
-  mutating func ask(
+  mutating func request(
     for claim: QuorumTracker.Claim, at position: Int, now: Duration
-  ) -> Answer {
+  ) -> Response {
     let others = running.filter { $0.key != position }
-    guard quorum != nil else { return others.keys.min().map(Answer.waits) ?? .goesAhead }
-    let mine = others.map { QuorumTracker.GrantedClaim($0.value) }
-    if let first = others.keys.min(), !tracker.mightGrant(claim, held: mine) {
+    guard quorum != nil else { return others.keys.min().map(Response.waits) ?? .proceed }
+    let otherClaims = others.map { QuorumTracker.GrantedClaim($0.value) }
+    if let first = others.keys.min(), !tracker.mightGrant(claim, held: otherClaims) {
       return .waits(for: first)
     }
-    guard !isCounting, now >= nextCount else { return .waitsForCount }
-    heldAtCount = held
-    return .counts
+    guard !isChecking, now >= nextCheck else { return .waitForCheck }
+    heldAtCheckStart = held
+    return .startCheck
   }
 
   /// Records the etcd status that each server reported.
-  mutating func take(_ answers: [HostName: EtcdStatus], at now: Duration) {
+  mutating func record(_ answers: [HostName: EtcdStatus], at now: Duration) {
     tracker.take(answers, at: now)
-    for host in doubted { tracker.doubt(host) }
-    doubted = []
+    for host in staleHosts { tracker.doubt(host) }
+    staleHosts = []
   }
 
   /// The result of a quorum check for one step.
@@ -77,7 +77,7 @@ extension QuorumScheduler {
     case granted
     case waits(String)
     /// The claim is refused after waiting this many seconds; nil if waiting could not help.
-    case failed(String, patience: Int?)
+    case failed(String, timeout: Int?)
   }
 
   /// Decides a claim from the latest quorum check; a step that finished during the check still counts as running.
@@ -87,22 +87,22 @@ extension QuorumScheduler {
     _ claim: QuorumTracker.Claim, at position: Int, now: Duration, isIdle: Bool
   ) -> Verdict {
     let own = running[position].map { QuorumTracker.GrantedClaim($0) }
-    let held = union(heldAtCount ?? [], held).filter { $0 != own }
-    let adrift = failed.filter { $0.state == .adrift }
+    let held = union(heldAtCheckStart ?? [], held).filter { $0 != own }
+    let unresolved = failed.filter { $0.state == .adrift }
     guard case .refused(let reason) = tracker.decide(claim, held: held) else {
       return .granted
     }
-    if tracker.isHopeless(claim, held: adrift) { return .failed(reason, patience: nil) }
+    if tracker.isHopeless(claim, held: unresolved) { return .failed(reason, timeout: nil) }
     guard isIdle else {
-      since[position] = nil
+      refusedSince[position] = nil
       return .waits(reason)
     }
-    let start = since[position] ?? now
-    since[position] = start
-    guard let patience = quorum?.patience, now - start >= .seconds(patience) else {
+    let start = refusedSince[position] ?? now
+    refusedSince[position] = start
+    guard let timeout = quorum?.patience, now - start >= .seconds(timeout) else {
       return .waits(reason)
     }
-    return .failed(reason, patience: patience)
+    return .failed(reason, timeout: timeout)
   }
 
   private func union(
@@ -117,23 +117,23 @@ extension QuorumScheduler {
   }
 
   /// Resets the timeouts of all waiting steps; called when the run makes progress by starting or finishing a step.
-  mutating func startOver() { since = [:] }
+  mutating func resetTimeouts() { refusedSince = [:] }
 
   /// Finishes the running quorum check and schedules the next one.
-  mutating func pause(hasGranted: Bool, now: Duration) {
-    heldAtCount = nil
-    nextCount = hasGranted || isOutdated ? .zero : now + Self.pause
+  mutating func finishCheck(hasGranted: Bool, now: Duration) {
+    heldAtCheckStart = nil
+    nextCheck = hasGranted || isOutdated ? .zero : now + Self.retryInterval
     isOutdated = false
   }
 
   /// Makes the next quorum check due immediately, after a change of state.
-  mutating func hurry() {
-    nextCount = .zero
-    isOutdated = isCounting
+  mutating func expediteCheck() {
+    nextCheck = .zero
+    isOutdated = isChecking
   }
 
   /// Records why a step is waiting, and returns whether the reason has changed.
-  mutating func isNews(_ reason: String, of position: Int) -> Bool {
+  mutating func updateWaitReason(_ reason: String, of position: Int) -> Bool {
     guard reported[position] != reason else { return false }
     reported[position] = reason
     return true
@@ -142,9 +142,9 @@ extension QuorumScheduler {
   /// Releases the claim of a finished step, unless the step may still stop a voting member.
   mutating func release(_ position: Int, _ outcome: StepOutcome) {
     guard let claim = running.removeValue(forKey: position) else { return }
-    hurry()
-    if isCounting { doubted.append(claim.subject) }
-    guard let state = outcome.state else { return }
+    expediteCheck()
+    if isChecking { staleHosts.append(claim.subject) }
+    guard let state = outcome.claimState else { return }
     tracker.doubt(claim.subject)
     failed.append(QuorumTracker.GrantedClaim(claim, state))
   }
@@ -152,7 +152,7 @@ extension QuorumScheduler {
 
 extension StepOutcome {
   /// The state of a step's claim after this outcome; nil if the claim is released.
-  fileprivate var state: QuorumTracker.GrantedClaim.State? {
+  fileprivate var claimState: QuorumTracker.GrantedClaim.State? {
     switch self {
     case .done, .skipped, .notBegun: nil
     case .failed(let diagnostic): diagnostic.evidence?.status == nil ? .adrift : .failed
@@ -173,7 +173,7 @@ struct QuorumQuery: Sendable {
   func answers() async -> [HostName: EtcdStatus] {
     await withTaskGroup(of: HostAnswer<EtcdStatus?>.self) { group in
       for host in Set(quorum.seats.map(\.host)) {
-        group.addTask { HostAnswer(host, try? await word(of: host)) }
+        group.addTask { HostAnswer(host, try? await etcdStatus(of: host)) }
       }
       var answers: [HostName: EtcdStatus] = [:]
       for await answer in group { answers[answer.host] = answer.value }
@@ -181,7 +181,7 @@ struct QuorumQuery: Sendable {
     }
   }
 
-  private func word(of host: HostName) async throws -> EtcdStatus? {
+  private func etcdStatus(of host: HostName) async throws -> EtcdStatus? {
     try await withTimeout(Self.limit, clock: context.clock) {
       let command = Command.script(
         ShellScript(quorum.script, .continuesOnFailure), .query,

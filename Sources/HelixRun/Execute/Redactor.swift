@@ -14,7 +14,7 @@ package struct Redactor: Sendable {
   private let prefixLength: Int
 
   /// The minimum length of a redacted value in bytes; shorter values would match ordinary words.
-  private static let shortest = 5
+  private static let minimumLength = 5
 
   /// Creates a redactor; with `prefixLength` it also finds values that were truncated to at least that many bytes.
   package init(values: [(name: String, value: SecretValue)], prefixLength: Int = .max) {
@@ -45,9 +45,9 @@ package struct Redactor: Sendable {
   }
 
   private func matches(in text: [UInt8]) -> [(range: Range<Int>, replacement: String)] {
-    guard buckets.count > 1, text.count >= Self.shortest else { return [] }
+    guard buckets.count > 1, text.count >= Self.minimumLength else { return [] }
     var found: [(range: Range<Int>, replacement: String)] = []
-    for start in 0...(text.count - Self.shortest) {
+    for start in 0...(text.count - Self.minimumLength) {
       let forms = buckets[Self.hash(text, at: start) % buckets.count]
       guard !forms.isEmpty else { continue }
       for form in forms {
@@ -108,7 +108,7 @@ package struct Redactor: Sendable {
     }
     // A final line break stays in the output, or two lines would be joined.
     return Set(forms.map { String($0.dropLast(while: \.isNewline)) })
-      .filter { $0.utf8.count >= shortest }
+      .filter { $0.utf8.count >= minimumLength }
   }
 
   /// Returns the value of a secret argument such as `oidc-client-id=VALUE`, which a program may print on its own.
@@ -150,19 +150,19 @@ package struct Redactor: Sendable {
   ///
   /// An embedded variant has only the characters that do not depend on the surrounding bytes.
   private static func base64Forms(of bytes: [UInt8]) -> [String] {
-    let alone = Base64.encode(bytes)
-    var forms = [alone]
-    for width in [64, 76] where alone.count > width {
-      forms += stride(from: 0, to: alone.count, by: width).map {
-        String(alone.dropFirst($0).prefix(width))
+    let standalone = Base64.encode(bytes)
+    var forms = [standalone]
+    for width in [64, 76] where standalone.count > width {
+      forms += stride(from: 0, to: standalone.count, by: width).map {
+        String(standalone.dropFirst($0).prefix(width))
       }
     }
     for before in 0..<3 {
       let letters = Base64.encode([UInt8](repeating: 0, count: before) + bytes)
       let first = (before * 8 + 5) / 6
-      let behind = (before + bytes.count) * 8 / 6
-      guard behind > first else { continue }
-      forms.append(String(letters.prefix(behind).dropFirst(first)))
+      let end = (before + bytes.count) * 8 / 6
+      guard end > first else { continue }
+      forms.append(String(letters.prefix(end).dropFirst(first)))
     }
     return forms + forms.map { $0.replacing("+", with: "-").replacing("/", with: "_") }
   }

@@ -96,7 +96,7 @@ package struct Question: Sendable, Decodable {
   }
 
   /// The prefix of a note that contains a JSON-encoded question.
-  private static let mark = "\u{5}"
+  private static let notePrefix = "\u{5}"
 
   package let message: String
   /// Whether the answer must not be echoed.
@@ -106,9 +106,9 @@ package struct Question: Sendable, Decodable {
 
   /// Parses a note; nil unless it is a question from a child process of this run.
   init?(note: String) {
-    guard note.hasPrefix(Self.mark),
+    guard note.hasPrefix(Self.notePrefix),
       let question = try? JSONDecoder().decode(
-        Question.self, from: Data(note.dropFirst(Self.mark.count).utf8)),
+        Question.self, from: Data(note.dropFirst(Self.notePrefix.count).utf8)),
       question.file.contains("/helix-infra-ansible-\(getpid())/")
     else { return nil }
     self = question

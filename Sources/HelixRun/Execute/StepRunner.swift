@@ -10,7 +10,7 @@ struct StepRunner: Sendable {
   let events: any EventSink
 
   /// The grace period after the deadline, which lets an instruction throw its own, more specific timeout error.
-  private static let lastWords: Duration = .seconds(20)
+  private static let gracePeriod: Duration = .seconds(20)
 
   func run(_ step: Step) async -> StepOutcome {
     do {
@@ -48,7 +48,7 @@ struct StepRunner: Sendable {
       host: host, deadline: deadline,
       redactor: { await redactor() })
     guard runner.remaining > .zero else { throw TimeLimitReached() }
-    try await withTimeout(runner.remaining + Self.lastWords, clock: context.clock) {
+    try await withTimeout(runner.remaining + Self.gracePeriod, clock: context.clock) {
       try await runner.perform()
     }
   }
@@ -57,22 +57,22 @@ struct StepRunner: Sendable {
 extension StepRunner {
   /// Rolls back a failed step, unless all of its wait conditions are now met.
   func undo(_ step: Step, after failure: Diagnostic) async -> StepOutcome {
-    if await hasComeTrue(step, after: failure) {
+    if await areConditionsMet(step, after: failure) {
       await events.report(
         .note(.init(step: step.id, text: "the condition is now met; no rollback is needed")))
       return .done
     }
-    return .failed(await putBack(step, after: failure))
+    return .failed(await runRollback(step, after: failure))
   }
 
   /// Returns whether the step's wait conditions are now met.
   ///
   /// Each is checked once. A host that was unreachable at the timeout gets more time, because it may be booting.
-  private func hasComeTrue(_ step: Step, after failure: Diagnostic) async -> Bool {
+  private func areConditionsMet(_ step: Step, after failure: Diagnostic) async -> Bool {
     let waits = step.instructions.compactMap { instruction -> Wait? in
       guard case .wait(var wait) = instruction else { return nil }
-      let wasSilent = failure.evidence?.status == CommandOutput.unanswered
-      wait.timeout = wasSilent ? InstructionRunner.afterSilence : 0
+      let wasUnreachable = failure.evidence?.status == CommandOutput.unreachableStatus
+      wait.timeout = wasUnreachable ? InstructionRunner.reconnectGracePeriod : 0
       return wait
     }
     guard !waits.isEmpty else { return false }
@@ -88,7 +88,7 @@ extension StepRunner {
   /// Runs the step's undo instructions.
   ///
   /// - Returns: The original failure, extended with the result of the rollback.
-  private func putBack(_ step: Step, after failure: Diagnostic) async -> Diagnostic {
+  private func runRollback(_ step: Step, after failure: Diagnostic) async -> Diagnostic {
     let deadline = context.clock.now + .seconds(step.timeout)
     for (index, instruction) in step.undo.enumerated() {
       await events.report(
@@ -98,11 +98,11 @@ extension StepRunner {
       } catch {
         let why = Task.isCancelled ? "the run was stopped" : await message(error, instruction, step)
         await events.report(.note(.init(step: step.id, text: "rollback failed: \(why)")))
-        return failure.notUndone(
+        return failure.notRolledBack(
           Array(step.undo[index...]), "the rollback also failed: \(why)", on: step.host)
       }
     }
-    return failure.undone
+    return failure.rolledBack
   }
 
   /// Returns an error's summary and reason on one line.
@@ -120,7 +120,7 @@ extension StepRunner {
     var diagnostic =
       switch error {
       case let known as Diagnostic: known
-      case is TimeLimitReached: outOfTime(step)
+      case is TimeLimitReached: timeoutError(step)
       default: Diagnostic("step \"\(step.title)\" failed", reason: "\(error)")
       }
     diagnostic.place =
@@ -131,7 +131,7 @@ extension StepRunner {
     return await redactor().redacted(diagnostic)
   }
 
-  private func outOfTime(_ step: Step) -> Diagnostic {
+  private func timeoutError(_ step: Step) -> Diagnostic {
     Diagnostic(
       "step \"\(step.title)\" timed out after \(step.timeout) s",
       remedy: "check the host's load and logs, then run apply again")
@@ -145,14 +145,14 @@ extension StepRunner {
       values: texts.compactMap { text in
         guard let filled = try? context.secrets.fill(text, learned: found), filled.missing == nil
         else { return nil }
-        return (name: text.shownAsSecret, value: filled.value)
+        return (name: text.redactionLabel, value: filled.value)
       })
   }
 }
 
 extension TemplateText {
   /// The name that replaces this value in redacted output.
-  fileprivate var shownAsSecret: String {
+  fileprivate var redactionLabel: String {
     guard let part = parts.first, parts.count == 1 else { return shown }
     return switch part {
     case .literal(let text): text
@@ -165,10 +165,10 @@ extension TemplateText {
 
 /// Adds the result of a rollback to a step's failure.
 extension Diagnostic {
-  var undone: Diagnostic { adding("the step was rolled back") }
+  var rolledBack: Diagnostic { adding("the step was rolled back") }
 
   /// Returns the failure with `message` added, and a fix that lists the instructions to run manually.
-  func notUndone(_ rest: [Instruction], _ message: String, on host: HostName?) -> Diagnostic {
+  func notRolledBack(_ rest: [Instruction], _ message: String, on host: HostName?) -> Diagnostic {
     var diagnostic = adding(message)
     let place = host.map { " on \($0)" } ?? ""
     // Omit waits from the manual steps, because they only verify the result.
@@ -186,7 +186,7 @@ extension Diagnostic {
   }
 
   /// Returns the failure for a rollback that could lose quorum; a manual rollback is just as unsafe, so none is listed.
-  func notUndone(lackingQuorum message: String, remedy: String) -> Diagnostic {
+  func notRolledBack(lackingQuorum message: String, remedy: String) -> Diagnostic {
     var diagnostic = adding(
       "the step was not rolled back because etcd could lose quorum: \(message)")
     diagnostic.remedy = remedy

@@ -7,7 +7,7 @@ import HelixPlan
 /// does not detect a member that fails for another reason.
 struct VoterCensus {
   private var tracker: QuorumTracker
-  private var hasCounted = false
+  private var hasChecked = false
   /// The nodes whose member a running step can stop.
   private var changing: Set<String> = []
   /// The nodes whose step has failed without a rollback since the last quorum check.
@@ -17,16 +17,16 @@ struct VoterCensus {
 
   /// The current member counts; nil before the first quorum check.
   var voters: Event.Voters? {
-    guard hasCounted else { return nil }
+    guard hasChecked else { return nil }
     let healthy = tracker.votes.well.subtracting(failed)
     return Event.Voters(
       healthy: healthy.subtracting(changing).count,
       changing: healthy.intersection(changing).count, total: tracker.votes.voters.count)
   }
 
-  mutating func take(_ answers: [HostName: EtcdStatus]) {
+  mutating func record(_ answers: [HostName: EtcdStatus]) {
     tracker.take(answers, at: .zero)
-    hasCounted = true
+    hasChecked = true
     failed = []
   }
 

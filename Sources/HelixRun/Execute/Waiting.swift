@@ -3,57 +3,57 @@ import HelixPlan
 
 extension InstructionRunner {
   /// The maximum timeout of one check, so that a hanging API cannot use up the whole wait.
-  private static let longestAsking: Duration = .seconds(30)
+  private static let maxCheckTimeout: Duration = .seconds(30)
   /// The minimum timeout of one check, which also applies to the final check at the deadline.
-  private static let lastAsking: Duration = .seconds(15)
-  private static let longestDiagnosis: Duration = .seconds(15)
+  private static let minCheckTimeout: Duration = .seconds(15)
+  private static let diagnosisTimeout: Duration = .seconds(15)
   /// The grace period in seconds after an unreachable host responds again, because it may have just booted.
-  static let afterSilence = 120
+  static let reconnectGracePeriod = 120
   /// The delay before a wait reports its remaining time.
-  private static let quietStart: Duration = .seconds(30)
+  private static let statusDelay: Duration = .seconds(30)
 
   /// Polls until the condition is met or a permanent error is diagnosed, with a final check at the deadline.
   func wait(_ wait: Wait) async throws {
     let start = context.clock.now
     var end = min(start + .seconds(wait.timeout), deadline)
-    var watch = WaitPolicy(interval: .seconds(wait.interval), backsOff: wait.backsOff == true)
+    var policy = WaitPolicy(interval: .seconds(wait.interval), backsOff: wait.backsOff == true)
     var last = CommandOutput(status: 0)
-    var isTold = false
+    var hasReportedStatus = false
     while true {
       do {
         if wait.isOnNewConnection == true { await context.shells.disconnect(host) }
-        last = try await ask(wait.script, until: end)
+        last = try await runCheck(wait.script, until: end)
         if last.status == 0 { return }
-        if watch.wasSilent {
-          let patience = Duration.seconds(min(wait.timeout, Self.afterSilence))
-          end = min(max(end, context.clock.now + patience), deadline)
+        if policy.wasUnreachable {
+          let gracePeriod = Duration.seconds(min(wait.timeout, Self.reconnectGracePeriod))
+          end = min(max(end, context.clock.now + gracePeriod), deadline)
         }
-        if watch.conditionNotMet() { await diagnose(wait, &watch) }
-        if let finding = watch.takeUrgentFinding() { await report(finding) }
-        if watch.isHopeless { break }
+        if policy.conditionNotMet() { await diagnose(wait, &policy) }
+        if let finding = policy.takeUrgentFinding() { await report(finding) }
+        if policy.isHopeless { break }
       } catch {
         try Task.checkCancellation()
         if context.shells.isPermanentFailure(error) { throw error }
-        watch.connectionLost()
-        last = unanswered(error)
+        policy.connectionLost()
+        last = unreachableOutput(error)
       }
       let left = end - context.clock.now
       guard left > .zero else { break }
-      let pause = min(watch.pause, left)
-      if watch.wasSilent {
+      let pause = min(policy.pause, left)
+      if policy.wasUnreachable {
         await note(
           "host is unreachable; retrying in \(inSeconds(pause)) (\(inSeconds(left)) left)"
         )
-      } else if !isTold, context.clock.now - start >= Self.quietStart {
-        isTold = true
+      } else if !hasReportedStatus, context.clock.now - start >= Self.statusDelay {
+        hasReportedStatus = true
         await report(status: "waiting until \(wait.condition) (\(left.components.seconds) s left)")
       }
       // Report only persistent errors, because many known errors also occur briefly during a normal start.
-      if isTold, let finding = watch.takeLastingFinding() { await report(finding) }
+      if hasReportedStatus, let finding = policy.takeLastingFinding() { await report(finding) }
       try await context.clock.sleep(for: pause)
     }
-    if !watch.isHopeless { await diagnose(wait, &watch) }
-    throw notTrue(wait, after: context.clock.now - start, watch, last)
+    if !policy.isHopeless { await diagnose(wait, &policy) }
+    throw waitFailure(wait, after: context.clock.now - start, policy, last)
   }
 
   private func report(_ finding: TimeoutDiagnosis.Finding) async {
@@ -66,48 +66,49 @@ extension InstructionRunner {
     await note("possible cause: \(error.cause); fix: \(error.remedy(on: host))")
   }
 
-  private func ask(_ script: String, until end: Duration) async throws -> CommandOutput {
-    let limit = max(Self.lastAsking, min(Self.longestAsking, end - context.clock.now))
+  private func runCheck(_ script: String, until end: Duration) async throws -> CommandOutput {
+    let limit = max(Self.minCheckTimeout, min(Self.maxCheckTimeout, end - context.clock.now))
     return try await execute(
       .script(ShellScript(script, .continuesOnFailure), .query, become: become, timeout: limit))
   }
 
   /// Runs the wait's diagnosis; keeps the previous finding if the host is unreachable.
-  private func diagnose(_ wait: Wait, _ watch: inout WaitPolicy) async {
+  private func diagnose(_ wait: Wait, _ policy: inout WaitPolicy) async {
     guard let name = wait.diagnosis, let diagnosis = context.diagnoses[name] else { return }
     let command = Command.script(
       ShellScript(diagnosis.script(of: wait.subject), .continuesOnFailure), .query, become: become,
-      timeout: Self.longestDiagnosis)
+      timeout: Self.diagnosisTimeout)
     guard let output = try? await execute(command) else { return }
-    watch.diagnosed(output.output, by: diagnosis)
+    policy.diagnosed(output.output, by: diagnosis)
   }
 
   /// Converts a connection error to the output of a failed check.
-  private func unanswered(_ error: any Error) -> CommandOutput {
+  private func unreachableOutput(_ error: any Error) -> CommandOutput {
     let why = (error as? Diagnostic).map { [$0.summary, $0.reason ?? ""] } ?? ["\(error)"]
     return CommandOutput(
-      status: CommandOutput.unanswered, errors: why.filter { !$0.isEmpty }.joined(separator: ": "))
+      status: CommandOutput.unreachableStatus,
+      errors: why.filter { !$0.isEmpty }.joined(separator: ": "))
   }
 }
 
 extension CommandOutput {
   /// The exit status for an unreachable host, as in ssh(1).
-  static let unanswered = 255
+  static let unreachableStatus = 255
 }
 
 extension InstructionRunner {
-  private func notTrue(
-    _ wait: Wait, after time: Duration, _ watch: WaitPolicy, _ last: CommandOutput
+  private func waitFailure(
+    _ wait: Wait, after time: Duration, _ policy: WaitPolicy, _ last: CommandOutput
   ) -> Diagnostic {
     let summary =
-      watch.isHopeless
+      policy.isHopeless
       ? "gave up after \(inSeconds(time)) waiting until \(wait.condition): the error is permanent"
       : "timed out after \(inSeconds(time)) waiting until \(wait.condition)"
     let lines =
-      watch.evidence.isEmpty ? plainLines(last.output + last.errors) : watch.evidence
+      policy.evidence.isEmpty ? plainLines(last.output + last.errors) : policy.evidence
     return Diagnostic(
-      summary, reason: watch.finding?.sign.cause,
-      remedy: watch.finding?.sign.remedy(on: host)
+      summary, reason: policy.finding?.sign.cause,
+      remedy: policy.finding?.sign.remedy(on: host)
         ?? "check the host's load and logs, then run apply again",
       evidence: evidence(status: last.status, lines))
   }
@@ -125,13 +126,13 @@ struct WaitPolicy {
   /// The sum of the pauses after failed checks, and its value at the last diagnosis.
   private var waited = Duration.zero
   private var waitedAtDiagnosis = Duration.zero
-  private var drops = 0
+  private var connectionFailures = 0
   private(set) var finding: TimeoutDiagnosis.Finding?
   private(set) var evidence: [String] = []
   /// Whether the last two diagnoses found the same fatal error, so that further waiting cannot succeed.
-  var isHopeless: Bool { isLasting && finding?.sign.isFatal == true }
+  var isHopeless: Bool { isPersistent && finding?.sign.isFatal == true }
   /// Whether the last two diagnoses found the same cause.
-  private var isLasting = false
+  private var isPersistent = false
   private var reportedCauses: Set<String> = []
   private var urgentCauses: Set<String> = []
 
@@ -144,7 +145,7 @@ struct WaitPolicy {
   ///
   /// - Returns: Whether a diagnosis is due.
   mutating func conditionNotMet() -> Bool {
-    drops = 0
+    connectionFailures = 0
     waited += pause
     guard waited - waitedAtDiagnosis >= interval * Self.intervalsPerDiagnosis else { return false }
     waitedAtDiagnosis = waited
@@ -152,25 +153,26 @@ struct WaitPolicy {
   }
 
   /// Records that the connection was lost during a check.
-  mutating func connectionLost() { drops += 1 }
+  mutating func connectionLost() { connectionFailures += 1 }
 
   /// Whether the host was unreachable at the last check.
-  var wasSilent: Bool { drops > 0 }
+  var wasUnreachable: Bool { connectionFailures > 0 }
 
   /// The delay before the next check, with exponential backoff after connection failures.
   var pause: Duration {
-    guard drops > 0 else {
+    guard connectionFailures > 0 else {
       // Backoff adds at most 10% to the duration of the wait.
       return backsOff ? min(interval, max(Self.shortestPause, waited / 10)) : interval
     }
-    return min(max(interval, .seconds(1)) * (1 << min(drops - 1, 8)), Self.longestPause)
+    return min(
+      max(interval, .seconds(1)) * (1 << min(connectionFailures - 1, 8)), Self.longestPause)
   }
 
   /// Records the output of a diagnosis.
   mutating func diagnosed(_ output: String, by diagnosis: TimeoutDiagnosis) {
     evidence = plainLines(output)
     let found = diagnosis.newestSign(in: evidence)
-    isLasting = found?.sign == finding?.sign
+    isPersistent = found?.sign == finding?.sign
     finding = found
   }
 
@@ -185,7 +187,7 @@ struct WaitPolicy {
 
   /// Returns the finding of the last two diagnoses, once for each cause.
   mutating func takeLastingFinding() -> TimeoutDiagnosis.Finding? {
-    guard isLasting, let finding, reportedCauses.insert(finding.sign.cause).inserted else {
+    guard isPersistent, let finding, reportedCauses.insert(finding.sign.cause).inserted else {
       return nil
     }
     return finding

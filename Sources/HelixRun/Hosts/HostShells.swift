@@ -43,7 +43,7 @@ package struct HostShells: Sendable {
     case .controller: return local
     case .ansible: return LocalShell.withWholeEnvironment(as: name, await ansibleEnvironment())
     case _ where localHosts.contains(name): return LocalShell.withWholeEnvironment(as: name)
-    default: throw unknown(name)
+    default: throw unknownHostError(name)
     }
   }
 
@@ -94,7 +94,7 @@ package struct HostShells: Sendable {
     ([.ansible, .controller].contains(name) || localHosts.contains(name)) && hosts[name] == nil
   }
 
-  private func unknown(_ name: HostName) -> Diagnostic {
+  private func unknownHostError(_ name: HostName) -> Diagnostic {
     Diagnostic(
       "unknown host \"\(name)\"",
       reason: "the plan refers to it, but it is not in the inventory",

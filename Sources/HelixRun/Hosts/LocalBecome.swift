@@ -43,7 +43,7 @@ struct LocalBecome {
     let password = escalation.withholdsPassword ? nil : escalation.password
     return LocalCall(
       ["/bin/sh", "-c", "cat | {\n\(launcher(escalation))\n} <>/dev/stdin", "sh"]
-        + words(escalation, running: ":"),
+        + escalationArguments(escalation, running: ":"),
       input: password.map { $0.reveal() + [Self.newline] } ?? [])
   }
 
@@ -67,7 +67,8 @@ struct LocalBecome {
       call.input = password.reveal() + Array("\n\(marker)\n".utf8) + call.input
     }
     call.arguments =
-      ["/bin/sh", "-c", launcher(escalation), "sh"] + words(escalation, running: script) + arguments
+      ["/bin/sh", "-c", launcher(escalation), "sh"]
+      + escalationArguments(escalation, running: script) + arguments
     return call
   }
 
@@ -91,7 +92,9 @@ struct LocalBecome {
     escalation.launcher(prompt: prompt, marker: marker)
   }
 
-  private func words(_ escalation: PrivilegeEscalation, running script: String) -> [String] {
+  private func escalationArguments(_ escalation: PrivilegeEscalation, running script: String)
+    -> [String]
+  {
     escalation.commandPrefix(prompt: prompt)
       + ["/bin/sh", "-c", "echo \(marker) >&2\n\(PrivilegeEscalation.restoreLanguage)\n\(script)"]
   }

@@ -11,7 +11,7 @@ package struct LocalShell: Shell {
   private let becomeMethod: BecomeMethod
   private let sudoPasswords: SudoPasswords
   private var hasWholeEnvironment = false
-  private var own = ExtraEnvironment()
+  private var extraEnvironment = ExtraEnvironment()
 
   package init(
     host: HostName = .controller, becomeMethod: BecomeMethod = BecomeMethod(),
@@ -24,11 +24,11 @@ package struct LocalShell: Shell {
 
   /// Returns a shell that inherits the user's whole environment, for programs that need keys or proxy settings.
   package static func withWholeEnvironment(
-    as host: HostName, _ own: ExtraEnvironment = ExtraEnvironment()
+    as host: HostName, _ extraEnvironment: ExtraEnvironment = ExtraEnvironment()
   ) -> LocalShell {
     var shell = LocalShell(host: host)
     shell.hasWholeEnvironment = true
-    shell.own = own
+    shell.extraEnvironment = extraEnvironment
     return shell
   }
 
@@ -120,12 +120,12 @@ package struct LocalShell: Shell {
       .inline(
         HostScripts.receive, [transfer.destination, transfer.sha256],
         input: .file(path: transfer.source), become: transfer.become, timeout: transfer.timeout))
-    guard output.status == 0 else { throw unsent(transfer, output) }
+    guard output.status == 0 else { throw transferError(transfer, output) }
     let size = output.output.split(separator: "\n").last.flatMap { Int($0) } ?? 0
     transfer.progress(.init(sent: size, total: size))
   }
 
-  private func unsent(_ transfer: FileTransfer, _ output: CommandOutput) -> Diagnostic {
+  private func transferError(_ transfer: FileTransfer, _ output: CommandOutput) -> Diagnostic {
     let evidence = Diagnostic.Evidence(
       command: "send \(transfer.source) to \(transfer.destination)", status: output.status,
       lastLines: plainLines(output.errors))
@@ -146,19 +146,21 @@ package struct LocalShell: Shell {
 
 extension LocalShell {
   /// The environment variables that local commands inherit; this allowlist excludes keys and tokens.
-  private static let inherited = ["HOME", "LANG", "LOGNAME", "PATH", "TMPDIR", "TZ", "USER"]
+  private static let inheritedVariables = [
+    "HOME", "LANG", "LOGNAME", "PATH", "TMPDIR", "TZ", "USER",
+  ]
 
   private func environment() throws(Diagnostic) -> ProgramEnvironment {
     guard !hasWholeEnvironment else {
       do throws(SystemError) {
-        return try ProgramEnvironment(adding: own, ["HELIX_PID": "\(getpid())"])
+        return try ProgramEnvironment(adding: extraEnvironment, ["HELIX_PID": "\(getpid())"])
       } catch {
         throw error.diagnostic("cannot pass a secret to a child process")
       }
     }
     // Scripts parse the messages of the programs that they run.
     return ProgramEnvironment(
-      Self.inherited.compactMap { name in
+      Self.inheritedVariables.compactMap { name in
         getenv(name).map { "\(name)=\(String(cString: $0))" }
       } + ["LC_MESSAGES=C"])
   }

@@ -55,35 +55,37 @@ package struct ClusterLock: Sendable {
   /// Tries once to acquire the lock; returns nil if another run took the run number first.
   private func attempt() async throws -> HeldLock? {
     let lockState = try await service.readState()
-    let present = service.servers.filter { lockState.locks[$0] != nil }
-    guard present.count >= service.majority else {
-      throw service.unreachable(lockState, lost: lost)
+    let reachable = service.servers.filter { lockState.locks[$0] != nil }
+    guard reachable.count >= service.majority else {
+      throw service.unreachableError(lockState, lost: lost)
     }
-    let living = present.compactMap { server in
+    let liveHolders = reachable.compactMap { server in
       lockState.locks[server].flatMap { $0.state == .live ? $0.holder : nil }
     }
-    let gone = living.filter(\.isGone)
-    if let holder = living.first(where: { !gone.contains($0) }) {
-      throw service.taken(by: holder, lockState)
+    let exitedHolders = liveHolders.filter(\.isGone)
+    if let holder = liveHolders.first(where: { !exitedHolders.contains($0) }) {
+      throw service.heldError(by: holder, lockState)
     }
-    var claim = Claim(
-      number: lockState.highest + 1, over: Array(Set(gone.map(\.run.id))).sorted())
+    var acquisition = Acquisition(
+      number: lockState.highest + 1, overriding: Array(Set(exitedHolders.map(\.run.id))).sorted())
     do {
       // Every run tries the same server first, so that concurrent runs cannot split the copies and all fail.
-      var rest = present[...]
-      while claim.granted.isEmpty, claim.isUndisputed, let first = rest.popFirst() {
-        try await acquire(&claim, on: [first])
+      var rest = reachable[...]
+      while acquisition.granted.isEmpty, acquisition.isUncontested, let first = rest.popFirst() {
+        try await acquire(&acquisition, on: [first])
       }
-      guard claim.isUndisputed else { return try await withdraw(claim, lockState) }
-      try await acquire(&claim, on: Array(rest))
+      guard acquisition.isUncontested else { return try await withdraw(acquisition, lockState) }
+      try await acquire(&acquisition, on: Array(rest))
     } catch {
-      await release(claim)
+      await release(acquisition)
       throw error
     }
-    guard claim.granted.count >= service.majority else {
-      return try await withdraw(claim, lockState)
+    guard acquisition.granted.count >= service.majority else {
+      return try await withdraw(acquisition, lockState)
     }
-    let held = HeldLock(service, number: claim.number, granted: claim.granted, staleHolders: gone)
+    let held = HeldLock(
+      service, number: acquisition.number, granted: acquisition.granted, staleHolders: exitedHolders
+    )
     await held.beginRenewing()
     return held
   }
@@ -91,33 +93,37 @@ package struct ClusterLock: Sendable {
 
 extension ClusterLock {
   /// The progress of one attempt to acquire the lock.
-  private struct Claim {
+  private struct Acquisition {
     let number: Int
     /// The IDs of runs whose processes have exited, so that their copies can be overridden.
-    let over: [String]
+    let overriding: [String]
     /// The servers that were sent a request; a server may have granted it even if the response was lost.
-    var asked: [HostName] = []
+    var requested: [HostName] = []
     /// The request time for each server that granted its copy.
     var granted: [HostName: Duration] = [:]
     /// Another run that holds a copy, if any.
     var holder: LockHolder?
-    var isOutnumbered = false
-    var faults: [Diagnostic] = []
+    var hasStaleNumber = false
+    var errors: [Diagnostic] = []
 
-    var isUndisputed: Bool { holder == nil && !isOutnumbered }
+    var isUncontested: Bool { holder == nil && !hasStaleNumber }
   }
 
-  private func acquire(_ claim: inout Claim, on servers: [HostName]) async throws {
-    let asked = service.clock.now
-    claim.asked += servers
-    let script = LockScripts.take(number: claim.number, run: service.run, over: claim.over)
-    for (server, answer) in await service.askAll(servers, script).sorted(by: { $0.key < $1.key }) {
+  private func acquire(_ acquisition: inout Acquisition, on servers: [HostName]) async throws {
+    let requested = service.clock.now
+    acquisition.requested += servers
+    let script = LockScripts.take(
+      number: acquisition.number, run: service.run, overriding: acquisition.overriding)
+    for (server, answer) in await service.runScriptOnAll(servers, script).sorted(by: {
+      $0.key < $1.key
+    }) {
       switch answer {
-      case .success(let lock) where lock.verdict == .granted: claim.granted[server] = asked
-      case .success(let lock) where lock.verdict == .outnumbered: claim.isOutnumbered = true
-      case .success(let lock): claim.holder = claim.holder ?? lock.holder
+      case .success(let lock) where lock.verdict == .granted:
+        acquisition.granted[server] = requested
+      case .success(let lock) where lock.verdict == .outnumbered: acquisition.hasStaleNumber = true
+      case .success(let lock): acquisition.holder = acquisition.holder ?? lock.holder
       case .failure(let error):
-        claim.faults.append(service.shells.connectionError(of: server, error))
+        acquisition.errors.append(service.shells.connectionError(of: server, error))
       }
     }
     try Task.checkCancellation()
@@ -126,15 +132,17 @@ extension ClusterLock {
   /// Releases the copies of a failed attempt; returns nil if the attempt can be retried.
   ///
   /// - Throws: An `AcquireError` with the current holder or the servers' errors.
-  private func withdraw(_ claim: Claim, _ lockState: LockState) async throws -> HeldLock? {
-    await release(claim)
-    if let holder = claim.holder { throw service.taken(by: holder, lockState) }
-    guard claim.isOutnumbered else { throw service.serversFailed(claim.faults) }
+  private func withdraw(_ acquisition: Acquisition, _ lockState: LockState) async throws
+    -> HeldLock?
+  {
+    await release(acquisition)
+    if let holder = acquisition.holder { throw service.heldError(by: holder, lockState) }
+    guard acquisition.hasStaleNumber else { throw service.serversFailed(acquisition.errors) }
     return nil
   }
 
-  private func release(_ claim: Claim) async {
-    await service.release(claim.number, on: claim.asked, wasHeld: false)
+  private func release(_ acquisition: Acquisition) async {
+    await service.release(acquisition.number, on: acquisition.requested, wasHeld: false)
   }
 }
 
@@ -146,12 +154,12 @@ extension LockService {
   func release(_ number: Int, on servers: [HostName], wasHeld: Bool) async -> [HostName] {
     guard !servers.isEmpty else { return [] }
     let script = LockScripts.release(number: number, run: run, wasHeld: wasHeld)
-    let asking = Task { await askAll(servers, script) }
+    let request = Task { await runScriptOnAll(servers, script) }
     let timer = Task {
       guard (try? await clock.sleep(for: .seconds(5))) != nil else { return }
-      asking.cancel()
+      request.cancel()
     }
-    let answers = await asking.value
+    let answers = await request.value
     timer.cancel()
     await timer.value
     return servers.filter { (try? answers[$0]?.get()) == nil }

@@ -17,7 +17,7 @@ package struct Fence: Hashable, Sendable {
   static let refused = 87
 
   /// The first word of the line with the number and the owner of the newer run.
-  private static let mark = "helix-fence"
+  private static let marker = "helix-fence"
 
   /// Returns the path of the fence file; a non-member host has one per cluster, because their numbers are unrelated.
   func path(on host: HostName) -> String {
@@ -39,7 +39,7 @@ package struct Fence: Hashable, Sendable {
   /// Returns the diagnostic for a command that the fence rejected; nil for any other failure.
   func refusal(_ output: CommandOutput, by host: HostName) -> Diagnostic? {
     guard output.status == Self.refused,
-      let line = plainLines(output.errors).last(where: { $0.hasPrefix(Self.mark) })
+      let line = plainLines(output.errors).last(where: { $0.hasPrefix(Self.marker) })
     else { return nil }
     let words = line.split(separator: " ", maxSplits: 2).map(String.init)
     guard words.count > 1, let seen = Int(words[1]) else { return nil }

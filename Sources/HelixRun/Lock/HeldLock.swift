@@ -12,36 +12,36 @@ package actor HeldLock {
 
   private nonisolated let service: LockService
   /// The request time of the last successful acquisition or renewal on each server.
-  private var proven: [HostName: Duration]
+  private var renewedAt: [HostName: Duration]
   /// The new holder of each lost copy; the value is nil if the copy was only removed.
   private var lostTo: [HostName: LockHolder?] = [:]
   /// The last time at which this process was known to be running.
   private var lastHeartbeat: Duration
   /// The period during which this process was suspended; cleared by the next successful renewal.
-  private var pause: Range<Duration>?
+  private var suspension: Range<Duration>?
   private var renewals: Task<Void, Never>?
   private var lossHandlers: [@Sendable () -> Void] = []
 
-  private static let interval: Duration = .seconds(10)
+  private static let renewalInterval: Duration = .seconds(10)
   /// The local validity of a renewal; shorter than the TTL, so that it ends before another run can acquire the lock.
-  private static let limit: Duration = .seconds(LockService.timeToLive - 5)
+  private static let leaseDuration: Duration = .seconds(LockService.timeToLive - 5)
   /// A longer gap between heartbeats means that the machine was asleep or the process was stopped.
-  private static let longestHeartbeatGap: Duration = .seconds(25)
+  private static let maxHeartbeatGap: Duration = .seconds(25)
 
   init(
     _ service: LockService, number: Int, granted: [HostName: Duration], staleHolders: [LockHolder]
   ) {
     self.service = service
     fence = service.fence(number)
-    proven = granted
+    renewedAt = granted
     lastHeartbeat = service.clock.now
     var seen: Set<String> = []
     self.staleHolders = staleHolders.filter { seen.insert($0.run.id).inserted }
   }
 
   /// Calls `handler` when the lock is lost, or immediately if it is already lost.
-  package func onLoss(_ act: @escaping @Sendable () -> Void) {
-    if loss != nil { act() } else { lossHandlers.append(act) }
+  package func onLoss(_ handler: @escaping @Sendable () -> Void) {
+    if loss != nil { handler() } else { lossHandlers.append(handler) }
   }
 
   /// Renews the lock immediately if a fence rejected a step, to find out how the lock was lost.
@@ -49,7 +49,7 @@ package actor HeldLock {
   /// The next scheduled renewal would come after the run has ended. If the lock was lost during a suspension, this
   /// looks up the current holder instead.
   package func recheck(after failures: [Diagnostic]) async {
-    if pause != nil, loss != nil { return await findSuccessor() }
+    if suspension != nil, loss != nil { return await findSuccessor() }
     guard loss == nil, failures.contains(where: { $0.evidence?.status == Fence.refused }) else {
       return
     }
@@ -64,7 +64,7 @@ package actor HeldLock {
       ?? Task {
         await withTaskGroup { group in
           for server in service.servers { group.addTask { await self.keepRenewing(on: server) } }
-          group.addTask { await self.watchTime() }
+          group.addTask { await self.watchExpiry() }
         }
       }
   }
@@ -73,9 +73,9 @@ package actor HeldLock {
   package func release() async {
     renewals?.cancel()
     await renewals?.value
-    let held = proven.keys.sorted()
-    let live = proven.filter { service.clock.now - $0.value < Self.limit }
-    proven = [:]
+    let held = renewedAt.keys.sorted()
+    let live = renewedAt.filter { service.clock.now - $0.value < Self.leaseDuration }
+    renewedAt = [:]
     guard !held.isEmpty else { return }
     let remaining = await service.release(fence.number, on: held, wasHeld: true)
       .filter { live[$0] != nil }
@@ -88,28 +88,31 @@ extension HeldLock {
   private nonisolated func keepRenewing(on server: HostName) async {
     while !Task.isCancelled {
       await renew(on: server)
-      do { try await service.clock.sleep(for: Self.interval) } catch { return }
+      do { try await service.clock.sleep(for: Self.renewalInterval) } catch { return }
     }
   }
 
   private nonisolated func renew(on server: HostName) async {
     let script = LockScripts.renew(number: fence.number, run: service.run)
-    let asked = service.clock.now
-    let answer = try? await withTimeout(LockService.patience, clock: service.clock) { [service] in
-      try await service.ask(server, script)
+    let requestedAt = service.clock.now
+    let answer = try? await withTimeout(LockService.scriptTimeout, clock: service.clock) {
+      [service] in
+      try await service.runScript(server, script)
     }
-    await note(answer, of: server, asked: asked)
+    await recordRenewal(answer, of: server, requestedAt: requestedAt)
   }
 
-  private func note(_ answer: ServerLock?, of server: HostName, asked: Duration) {
+  private func recordRenewal(_ answer: ServerLock?, of server: HostName, requestedAt: Duration) {
     guard !Task.isCancelled else { return }
     if let answer {
       if answer.verdict == .renewed {
-        proven[server] = asked
+        renewedAt[server] = requestedAt
         lostTo[server] = nil
-        if loss == nil, let pause, asked >= pause.upperBound { self.pause = nil }
+        if loss == nil, let suspension, requestedAt >= suspension.upperBound {
+          self.suspension = nil
+        }
       } else {
-        proven[server] = nil
+        renewedAt[server] = nil
         lostTo.updateValue(answer.holder, forKey: server)
       }
     }
@@ -117,23 +120,23 @@ extension HeldLock {
   }
 
   /// Detects the expiry of the lock, even while renewals hang without a result.
-  private func watchTime() async {
-    while loss == nil, let end {
-      let rest = max(.zero, end - service.clock.now)
-      do { try await service.clock.sleep(for: min(Self.interval, rest)) } catch { return }
+  private func watchExpiry() async {
+    while loss == nil, let expiry {
+      let rest = max(.zero, expiry - service.clock.now)
+      do { try await service.clock.sleep(for: min(Self.renewalInterval, rest)) } catch { return }
       checkMajority()
     }
   }
 
   /// Records a heartbeat, and detects a suspension since the previous one.
   private func recordHeartbeat(at now: Duration) {
-    if now - lastHeartbeat > Self.longestHeartbeatGap { pause = lastHeartbeat..<now }
+    if now - lastHeartbeat > Self.maxHeartbeatGap { suspension = lastHeartbeat..<now }
     lastHeartbeat = now
   }
 
   /// Updates `loss` with the run that acquired the lock during the suspension, if there is one.
   private func findSuccessor() async {
-    let lockState = try? await withTimeout(LockService.patience, clock: service.clock) {
+    let lockState = try? await withTimeout(LockService.scriptTimeout, clock: service.clock) {
       [service] in
       try await service.readState()
     }
@@ -143,13 +146,13 @@ extension HeldLock {
         && lockState.locks[server]?.holder?.run.id != service.run.id
     }
     guard let holder = others.first.flatMap({ lockState.locks[$0]?.holder }) else { return }
-    loss = service.lost(kept: [], to: holder, taken: others)
+    loss = service.lossDiagnostic(kept: [], to: holder, taken: others)
   }
 
   /// The time at which the lock expires unless it is renewed; nil if no majority is held.
-  private var end: Duration? {
-    let newest = proven.values.sorted(by: >)
-    return newest.count < service.majority ? nil : newest[service.majority - 1] + Self.limit
+  private var expiry: Duration? {
+    let newest = renewedAt.values.sorted(by: >)
+    return newest.count < service.majority ? nil : newest[service.majority - 1] + Self.leaseDuration
   }
 
   /// Marks the lock as lost if the run no longer holds a majority of the copies.
@@ -158,13 +161,13 @@ extension HeldLock {
     let now = service.clock.now
     recordHeartbeat(at: now)
     let ours = service.servers.filter { server in
-      proven[server].map { now - $0 < Self.limit } ?? false
+      renewedAt[server].map { now - $0 < Self.leaseDuration } ?? false
     }
     guard ours.count < service.majority else { return }
-    loss = service.lost(
+    loss = service.lossDiagnostic(
       kept: ours, to: lostTo.values.compactMap(\.self).first, taken: lostTo.keys.sorted(),
-      after: pause.map { $0.upperBound - $0.lowerBound })
-    for act in lossHandlers { act() }
+      after: suspension.map { $0.upperBound - $0.lowerBound })
+    for handler in lossHandlers { handler() }
     lossHandlers = []
   }
 }

@@ -4,7 +4,7 @@ import HelixPlan
 /// Diagnostics for a lock that cannot be acquired or was lost.
 extension LockService {
   /// Returns the error for a lock that another run holds.
-  func taken(by holder: LockHolder, _ lockState: LockState) -> ClusterLock.AcquireError {
+  func heldError(by holder: LockHolder, _ lockState: LockState) -> ClusterLock.AcquireError {
     let places = servers.filter { lockState.locks[$0]?.holder?.run.id == holder.run.id }
     let place = places.isEmpty ? "" : " on \(listed(places))"
     return .taken(
@@ -18,13 +18,13 @@ extension LockService {
   }
 
   /// Returns the error for too few reachable servers.
-  func unreachable(_ lockState: LockState, lost: [String] = []) -> ClusterLock.AcquireError {
+  func unreachableError(_ lockState: LockState, lost: [String] = []) -> ClusterLock.AcquireError {
     let missing = servers.filter { lockState.locks[$0] == nil }
     let errors = missing.compactMap { lockState.connectionErrors[$0] }
     let denying = missing.filter { lockState.connectionErrors[$0]?.isAccessDenied == true }
-    let silent = missing.filter { !denying.contains($0) }
+    let offline = missing.filter { !denying.contains($0) }
     // With access to these servers, the lock would have its quorum.
-    if !denying.isEmpty, servers.count - silent.count >= majority {
+    if !denying.isEmpty, servers.count - offline.count >= majority {
       // Unknown host keys have already been reported, together with their fix.
       let unreported = errors.first { $0.isAccessDenied && !$0.isReported }
       let cause =
@@ -39,10 +39,10 @@ extension LockService {
           ? "verify and accept the host keys listed above" : unreported?.remedy)
       return .unreachable([refusal] + errors)
     }
-    let verb = silent.count == 1 ? "is unreachable" : "are unreachable"
+    let verb = offline.count == 1 ? "is unreachable" : "are unreachable"
     let otherwise =
-      silent.count < servers.count
-      ? LostServers.recovery(from: lost + silent.map(\.rawValue))
+      offline.count < servers.count
+      ? LostServers.recovery(from: lost + offline.map(\.rawValue))
       : "if all are permanently lost, restore a snapshot on new hosts; see"
         + " docs/guides/backup-and-restore.md"
     return .unreachable(
@@ -50,41 +50,43 @@ extension LockService {
         Diagnostic(
           "cannot acquire the lock on cluster \(cluster)",
           reason: "the lock requires a quorum of servers (\(majority) of \(servers.count)), but"
-            + " \(listed(silent)) \(verb)",
+            + " \(listed(offline)) \(verb)",
           remedy: "make the servers reachable; \(otherwise)")
       ] + errors)
   }
 
   /// Returns the error for reachable servers on which acquiring the lock failed.
-  func serversFailed(_ faults: [Diagnostic]) -> ClusterLock.AcquireError {
+  func serversFailed(_ errors: [Diagnostic]) -> ClusterLock.AcquireError {
     .unreachable(
       [
         Diagnostic(
           "cannot acquire the lock on cluster \(cluster)",
           reason: "the lock requires a quorum of servers (\(majority) of \(servers.count)), but"
             + " locking failed on too many of them")
-      ] + faults)
+      ] + errors)
   }
 
-  /// Returns the diagnostic for a lost lock; `pause` is the duration of a suspension of this process.
-  func lost(
-    kept: [HostName], to thief: LockHolder?, taken: [HostName], after pause: Duration? = nil
+  /// Returns the diagnostic for a lost lock; `suspension` is the duration of a suspension of this process.
+  func lossDiagnostic(
+    kept: [HostName], to newHolder: LockHolder?, taken: [HostName],
+    after suspension: Duration? = nil
   ) -> Diagnostic {
     let need = "the lock requires \(majority) of \(servers.count) servers"
     let left =
       kept.isEmpty
       ? "this run no longer holds it on any" : "this run holds it only on \(listed(kept))"
     let summary = "lost the lock on cluster \(cluster); no further steps were started"
-    if let thief {
+    if let newHolder {
       return Diagnostic(
         summary,
-        reason: "\(thief.description) now holds the lock on \(listed(taken)); \(need), and \(left)",
+        reason:
+          "\(newHolder.description) now holds the lock on \(listed(taken)); \(need), and \(left)",
         remedy: "wait for that run to finish, then run apply again")
     }
-    if let pause, taken.isEmpty {
+    if let suspension, taken.isEmpty {
       return Diagnostic(
         summary,
-        reason: "this machine or the process was suspended for \(pause.components.seconds) s,"
+        reason: "this machine or the process was suspended for \(suspension.components.seconds) s,"
           + " and the lock expires after \(LockService.timeToLive) s without renewal",
         remedy: "run apply again, and keep the machine awake")
     }

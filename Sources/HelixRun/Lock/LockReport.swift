@@ -42,7 +42,7 @@ extension LockHolder {
 
 extension RunIdentity {
   /// Whether the run was a local process that is known to have exited.
-  package var isGone: Bool { LocalProcess.isGone(pid, mark: process) }
+  package var isGone: Bool { LocalProcess.isGone(pid, signature: process) }
 }
 
 extension ServerLock {
@@ -76,7 +76,7 @@ extension ClusterLock {
         group.addTask { HostAnswer(server, await remove(lock, on: server, number)) }
       }
       for host in service.others {
-        group.addTask { HostAnswer(host, await shutOut(number, on: host)) }
+        group.addTask { HostAnswer(host, await raiseFence(number, on: host)) }
       }
       return await group.reduce(into: [HostName: Diagnostic?]()) {
         $0.updateValue($1.value, forKey: $1.host)
@@ -92,7 +92,7 @@ extension ClusterLock {
     let script = LockScripts.remove(
       holder: lock.holder?.run.id ?? "", number: number, by: service.run)
     do {
-      let answer = try await service.ask(server, script)
+      let answer = try await service.runScript(server, script)
       guard answer.verdict == .changed else { return nil }
       return Diagnostic(
         "the lock changed while it was being removed", remedy: "run the command again",
@@ -103,19 +103,19 @@ extension ClusterLock {
   }
 
   /// Raises a host's fence, to block the old run until the next run sends its own number.
-  private func shutOut(_ number: Int, on host: HostName) async -> Diagnostic? {
+  private func raiseFence(_ number: Int, on host: HostName) async -> Diagnostic? {
     let fence = service.fence(number).prefix(on: host)
     do {
       let shell = try await service.shells.shell(to: host)
       _ = try await shell.run(
         .script(
           ShellScript("true", .stopsOnFailure, fence: fence), .change,
-          become: service.shells.become(on: host), timeout: LockService.patience))
+          become: service.shells.become(on: host), timeout: LockService.scriptTimeout))
       return nil
     } catch {
-      var silence = service.shells.connectionError(of: host, error)
-      silence.severity = .warning
-      return silence
+      var diagnostic = service.shells.connectionError(of: host, error)
+      diagnostic.severity = .warning
+      return diagnostic
     }
   }
 }

@@ -7,12 +7,12 @@ enum LockScripts {
     "lock-change.sh", PackageResources.lock_change_sh, using: [LockQuery.library(), .atomicWrite])
 
   /// Acquires a copy that is free, expired, or held by a run in `overriding`.
-  static func take(number: Int, run: RunIdentity, over: [String]) -> String {
+  static func take(number: Int, run: RunIdentity, overriding: [String]) -> String {
     renderScript(
       PackageResources.lock_take_sh,
       [
         "run_number": number, "holder": holder(number, run),
-        "overridden": over.joined(separator: " "),
+        "overridden": overriding.joined(separator: " "),
       ], using: [library])
   }
 

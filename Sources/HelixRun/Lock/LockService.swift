@@ -17,9 +17,9 @@ struct LockService: Sendable {
   /// The time in seconds for which a copy stays valid after a renewal.
   static let timeToLive = 60
   /// The timeout of a lock script, which spends at most half of it waiting for a concurrent script.
-  static let patience: Duration = .seconds(10)
+  static let scriptTimeout: Duration = .seconds(10)
   /// The time to wait for the remaining hosts after a majority of the servers has responded.
-  private static let grace: Duration = .seconds(3)
+  private static let gracePeriod: Duration = .seconds(3)
 
   /// The number of servers required to hold the lock.
   var majority: Int { servers.count / 2 + 1 }
@@ -28,14 +28,14 @@ struct LockService: Sendable {
     Fence(number: number, who: run.who, cluster: cluster, members: members)
   }
 
-  func ask(
+  func runScript(
     _ host: HostName, _ script: String, _ effect: CommandEffect = .change
   ) async throws -> ServerLock {
     let shell = try await shells.shell(to: host)
     let output = try await shell.run(
       .script(
         ShellScript(script, .stopsOnFailure), effect, become: shells.become(on: host),
-        timeout: Self.patience))
+        timeout: Self.scriptTimeout))
     let errors = plainLines(output.withoutPartialLines.errors)
     do throws(Diagnostic) {
       guard output.status == 0 else {
@@ -54,7 +54,7 @@ struct LockService: Sendable {
   }
 
   /// Runs a lock script on the hosts in parallel.
-  func askAll(
+  func runScriptOnAll(
     _ hosts: [HostName], _ script: String
   ) async -> [HostName: Result<ServerLock, any Error>] {
     await withTaskGroup(of: HostAnswer<Result<ServerLock, any Error>>.self) { group in
@@ -71,7 +71,7 @@ struct LockService: Sendable {
     Result<ServerLock, any Error>
   > {
     do {
-      let lock = try await ask(host, script)
+      let lock = try await runScript(host, script)
       return HostAnswer(host, .success(lock))
     } catch {
       return HostAnswer(host, .failure(error))
@@ -89,10 +89,10 @@ struct LockState: Sendable {
 }
 
 extension LockService {
-  private enum News: Sendable {
+  private enum QueryEvent: Sendable {
     case answer(HostName, ServerLock)
-    case silence(HostName, Diagnostic)
-    case timeIsUp
+    case unreachable(HostName, Diagnostic)
+    case gracePeriodExpired
   }
 
   /// Reads every server's copy of the lock, and the fence numbers of the other hosts.
@@ -102,26 +102,26 @@ extension LockService {
   ///
   /// - Throws: `CancellationError` only.
   func readState(waitingForAll: Bool = false) async throws -> LockState {
-    let (stream, news) = AsyncStream.makeStream(of: News.self)
+    let (stream, continuation) = AsyncStream.makeStream(of: QueryEvent.self)
     let hosts = servers + others
-    let asking = hosts.map { host in
+    let queries = hosts.map { host in
       Task {
         do {
           let script = LockQuery.script(fence: fence(0).path(on: host))
-          news.yield(.answer(host, try await ask(host, script, .query)))
+          continuation.yield(.answer(host, try await runScript(host, script, .query)))
         } catch {
-          news.yield(.silence(host, shells.connectionError(of: host, error)))
+          continuation.yield(.unreachable(host, shells.connectionError(of: host, error)))
         }
       }
     }
     var lockState = LockState()
     var timer: Task<Void, Never>?
     defer { timer?.cancel() }
-    for await piece in stream {
-      switch piece {
+    for await event in stream {
+      switch event {
       case .answer(let host, let lock): lockState.locks[host] = lock
-      case .silence(let host, let why): lockState.connectionErrors[host] = why
-      case .timeIsUp: return lockState
+      case .unreachable(let host, let why): lockState.connectionErrors[host] = why
+      case .gracePeriodExpired: return lockState
       }
       if lockState.locks.count + lockState.connectionErrors.count == hosts.count {
         return lockState
@@ -130,12 +130,12 @@ extension LockService {
         servers.count(where: { lockState.locks[$0] != nil }) >= majority
       {
         timer = Task {
-          try? await clock.sleep(for: Self.grace)
-          news.yield(.timeIsUp)
+          try? await clock.sleep(for: Self.gracePeriod)
+          continuation.yield(.gracePeriodExpired)
         }
       }
     }
-    for task in asking { task.cancel() }
+    for task in queries { task.cancel() }
     throw CancellationError()
   }
 }

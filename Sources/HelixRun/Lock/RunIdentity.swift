@@ -17,34 +17,36 @@ extension RunIdentity {
 enum LocalProcess {
   /// Returns the boot ID, PID namespace and start time of a running process; nil if any is unavailable.
   static func mark(of pid: pid_t) -> String? {
-    guard let boot = firstLine(of: HostPaths.bootID), let space, let birth = birth(of: pid) else {
+    guard let boot = firstLine(of: HostPaths.bootID), let pidNamespace,
+      let startTime = startTime(of: pid)
+    else {
       return nil
     }
-    return "\(boot) \(space) \(birth)"
+    return "\(boot) \(pidNamespace) \(startTime)"
   }
 
   /// Returns whether the process with this PID and signature is known to have exited.
   ///
   /// Returns false for a process from another machine, boot or container, whose state cannot be checked.
-  static func isGone(_ pid: Int, mark: String) -> Bool {
-    let words = mark.split(separator: " ").map(String.init)
-    guard words.count == 3, let pid = pid_t(exactly: pid), pid > 0,
-      words[0] == firstLine(of: HostPaths.bootID), words[1] == space
+  static func isGone(_ pid: Int, signature: String) -> Bool {
+    let fields = signature.split(separator: " ").map(String.init)
+    guard fields.count == 3, let pid = pid_t(exactly: pid), pid > 0,
+      fields[0] == firstLine(of: HostPaths.bootID), fields[1] == pidNamespace
     else { return false }
     if kill(pid, 0) != 0, errno == ESRCH { return true }
-    guard let birth = birth(of: pid) else { return false }
-    return birth != words[2]
+    guard let startTime = startTime(of: pid) else { return false }
+    return startTime != fields[2]
   }
 
   /// The PID namespace; containers share the machine's boot ID but have their own PIDs.
-  private static var space: String? {
+  private static var pidNamespace: String? {
     var text = [UInt8](repeating: 0, count: 128)
     let count = readlink("/proc/self/ns/pid", &text, text.count)
     return count > 0 ? String(decoding: text.prefix(count), as: UTF8.self) : nil
   }
 
   /// Returns the start time from field 22 of `stat`; the name in field 2 may contain any character, even parentheses.
-  private static func birth(of pid: pid_t) -> String? {
+  private static func startTime(of pid: pid_t) -> String? {
     guard let line = firstLine(of: "/proc/\(pid)/stat"), let name = line.lastIndex(of: ")") else {
       return nil
     }

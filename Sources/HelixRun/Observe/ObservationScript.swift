@@ -88,23 +88,23 @@ extension ObservationScript {
   /// - Throws: A `Diagnostic` without a location if the last frame is missing.
   package func answers(in output: String) throws(Diagnostic) -> [FactID: FactAnswer] {
     let frames = Frames(output, nonce: nonce)
-    if frames.words.contains("has no sha256sum") { throw toolMissing }
+    if frames.markers.contains("has no sha256sum") { throw toolMissing }
     var answers: [FactID: FactAnswer] = [:]
     for (index, request) in requests.enumerated() {
       guard let answer = frames.answers[index] else {
         throw output.utf8.count >= limit
-          ? tooLong(request) : brokenOff(after: index, total: requests.count)
+          ? outputLimitExceeded(request) : incompleteOutput(after: index, total: requests.count)
       }
       answers[request.id] = answer
     }
-    guard frames.words.contains("done") else {
+    guard frames.markers.contains("done") else {
       throw output.contains("\n done\n")
-        ? beginningLost : brokenOff(after: requests.count, total: requests.count)
+        ? scriptTruncated : incompleteOutput(after: requests.count, total: requests.count)
     }
     return answers
   }
 
-  private func tooLong(_ request: FactRequest) -> Diagnostic {
+  private func outputLimitExceeded(_ request: FactRequest) -> Diagnostic {
     Diagnostic(
       "the facts from the host exceed the limit of \(limit >> 10) KiB",
       reason: "the limit was reached while reading the fact \(request.id)",
@@ -118,7 +118,7 @@ extension ObservationScript {
       remedy: "install coreutils on the host, then run the command again")
   }
 
-  private var beginningLost: Diagnostic {
+  private var scriptTruncated: Diagnostic {
     Diagnostic(
       "the facts from the host are unreliable",
       reason: "the host received only part of the script; a shell start-up file such as .bashrc"
@@ -128,7 +128,7 @@ extension ObservationScript {
     )
   }
 
-  private func brokenOff(after count: Int, total: Int) -> Diagnostic {
+  private func incompleteOutput(after count: Int, total: Int) -> Diagnostic {
     Diagnostic(
       "the host returned only \(count) of \(total) facts",
       reason: "the connection closed or the remote shell exited early",
@@ -149,22 +149,22 @@ extension FactRequest {
 private struct Frames {
   private(set) var answers: [Int: FactAnswer] = [:]
   /// The content of the other nonce lines, such as `done`.
-  private(set) var words: Set<String> = []
+  private(set) var markers: Set<String> = []
 
   init(_ output: String, nonce: String) {
     let mark = Array("\n\(nonce) ".utf8)
     var rest = Substring(output).utf8
     while let found = Self.firstIndex(of: mark, in: rest) {
-      let behind = rest.index(found, offsetBy: mark.count)
-      guard let lineEnd = rest[behind...].firstIndex(of: UInt8(ascii: "\n")) else { return }
-      let line = String(Substring(rest[behind..<lineEnd]))
+      let lineStart = rest.index(found, offsetBy: mark.count)
+      guard let lineEnd = rest[lineStart...].firstIndex(of: UInt8(ascii: "\n")) else { return }
+      let line = String(Substring(rest[lineStart..<lineEnd]))
       let cells = line.split(separator: " ")
       if cells.count == 3, cells[0] == "end", let number = Int(cells[1]), let status = Int(cells[2])
       {
         let text = String(Substring(rest[..<found]))
         answers[number] = FactAnswer(status: status, output: text)
       } else {
-        words.insert(line)
+        markers.insert(line)
       }
       rest = rest[rest.index(after: lineEnd)...]
     }

@@ -15,7 +15,7 @@ package struct Observer: Sendable {
   private let nonce: @Sendable () -> String
   private let events: any EventSink
 
-  /// Creates an observer; `timeout` applies per host, `nonce` generates frame markers, and `key` is the fingerprint key.
+  /// Creates an observer with a per-host `timeout`, a `nonce` generator for frames, and the fingerprint `key`.
   package init(
     shells: HostShells, key: SecretValue, timeout: Duration = .seconds(120),
     clock: any RunClock = SystemClock(), nonce: @escaping @Sendable () -> String = randomNonce,
@@ -32,11 +32,11 @@ package struct Observer: Sendable {
   /// Returns the facts of every host, or the error for a host that is unreachable.
   ///
   /// - Throws: `CancellationError` only.
-  package func observe(_ questions: [HostName: [FactRequest]]) async throws -> Observation {
+  package func observe(_ requestsByHost: [HostName: [FactRequest]]) async throws -> Observation {
     var observation = Observation()
     try await withThrowingTaskGroup(of: (HostName, Observation.HostAnswers).self) { group in
-      for (host, requests) in questions.sorted(by: { $0.key < $1.key }) {
-        group.addTask { (host, try await ask(requests, of: host)) }
+      for (host, requests) in requestsByHost.sorted(by: { $0.key < $1.key }) {
+        group.addTask { (host, try await gatherFacts(requests, of: host)) }
       }
       for try await (host, answers) in group { observation.hosts[host] = answers }
     }
@@ -45,7 +45,7 @@ package struct Observer: Sendable {
 }
 
 extension Observer {
-  private func ask(
+  private func gatherFacts(
     _ requests: [FactRequest], of host: HostName
   ) async throws -> Observation.HostAnswers {
     let start = clock.now
@@ -108,11 +108,11 @@ extension Observer {
 
   /// Adds the shell's stderr to a diagnostic, because it usually explains why the output is incomplete.
   private func explained(_ diagnostic: Diagnostic, by output: CommandOutput) -> Diagnostic {
-    let complaints = plainLines(output.withoutPartialLines.errors)
+    let errorLines = plainLines(output.withoutPartialLines.errors)
     var explained = diagnostic
     explained.evidence = Diagnostic.Evidence(
       command: "sh -s (fact-gathering script on standard input)", status: output.status,
-      lastLines: complaints)
+      lastLines: errorLines)
     return explained
   }
 }

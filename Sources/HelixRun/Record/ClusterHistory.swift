@@ -13,9 +13,9 @@ package struct ClusterHistory: Sendable {
 
   /// Each line has the ID of a run, a space, and its summary as JSON.
   private static let path: String = "\(HostPaths.state)/history"
-  /// The maximum number of summaries; at `mostBytes` each, they fit in a connection's 4 MiB output limit.
-  static let mostRuns: Int = 200
-  static let mostBytes: Int = 16_384
+  /// The maximum number of summaries; at `maxBytes` each, they fit in a connection's 4 MiB output limit.
+  static let maxRuns: Int = 200
+  static let maxBytes: Int = 16_384
 
   private let servers: [HostName]
   private let shells: HostShells
@@ -41,7 +41,7 @@ package struct ClusterHistory: Sendable {
       PackageResources.history_store_sh,
       [
         "history": Self.path, "marker": marker, "run_id": slug(id), "summary": summary,
-        "most_runs": Self.mostRuns,
+        "most_runs": Self.maxRuns,
       ])
     // `withTimeout` would also wait until a server that hangs has had its command cancelled.
     let (wait, end) = AsyncStream.makeStream(of: Never.self)
@@ -62,7 +62,7 @@ package struct ClusterHistory: Sendable {
   package func read() async -> Reading {
     var reading = Reading()
     var copies: [[(id: String, run: RunExcerpt)]] = []
-    let script = "[ ! -e \(Self.path) ] || tail -n \(Self.mostRuns) \(Self.path)"
+    let script = "[ ! -e \(Self.path) ] || tail -n \(Self.maxRuns) \(Self.path)"
     for answer in await runOnServers(script, .query) {
       switch answer.outcome {
       case .unreachable(let why): reading.problems.append(why)
@@ -106,14 +106,14 @@ package struct ClusterHistory: Sendable {
     var run = run
     repeat {
       guard let data = try? encoder.encode(run) else { return nil }
-      if data.count <= mostBytes { return String(decoding: data, as: UTF8.self) }
+      if data.count <= maxBytes { return String(decoding: data, as: UTF8.self) }
     } while run.shorten()
     return nil
   }
 
   private static func entry(_ line: Substring) -> (id: String, run: RunExcerpt)? {
     let halves = line.split(separator: " ", maxSplits: 1)
-    guard halves.count == 2, halves[1].utf8.count <= mostBytes,
+    guard halves.count == 2, halves[1].utf8.count <= maxBytes,
       let run = try? JSONDecoder().decode(RunExcerpt.self, from: Data(halves[1].utf8))
     else { return nil }
     return (String(halves[0]), run)

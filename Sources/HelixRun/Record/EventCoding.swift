@@ -5,7 +5,7 @@ import HelixPlan
 extension Event: Codable {
   private enum Key: String, CodingKey { case event }
 
-  private enum Word: String, Codable {
+  private enum Name: String, Codable {
     case hostAsked = "host-asked"
     case hostAnswered = "host-answered"
     case hostSilent = "host-silent"
@@ -20,7 +20,7 @@ extension Event: Codable {
     case runEnded = "run-ended"
   }
 
-  private var parts: (word: Word, payload: any Encodable) {
+  private var parts: (name: Name, payload: any Encodable) {
     switch self {
     case .hostAsked(let payload): (.hostAsked, payload)
     case .hostAnswered(let payload): (.hostAnswered, payload)
@@ -39,15 +39,15 @@ extension Event: Codable {
 
   package func encode(to encoder: any Encoder) throws {
     var container = encoder.container(keyedBy: Key.self)
-    let (word, payload) = parts
-    try container.encode(word, forKey: .event)
+    let (name, payload) = parts
+    try container.encode(name, forKey: .event)
     try payload.encode(to: encoder)
   }
 
   package init(from decoder: any Decoder) throws {
-    let word = try decoder.container(keyedBy: Key.self).decode(Word.self, forKey: .event)
+    let name = try decoder.container(keyedBy: Key.self).decode(Name.self, forKey: .event)
     self =
-      switch word {
+      switch name {
       case .hostAsked: .hostAsked(try HostAsked(from: decoder))
       case .hostAnswered: .hostAnswered(try HostAnswered(from: decoder))
       case .hostSilent: .hostSilent(try HostSilent(from: decoder))
@@ -85,8 +85,8 @@ extension Event.StepEnded: Codable {
     step = try container.decode(StepID.self, forKey: .step)
     seconds = try container.decode(Double.self, forKey: .seconds)
     voters = try container.decodeIfPresent(Event.Voters.self, forKey: .voters)
-    let word = try container.decode(String.self, forKey: .outcome)
-    switch word {
+    let name = try container.decode(String.self, forKey: .outcome)
+    switch name {
     case "done": outcome = .done
     case "interrupted": outcome = .interrupted
     case "not-begun": outcome = .notBegun
@@ -95,7 +95,7 @@ extension Event.StepEnded: Codable {
       outcome = .skipped(blame: try container.decode(StepID.self, forKey: .blame))
     default:
       throw DecodingError.dataCorruptedError(
-        forKey: .outcome, in: container, debugDescription: "unknown outcome \"\(word)\"")
+        forKey: .outcome, in: container, debugDescription: "unknown outcome \"\(name)\"")
     }
   }
 }

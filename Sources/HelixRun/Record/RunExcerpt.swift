@@ -14,7 +14,7 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
     package var output: String?
   }
 
-  private static let mostFailures: Int = 3
+  private static let maxFailures: Int = 3
 
   /// The start time, as in the name of the record: `20261121T054532Z`.
   package let started: String
@@ -27,16 +27,16 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
 
   package init(started: String, events: [Event] = []) {
     self.started = started
-    for event in events { take(event) }
+    for event in events { apply(event) }
   }
 
-  mutating func take(_ event: Event) {
+  mutating func apply(_ event: Event) {
     switch event {
     case .runStarted(let phase):
       if let overview = phase.overview { start?.overview?.append(overview) }
       (start, end) = (start ?? phase, nil)
     case .stepEnded(let step):
-      guard case .failed(let why) = step.outcome, failures.count < Self.mostFailures else { break }
+      guard case .failed(let why) = step.outcome, failures.count < Self.maxFailures else { break }
       failures.append(
         Failure(
           host: step.step.address.scope.name, summary: why.summary, reason: why.reason,

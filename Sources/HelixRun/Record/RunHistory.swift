@@ -90,13 +90,13 @@ package enum RunHistory {
       throw Diagnostic("run record \"\(path)\" does not exist")
     }
     let rows = bytes.split(separator: UInt8(ascii: "\n"))
-    let isUnended = bytes.last.map { $0 != UInt8(ascii: "\n") } ?? false
+    let lacksFinalNewline = bytes.last.map { $0 != UInt8(ascii: "\n") } ?? false
     var lines: [RunRecord.Line] = []
     for (index, row) in rows.enumerated() {
       do {
         lines.append(try line(Data(row)))
       } catch {
-        if isUnended, index == rows.count - 1 { return Reading(lines: lines, isCut: true) }
+        if lacksFinalNewline, index == rows.count - 1 { return Reading(lines: lines, isCut: true) }
         throw unreadable(path, line: index + 1, error)
       }
     }

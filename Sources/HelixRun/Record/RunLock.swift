@@ -36,26 +36,26 @@ package enum RunLock {
     let path = "\(folder)/\(file)" + (cluster.map { "-\($0)" } ?? "")
     do {
       let value = try await FileLock.holding(path) { file in
-        let me = Holder(
+        let holder = Holder(
           pid: Int(getpid()), host: hostName(),
           started: UTCTime(milliseconds: clock.wallTime).text)
         ftruncate(file, 0)
-        try? LocalFile.write((try? JSONEncoder().encode(me)) ?? Data(), to: file)
+        try? LocalFile.write((try? JSONEncoder().encode(holder)) ?? Data(), to: file)
         return try await work()
       }
-      guard let value else { throw taken(path) }
+      guard let value else { throw lockHeldError(path) }
       return value
     } catch let error as SystemError {
       throw error.diagnostic("cannot acquire the lock \(path)")
     }
   }
 
-  private static func writtenHolder(_ path: String) -> Holder? {
+  private static func readHolder(_ path: String) -> Holder? {
     (try? contents(of: path)).flatMap { try? JSONDecoder().decode(Holder.self, from: Data($0)) }
   }
 
-  private static func taken(_ path: String) -> Taken {
-    let holder = writtenHolder(path)
+  private static func lockHeldError(_ path: String) -> Taken {
+    let holder = readHolder(path)
     let who = holder.map { "process \($0.pid) on \($0.host), since \($0.started)" }
     return Taken(
       holder: holder,

@@ -35,7 +35,7 @@ package struct RunOverview: Hashable, Sendable, Codable {
     }
   }
 
-  private static let mostChanges: Int = 30
+  private static let maxChanges: Int = 30
 
   /// The playbooks and the options that select the work; empty if there are none.
   package var arguments: String
@@ -47,13 +47,13 @@ package struct RunOverview: Hashable, Sendable, Codable {
   package init(arguments: String, git: Revision?, changes: [Item]) {
     self.arguments = clipped(arguments)
     self.git = git
-    self.changes = Array(changes.prefix(Self.mostChanges))
+    self.changes = Array(changes.prefix(Self.maxChanges))
     changeCount = changes.count
   }
 
   /// Adds the changes of a later phase of the same command.
   mutating func append(_ phase: RunOverview) {
-    changes = Array((changes + phase.changes).prefix(Self.mostChanges))
+    changes = Array((changes + phase.changes).prefix(Self.maxChanges))
     // Use wrapping addition, because the count in an edited record could overflow.
     changeCount &+= phase.changeCount
   }

@@ -83,7 +83,7 @@ package actor RunRecord: EventSink {
   package func markShared(with inventory: String) { sharedInventories.insert(inventory) }
 
   private func append(_ event: Event) {
-    excerpt.take(event)
+    excerpt.apply(event)
     let line = Line(
       version: Self.currentVersion, time: UTCTime(milliseconds: clock.wallTime).text,
       event: event)

@@ -59,7 +59,7 @@ package struct RunTimeline: Sendable {
         seconds += Double(max(0, time - (previous ?? time))) / 1000
         previous = time
       }
-      take(line.event)
+      apply(line.event)
     }
     finishRun()
   }
@@ -70,7 +70,7 @@ package struct RunTimeline: Sendable {
     return (start?.hosts ?? []).filter { !touched.contains($0) }
   }
 
-  private mutating func take(_ event: Event) {
+  private mutating func apply(_ event: Event) {
     switch event {
     case .runStarted(let run):
       finishRun()
@@ -78,15 +78,15 @@ package struct RunTimeline: Sendable {
       (start, end) = (start ?? run, nil)
     case .stepWaiting(let step):
       waiting[step.step] = waiting[step.step] ?? (seconds, step)
-      count(step.voters)
+      recordVoters(step.voters)
     case .stepStarted(let step):
       add(step.step, step.title, step.host, start: seconds, after: step.after)
-      count(step.voters)
+      recordVoters(step.voters)
     case .note(let note):
       if let index = indices[note.step] { spans[index].notes.append((seconds, note.text)) }
     case .stepEnded(let step):
       finish(step)
-      count(step.voters)
+      recordVoters(step.voters)
     case .runEnded(let run): if run.isPhase != true { end = run }
     case .hostAsked, .hostAnswered, .hostSilent, .instructionStarted, .uploading, .runStopping:
       break
@@ -117,7 +117,7 @@ package struct RunTimeline: Sendable {
     spans[index].outcome = step.outcome
   }
 
-  private mutating func count(_ new: Event.Voters?) {
+  private mutating func recordVoters(_ new: Event.Voters?) {
     if let new, new != voters.last?.voters { voters.append((seconds, new)) }
   }
 

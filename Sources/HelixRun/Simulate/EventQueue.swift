@@ -7,34 +7,34 @@ struct EventQueue {
   enum End: Hashable {
     case done, failed, interrupted
     /// The run lost contact with the step, which may still be running.
-    case adrift
+    case unknown
   }
 
   /// A change in a server's state.
   enum HostEvent {
-    case stops(Int, byUs: Bool)
+    case stops(Int, byRun: Bool)
     case starts(Int)
-    case learns(Int)
-    case votes(Int)
+    case joinsAsLearner(Int)
+    case becomesVoter(Int)
     case leaves(Int)
-    case silent(Int, Bool)
+    case unreachable(Int, Bool)
   }
 
   enum Event {
     /// A step ends; `number` distinguishes this event from a superseded one for the same step.
     case ends(Int, number: Int, End)
     case host(HostEvent)
-    case counted([HostName: EtcdStatus], since: Int)
+    case quorumChecked([HostName: EtcdStatus], since: Int)
     case fault(SimulatedFault)
     case wake
-    case mustStop
+    case immediateStopRequested
   }
 
   private var events: [(time: Int, number: Int, event: Event)] = []
   /// The total number of events ever added.
   private(set) var count = 0
   /// The number of queued stops caused by the run, by server.
-  private(set) var owed: [Int: Int] = [:]
+  private(set) var pendingStops: [Int: Int] = [:]
 
   /// Schedules an event and returns its sequence number.
   @discardableResult
@@ -60,7 +60,7 @@ struct EventQueue {
 
   private mutating func count(_ event: Event, _ step: Int) {
     switch event {
-    case .host(.stops(let server, byUs: true)): owed[server, default: 0] += step
+    case .host(.stops(let server, byRun: true)): pendingStops[server, default: 0] += step
     default: break
     }
   }

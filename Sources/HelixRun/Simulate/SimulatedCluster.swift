@@ -10,12 +10,12 @@ struct SimulatedCluster {
     /// Whether k3s is running.
     var isUp: Bool
     /// Whether a step of the run stopped the server.
-    var isDownByUs = false
+    var isStoppedByRun = false
     /// Whether the host is unreachable because it is lost or rebooting.
-    var isSilent = false
+    var isUnreachable = false
     /// The time of the last outage that the run did not cause.
-    var diedAt = -1
-    var cameUpAt = -1
+    var crashedAt = -1
+    var startedAt = -1
 
     /// The etcd member name, in the format that k3s uses.
     var member: String { "\(seat.node)-00000000" }
@@ -26,83 +26,85 @@ struct SimulatedCluster {
   /// The end of the current leader election; until then, every server reports etcd as unhealthy.
   private var electionEnds = 0
   /// The running and total voting members at the time when the most members were down.
-  private(set) var fewest: (up: Int, of: Int)?
+  private(set) var fewestVoters: (up: Int, of: Int)?
 
   init(_ setup: SimulationSetup) {
     servers = (setup.quorum?.seats ?? []).enumerated().map { number, seat in
       let isVoter = setup.voters.contains(number)
       return Server(
-        seat: seat, isVoter: isVoter, isUp: isVoter && !setup.ghosts.contains(number))
+        seat: seat, isVoter: isVoter, isUp: isVoter && !setup.initiallyDown.contains(number))
     }
     leader = servers.firstIndex { $0.isUp && $0.isVoter }
-    note()
+    updateFewestVoters()
   }
 
   var voters: Int { servers.count { $0.isVoter } }
   var majority: Int { voters / 2 + 1 }
   var up: Int { servers.count { $0.isVoter && $0.isUp } }
-  var downByUs: Int { servers.count { $0.isVoter && !$0.isUp && $0.isDownByUs } }
+  var stoppedByRunCount: Int { servers.count { $0.isVoter && !$0.isUp && $0.isStoppedByRun } }
   /// The number of voting members that the run may stop without losing quorum.
   ///
   /// A cluster with one or two members allows one, because the plan announces that outage.
-  var allowance: Int { voters <= 2 ? 1 : voters - majority }
+  var maxStoppedVoters: Int { voters <= 2 ? 1 : voters - majority }
 
-  private mutating func note() {
+  private mutating func updateFewestVoters() {
     let (up, voters) = (up, voters)
-    guard voters > 0, up - voters < (fewest.map { $0.up - $0.of } ?? 1) else { return }
-    fewest = (up, voters)
+    guard voters > 0, up - voters < (fewestVoters.map { $0.up - $0.of } ?? 1) else { return }
+    fewestVoters = (up, voters)
   }
 }
 
 extension SimulatedCluster {
-  mutating func stop(_ number: Int, byUs: Bool, at now: Int, election: Int) {
+  mutating func stop(_ number: Int, byRun: Bool, at now: Int, election: Int) {
     guard servers[number].isUp else { return }
     servers[number].isUp = false
-    servers[number].isDownByUs = byUs
-    if !byUs { servers[number].diedAt = now }
+    servers[number].isStoppedByRun = byRun
+    if !byRun { servers[number].crashedAt = now }
     if leader == number {
       leader = servers.firstIndex { $0.isUp && $0.isVoter }
       electionEnds = now + election
     }
-    note()
+    updateFewestVoters()
   }
 
   /// Attributes a server's outage to a host failure, even if the run had stopped the server before.
-  mutating func goDown(_ number: Int) {
-    servers[number].isDownByUs = false
+  mutating func failHost(_ number: Int) {
+    servers[number].isStoppedByRun = false
   }
 
   mutating func start(_ number: Int, at now: Int) {
     guard servers[number].isVoter || servers[number].isLearner else { return }
-    servers[number].cameUpAt = now
+    servers[number].startedAt = now
     servers[number].isUp = true
-    servers[number].isDownByUs = false
+    servers[number].isStoppedByRun = false
     leader = leader ?? number
   }
 
-  mutating func beginLearning(_ number: Int) {
+  mutating func addLearner(_ number: Int) {
     guard !servers[number].isVoter else { return }
     servers[number].isLearner = true
     servers[number].isUp = true
   }
 
-  mutating func beginVoting(_ number: Int) {
+  mutating func promoteToVoter(_ number: Int) {
     servers[number].isLearner = false
     servers[number].isVoter = true
     servers[number].isUp = true
     leader = leader ?? number
-    note()
+    updateFewestVoters()
   }
 
-  mutating func takeOut(_ number: Int) {
+  mutating func removeMember(_ number: Int) {
     servers[number].isVoter = false
     servers[number].isLearner = false
     servers[number].isUp = false
-    servers[number].isDownByUs = false
+    servers[number].isStoppedByRun = false
     if leader == number { leader = servers.firstIndex { $0.isUp && $0.isVoter } }
   }
 
-  mutating func silence(_ number: Int, _ isSilent: Bool) { servers[number].isSilent = isSilent }
+  mutating func setUnreachable(_ number: Int, _ isUnreachable: Bool) {
+    servers[number].isUnreachable = isUnreachable
+  }
 
   /// Returns the etcd status from each reachable server; as in k3s, a failed member's node keeps a stale condition.
   func answers(at now: Int) -> [HostName: EtcdStatus] {
@@ -113,21 +115,21 @@ extension SimulatedCluster {
       if server.isVoter { voters[server.seat.node] = true }
     }
     var answers: [HostName: EtcdStatus] = [:]
-    for server in servers where !server.isSilent {
+    for server in servers where !server.isUnreachable {
       let isMember = server.isVoter || server.isLearner
-      let isWell = hasQuorum && server.isUp && server.isVoter
-      var word = EtcdStatus(
-        etcd: !isMember ? .absent : isWell ? .healthy : .unhealthy,
-        isLearner: server.isLearner && server.isUp, isReady: isWell, voters: nil)
-      if isMember { word.member = server.member }
-      if isWell {
-        word.voters = voters
-        word.members = members
+      let isHealthy = hasQuorum && server.isUp && server.isVoter
+      var status = EtcdStatus(
+        etcd: !isMember ? .absent : isHealthy ? .healthy : .unhealthy,
+        isLearner: server.isLearner && server.isUp, isReady: isHealthy, voters: nil)
+      if isMember { status.member = server.member }
+      if isHealthy {
+        status.voters = voters
+        status.members = members
       }
-      answers[server.seat.host] = word
+      answers[server.seat.host] = status
     }
     return answers
   }
 
-  var hasSilent: Bool { servers.contains { $0.isSilent } }
+  var hasUnreachableServer: Bool { servers.contains { $0.isUnreachable } }
 }

@@ -32,9 +32,9 @@ package struct Simulation {
   var queue = EventQueue()
   var now = 0
   /// The fault injected into each step, by position in the graph.
-  var fates: [Int: SimulatedFault.Kind] = [:]
+  var stepFaults: [Int: SimulatedFault.Kind] = [:]
   /// The external faults that occur while each step runs.
-  var companions: [Int: [SimulatedFault]] = [:]
+  var concurrentFaults: [Int: [SimulatedFault]] = [:]
   var lostHosts: Set<HostName> = []
   /// Running steps and the number of the event that will end each.
   var running: [Int: Int] = [:]
@@ -43,9 +43,9 @@ package struct Simulation {
   var states: [SimulationChecks.State]
   var checks = SimulationChecks()
   var isStopping = false
-  private var alarm = -1
+  private var timerDeadline = -1
   /// The trace buffer, which is a class so that tracing does not mutate the simulation.
-  private let story: Story?
+  private let traceBuffer: TraceBuffer?
 
   /// Creates a simulation with the given faults, or with random faults if `faults` is nil.
   package init(
@@ -54,12 +54,12 @@ package struct Simulation {
   ) {
     self.setup = setup
     self.parallelism = max(1, parallelism)
-    story = isTracing ? Story() : nil
+    traceBuffer = isTracing ? TraceBuffer() : nil
     random = SplitMix64(seed: seed)
     walk = GraphWalk(setup.graph, quorum: setup.quorum)
     cluster = SimulatedCluster(setup)
     states = setup.graph.steps.map { _ in .waiting }
-    if let faults { place(faults) } else { placeRandomFaults() }
+    if let faults { scheduleFaults(faults) } else { scheduleRandomFaults() }
   }
 
   /// Runs the simulation to completion.
@@ -67,29 +67,29 @@ package struct Simulation {
     while checks.violations.isEmpty {
       beginSteps()
       if walk.isOver { break }
-      guard let (time, event) = queue.next(), queue.count < SimulationChecks.mostEvents else {
-        checks.violate("the run is stuck and never finishes")
+      guard let (time, event) = queue.next(), queue.count < SimulationChecks.maxEvents else {
+        checks.recordViolation("the run is stuck and never finishes")
         break
       }
       now = time
-      take(event)
+      handle(event)
     }
     // Effects that steps started on hosts continue after the run.
     while checks.violations.isEmpty, let (time, event) = queue.next() {
       now = time
-      if case .host(let event) = event { take(event) }
+      if case .host(let event) = event { handle(event) }
     }
-    checkEnds()
+    checkOutcomes()
     return Result(
-      ends: walk.outcomes, milliseconds: now, fewestVoters: cluster.fewest,
-      violations: checks.violations, story: story?.lines ?? [])
+      ends: walk.outcomes, milliseconds: now, fewestVoters: cluster.fewestVoters,
+      violations: checks.violations, story: traceBuffer?.lines ?? [])
   }
 
   func trace(_ text: @autoclosure () -> String) {
-    if let story { story.lines.append(Line(milliseconds: now, text: text())) }
+    if let traceBuffer { traceBuffer.lines.append(Line(milliseconds: now, text: text())) }
   }
 
-  private final class Story { var lines: [Line] = [] }
+  private final class TraceBuffer { var lines: [Line] = [] }
 }
 
 // MARK: - Scheduling
@@ -98,72 +98,72 @@ extension Simulation {
   private var time: Duration { .milliseconds(now) }
 
   private mutating func beginSteps() {
-    let turn = walk.begin(atMost: parallelism, now: time)
-    for (step, reason) in turn.waiting { trace("\(step.title) is waiting: \(reason)") }
-    for (step, _) in turn.undone { undo(step, countedAt: now) }
-    for step in turn.begun { begin(step, countedAt: now) }
-    if turn.countsVotes { beginCount() }
-    guard let next = walk.nextCount(after: time) else { return }
+    let batch = walk.begin(atMost: parallelism, now: time)
+    for (step, reason) in batch.waiting { trace("\(step.title) is waiting: \(reason)") }
+    for (step, _) in batch.undone { undo(step, checkedAt: now) }
+    for step in batch.begun { begin(step, checkedAt: now) }
+    if batch.needsQuorumCheck { startQuorumCheck() }
+    guard let next = walk.nextCheck(after: time) else { return }
     let wake = Int(next.inMilliseconds)
-    guard alarm <= now || wake < alarm else { return }
-    alarm = wake
+    guard timerDeadline <= now || wake < timerDeadline else { return }
+    timerDeadline = wake
     queue.add(.wake, at: wake)
   }
 
   /// Samples the etcd status now and delivers it after a random delay.
-  private mutating func beginCount() {
-    let delay = random.number(100...(cluster.hasSilent ? 10_000 : 3000))
-    queue.add(.counted(cluster.answers(at: now), since: now), at: now + delay)
+  private mutating func startQuorumCheck() {
+    let delay = random.number(100...(cluster.hasUnreachableServer ? 10_000 : 3000))
+    queue.add(.quorumChecked(cluster.answers(at: now), since: now), at: now + delay)
   }
 
-  private mutating func take(_ event: EventQueue.Event) {
+  private mutating func handle(_ event: EventQueue.Event) {
     switch event {
     case .wake: break
-    case .counted(let answers, let since): take(answers, since)
+    case .quorumChecked(let answers, let since): handle(answers, since)
     case .ends(let position, let number, let end):
       if running[position] == number { self.end(position, end) }
-    case .host(let event): take(event)
+    case .host(let event): handle(event)
     case .fault(let fault): inject(fault)
-    case .mustStop:
+    case .immediateStopRequested:
       guard walk.stop(.atOnce) else { return }
       trace("the operator presses Ctrl-C again: running steps are interrupted")
-      take(walk.leaveUndone())
+      handle(walk.abandonRollbacks())
       for position in running.keys.sorted() { end(position, failures[position] ?? .interrupted) }
     }
   }
 
-  private mutating func take(_ answers: [HostName: EtcdStatus], _ since: Int) {
-    let tally = walk.take(answers, now: time)
-    take(tally)
-    if let (step, _) = tally.undone { undo(step, countedAt: since) }
-    if let step = tally.begun { begin(step, countedAt: since) }
+  private mutating func handle(_ answers: [HostName: EtcdStatus], _ since: Int) {
+    let result = walk.applyQuorumCheck(answers, now: time)
+    handle(result)
+    if let (step, _) = result.rollback { undo(step, checkedAt: since) }
+    if let step = result.started { begin(step, checkedAt: since) }
   }
 
-  private mutating func take(_ tally: GraphWalk.Tally) {
-    for (step, reason) in tally.waiting { trace("\(step.title) is waiting: \(reason)") }
-    for (step, diagnostic) in tally.failed {
+  private mutating func handle(_ result: GraphWalk.QuorumCheckResult) {
+    for (step, reason) in result.waiting { trace("\(step.title) is waiting: \(reason)") }
+    for (step, diagnostic) in result.failed {
       trace("\(step.title) is abandoned: \(diagnostic.reason ?? diagnostic.summary)")
-      note(step.id, .failed)
+      setState(step.id, .failed)
     }
-    skip(tally.skipped)
+    skip(result.skipped)
   }
 
-  private mutating func begin(_ step: Step, countedAt moment: Int) {
+  private mutating func begin(_ step: Step, checkedAt checkTime: Int) {
     guard let position = setup.positions[step.id] else { return }
     trace("\(step.title) starts")
-    checkBegin(position, countedAt: moment)
+    checkBegin(position, checkedAt: checkTime)
     states[position] = .running
-    play(position)
-    for fault in companions.removeValue(forKey: position) ?? [] {
+    simulateStep(position)
+    for fault in concurrentFaults.removeValue(forKey: position) ?? [] {
       queue.add(.fault(fault), at: now + random.number(0...5000))
     }
   }
 
-  private mutating func undo(_ step: Step, countedAt moment: Int) {
+  private mutating func undo(_ step: Step, checkedAt checkTime: Int) {
     guard let position = setup.positions[step.id] else { return }
     trace("\(step.title) is being rolled back")
-    checkUndo(position, countedAt: moment)
-    playUndo(position)
+    checkUndo(position, checkedAt: checkTime)
+    simulateRollback(position)
   }
 
   private mutating func end(_ position: Int, _ end: EventQueue.End) {
@@ -178,7 +178,7 @@ extension Simulation {
       outcome = .failed(
         Diagnostic("the step failed", evidence: .init(command: "", status: 1, lastLines: [])))
       trace("\(step.title) fails")
-    case .adrift:
+    case .unknown:
       outcome = .failed(Diagnostic("the step's result is unknown"))
       trace("\(step.title) fails: its result is unknown")
     case .interrupted:
@@ -189,19 +189,19 @@ extension Simulation {
       failures[position] = end
       return
     }
-    note(step.id, end == .done ? .done : end == .interrupted ? .interrupted : .failed)
+    setState(step.id, end == .done ? .done : end == .interrupted ? .interrupted : .failed)
     skip(skipped)
   }
 
   private mutating func skip(_ skipped: [(step: Step, blame: StepID)]) {
     for (step, blame) in skipped {
       trace("\(step.title) is skipped because \(blame) failed")
-      note(step.id, .skipped)
+      setState(step.id, .skipped)
       checkBlame(step.id, blame)
     }
   }
 
-  private mutating func note(_ id: StepID, _ state: SimulationChecks.State) {
+  private mutating func setState(_ id: StepID, _ state: SimulationChecks.State) {
     guard let position = setup.positions[id] else { return }
     states[position] = state
     failures[position] = nil

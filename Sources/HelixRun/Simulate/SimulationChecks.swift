@@ -8,96 +8,102 @@ struct SimulationChecks {
   }
 
   /// The event count at which a run is considered stuck; far more than any plan needs.
-  static let mostEvents = 2_000_000
+  static let maxEvents = 2_000_000
 
   private(set) var violations: [String] = []
 
-  mutating func violate(_ text: String) { violations.append(text) }
+  mutating func recordViolation(_ text: String) { violations.append(text) }
 }
 
 extension Simulation {
   /// Checks that a step starts only once, after its dependencies, within the parallelism limit, and preserves quorum.
-  mutating func checkBegin(_ position: Int, countedAt moment: Int) {
+  mutating func checkBegin(_ position: Int, checkedAt checkTime: Int) {
     let step = setup.graph.steps[position]
     guard case .waiting = states[position] else {
-      return checks.violate("\(step.id) started twice")
+      return checks.recordViolation("\(step.id) started twice")
     }
     for other in setup.after[position] {
       guard case .done = states[other] else {
-        return checks.violate("\(step.id) started before \(setup.graph.steps[other].id) succeeded")
+        return checks.recordViolation(
+          "\(step.id) started before \(setup.graph.steps[other].id) succeeded")
       }
     }
     for other in setup.follows[position] {
       switch states[other] {
       case .waiting, .running:
-        return checks.violate("\(step.id) started before \(setup.graph.steps[other].id) finished")
+        return checks.recordViolation(
+          "\(step.id) started before \(setup.graph.steps[other].id) finished")
       case .done, .failed, .skipped, .interrupted: break
       }
     }
     if running.count >= parallelism {
-      checks.violate("more than \(parallelism) steps are running at once")
+      checks.recordViolation("more than \(parallelism) steps are running at once")
     }
-    if isStopping { checks.violate("\(step.id) started after the operator interrupted the run") }
-    if step.spends != nil { checkVotes(position, countedAt: moment) }
+    if isStopping {
+      checks.recordViolation("\(step.id) started after the operator interrupted the run")
+    }
+    if step.spends != nil { checkQuorum(position, checkedAt: checkTime) }
   }
 
   /// Checks that a rollback starts only once and preserves quorum.
-  mutating func checkUndo(_ position: Int, countedAt moment: Int) {
+  mutating func checkUndo(_ position: Int, checkedAt checkTime: Int) {
     let step = setup.graph.steps[position]
     guard failures[position] != nil, running[position] == nil else {
-      return checks.violate("\(step.id) was rolled back although no rollback was pending")
+      return checks.recordViolation("\(step.id) was rolled back although no rollback was pending")
     }
-    if step.spends != nil { checkVotes(position, countedAt: moment) }
+    if step.spends != nil { checkQuorum(position, checkedAt: checkTime) }
   }
 
   /// Checks that an existing quorum survives even if all running steps stop their members.
   ///
   /// The scheduler cannot know about changes since its quorum check. A member that crashed since then counts as up,
   /// and a quorum that recovered since then counts as lost.
-  private mutating func checkVotes(_ position: Int, countedAt moment: Int) {
+  private mutating func checkQuorum(_ position: Int, checkedAt checkTime: Int) {
     let step = setup.graph.steps[position]
     var claimed: Set<Int> = []
     for other in Set(running.keys).union(failures.keys) where other != position {
       switch setup.effects[other] {
       case .none, .starts: break
       case .stops(let server): claimed.insert(server)
-      case .adds, .takesOut:
-        return checks.violate("\(step.id) started during an etcd membership change")
+      case .adds, .removes:
+        return checks.recordViolation("\(step.id) started during an etcd membership change")
       }
     }
     let isUp = { (server: SimulatedCluster.Server) in
-      server.isVoter && (server.isUp || server.diedAt >= moment)
+      server.isVoter && (server.isUp || server.crashedAt >= checkTime)
     }
     let own: Int
     switch setup.effects[position] {
     case .none, .starts: return
     case .stops(let server): own = server
-    case .adds(let server), .takesOut(let server):
+    case .adds(let server), .removes(let server):
       own = server
       guard claimed.isEmpty else {
-        return checks.violate(
+        return checks.recordViolation(
           "\(step.id) changes etcd membership while other steps are stopping members")
       }
       if case .adds = setup.effects[position] { return }
     }
     let servers = cluster.servers
     guard isUp(servers[own]) else { return }
-    let counted = servers.count { isUp($0) && ($0.cameUpAt < moment || $0.diedAt >= moment) }
+    let counted = servers.count {
+      isUp($0) && ($0.startedAt < checkTime || $0.crashedAt >= checkTime)
+    }
     guard cluster.voters > 0, counted >= cluster.majority else { return }
     let others = servers.indices.filter { $0 != own && isUp(servers[$0]) }
-    let safe = others.filter { !claimed.contains($0) && queue.owed[$0, default: 0] == 0 }
+    let safe = others.filter { !claimed.contains($0) && queue.pendingStops[$0, default: 0] == 0 }
     let isEnough =
       cluster.voters > 2 ? safe.count >= cluster.majority : safe.count == others.count
     guard !isEnough else { return }
-    checks.violate(
+    checks.recordViolation(
       "\(step.id) started with only \(safe.count) of \(cluster.voters) voting members remaining")
   }
 
   /// Checks that the run has not stopped more members than the cluster tolerates.
-  mutating func checkAllowance(_ server: Int) {
-    guard cluster.downByUs > cluster.allowance else { return }
-    checks.violate(
-      "the run has stopped \(cluster.downByUs) of \(cluster.voters) voting members, most"
+  mutating func checkStoppedVoters(_ server: Int) {
+    guard cluster.stoppedByRunCount > cluster.maxStoppedVoters else { return }
+    checks.recordViolation(
+      "the run has stopped \(cluster.stoppedByRunCount) of \(cluster.voters) voting members, most"
         + " recently on "
         + cluster.servers[server].seat.host.rawValue)
   }
@@ -106,7 +112,7 @@ extension Simulation {
   mutating func checkBlame(_ id: StepID, _ blame: StepID) {
     guard let position = setup.positions[id], let culprit = setup.positions[blame] else { return }
     guard case .failed = states[culprit] else {
-      return checks.violate("\(id) was skipped because of \(blame), which did not fail")
+      return checks.recordViolation("\(id) was skipped because of \(blame), which did not fail")
     }
     var seen: Set<Int> = []
     var waiting = setup.after[position]
@@ -114,14 +120,14 @@ extension Simulation {
       if other == culprit { return }
       if seen.insert(other).inserted { waiting += setup.after[other] }
     }
-    checks.violate("\(id) was skipped because of \(blame), which it does not depend on")
+    checks.recordViolation("\(id) was skipped because of \(blame), which it does not depend on")
   }
 
   /// Checks that every step has the expected outcome; only a stopped run may leave steps unstarted.
-  mutating func checkEnds() {
+  mutating func checkOutcomes() {
     guard checks.violations.isEmpty else { return }
     for (position, (step, outcome)) in walk.outcomes.enumerated() {
-      let isRight =
+      let isExpected =
         switch (states[position], outcome) {
         case (.done, .done), (.failed, .failed), (.skipped, .skipped),
           (.interrupted, .interrupted):
@@ -129,7 +135,9 @@ extension Simulation {
         case (.waiting, .notBegun): isStopping
         default: false
         }
-      if !isRight { checks.violate("\(step.id) ended with the unexpected outcome \(outcome.name)") }
+      if !isExpected {
+        checks.recordViolation("\(step.id) ended with the unexpected outcome \(outcome.name)")
+      }
     }
   }
 }

@@ -11,14 +11,14 @@ package struct SimulationSetup: Sendable {
     /// Stops a server's member and starts it again.
     case stops(Int)
     case adds(Int)
-    case takesOut(Int)
+    case removes(Int)
   }
 
   package let graph: StepGraph
   package let quorum: QuorumCheck?
   /// The servers that are voting members before the run.
   let voters: Set<Int>
-  let ghosts: Set<Int>
+  let initiallyDown: Set<Int>
   /// The effect of each step, in graph order.
   let effects: [Effect]
   let after: [[Int]]
@@ -50,13 +50,13 @@ package struct SimulationSetup: Sendable {
       let isAddition = additions.contains(step.id)
       // If a server's first membership change is an addition, it was not a member before the run.
       if settled.insert(seat).inserted, isAddition { voters.remove(seat) }
-      return isAddition ? .adds(seat) : .takesOut(seat)
+      return isAddition ? .adds(seat) : .removes(seat)
     }
     after = graph.steps.map { $0.after.compactMap { positions[$0] } }
     follows = graph.steps.map { $0.follows.compactMap { positions[$0] } }
     self.positions = positions
     self.voters = voters
-    ghosts = Set(gone.compactMap { seats[$0] })
+    initiallyDown = Set(gone.compactMap { seats[$0] })
   }
 }
 

@@ -5,8 +5,8 @@ import Testing
 
 @testable import HelixRun
 
-private let fine: ScriptedShell.Answer = { _ in CommandOutput(status: 0) }
-private let broken: ScriptedShell.Answer = { _ in
+private let succeeds: ScriptedShell.Answer = { _ in CommandOutput(status: 0) }
+private let fails: ScriptedShell.Answer = { _ in
   CommandOutput(status: 7, output: "one\n", errors: "\u{1B}[31mno space left\u{1B}[0m\n")
 }
 
@@ -24,7 +24,7 @@ struct ExecutorTests {
 
   @Test("skips only the dependents of a failed step, and records it as the cause")
   func failureAndSkip() async throws {
-    let run = TestRun(shells: [ScriptedShell("web-1", [("do-b;", broken), ("do-", fine)])])
+    let run = TestRun(shells: [ScriptedShell("web-1", [("do-b;", fails), ("do-", succeeds)])])
     let summary = try await run.apply([
       step("a"), step("b"), step("c", after: ["b"]), step("d", after: ["c"]),
       step("e", after: ["a"]), step("f", follows: ["d"]),
@@ -37,12 +37,12 @@ struct ExecutorTests {
     #expect(outcomes[id("f")] == .done)
     #expect(summary.verdict == .partlyDone)
     #expect(summary.counts == ["done": 3, "failed": 1, "skipped": 2])
-    #expect(run.log.endings.count == 6)
+    #expect(run.log.stepOutcomes.count == 6)
   }
 
   @Test("a failure reports the host, the command, its last lines, the reason and a fix")
   func diagnostic() async throws {
-    let run = TestRun(shells: [ScriptedShell("web-1", [("do-b;", broken)])])
+    let run = TestRun(shells: [ScriptedShell("web-1", [("do-b;", fails)])])
     let summary = try await run.apply([step("b")])
     #expect(summary.verdict == .failed)
     #expect(
@@ -63,8 +63,8 @@ struct ExecutorTests {
   }
 
   @Test("a barrier step needs no host, and starts when its predecessors have finished")
-  func marker() async throws {
-    let run = TestRun(shells: [ScriptedShell("web-1", [("do-a;", broken), ("do-b;", fine)])])
+  func barrierStep() async throws {
+    let run = TestRun(shells: [ScriptedShell("web-1", [("do-a;", fails), ("do-b;", succeeds)])])
     var marker = step("marker", follows: ["a"], instructions: [])
     marker.host = nil
     let summary = try await run.apply([step("a"), marker, step("b", after: ["marker"])])
@@ -72,7 +72,7 @@ struct ExecutorTests {
   }
 
   @Test("respects the parallelism limit", arguments: [1, 4])
-  func parallelism(most: Int) async throws {
+  func parallelism(limit: Int) async throws {
     let gauge = ConcurrencyCounter()
     let shell = ScriptedShell(
       "web-1",
@@ -80,15 +80,15 @@ struct ExecutorTests {
         (
           "do-",
           { _ in
-            await gauge.stay(); return .init(status: 0)
+            await gauge.simulateWork(); return .init(status: 0)
           }
         )
       ])
-    let run = TestRun(shells: [shell], parallelism: most)
+    let run = TestRun(shells: [shell], parallelism: limit)
     let summary = try await run.apply((0..<30).map { step("\($0)") })
     #expect(summary.verdict == .done)
-    #expect(gauge.most <= most)
-    #expect(gauge.most > (most == 1 ? 0 : 1))
+    #expect(gauge.peak <= limit)
+    #expect(gauge.peak > (limit == 1 ? 0 : 1))
   }
 
   @Test("steps that need quorum run one by one, on any graph", arguments: 1...20)
@@ -101,9 +101,9 @@ struct ExecutorTests {
         (
           "do-q",
           { _ in
-            await gauge.stay(); return .init(status: 0)
+            await gauge.simulateWork(); return .init(status: 0)
           }
-        ), ("do-", fine),
+        ), ("do-", succeeds),
       ])
     let run = TestRun(shells: [shell])
     let steps = (0..<25).map { number in
@@ -115,7 +115,7 @@ struct ExecutorTests {
     }
     let summary = try await run.apply(steps)
     #expect(summary.verdict == .done)
-    #expect(gauge.most == 1)
+    #expect(gauge.peak == 1)
   }
 
   @Test("times out a slow step using the run's clock")
@@ -133,7 +133,7 @@ struct ExecutorTests {
       ])
     let run = TestRun(shells: [shell], clock: clock)
     let applying = Task { try await run.apply([step("slow", timeout: 30)]) }
-    await clock.hasSleepers(1)
+    await clock.waitForSleepers(1)
     clock.advance(by: .seconds(51))
     let summary = try await applying.value
     #expect(failure(summary, "slow")?.summary == "step \"do slow\" timed out after 30 s")
@@ -149,7 +149,7 @@ struct ExecutorTests {
         (
           "do-a;",
           { _ in
-            stop.request(); await ConcurrencyCounter().stay(); return .init(status: 0)
+            stop.request(); await ConcurrencyCounter().simulateWork(); return .init(status: 0)
           }
         )
       ])
@@ -157,7 +157,7 @@ struct ExecutorTests {
     let summary = try await run.apply([step("a"), step("b"), step("c", after: ["a"])], stop: stop)
     #expect(summary.ends.map(\.outcome) == [.done, .notBegun, .notBegun])
     #expect(summary.verdict == .interrupted)
-    #expect(run.log.begun == [id("a").description])
+    #expect(run.log.startedSteps == [id("a").description])
   }
 
   @Test("after a second Ctrl-C running steps are interrupted")
@@ -166,7 +166,7 @@ struct ExecutorTests {
     let stop = StopRequest()
     let run = slowRun(clock)
     let applying = Task { try await run.apply([step("a"), step("b")], stop: stop) }
-    await clock.hasSleepers(2)
+    await clock.waitForSleepers(2)
     stop.request()
     #expect(
       await eventually {
@@ -177,19 +177,19 @@ struct ExecutorTests {
   }
 
   @Test("after one Ctrl-C a running step keeps its full timeout")
-  func noGrace() async throws {
+  func stopKeepsTimeout() async throws {
     let clock = ManualClock()
     let stop = StopRequest()
     let run = slowRun(clock)
     let applying = Task { try await run.apply([step("a", timeout: 900), step("b")], stop: stop) }
-    await clock.hasSleepers(2)
+    await clock.waitForSleepers(2)
     stop.request()
     #expect(
       await eventually {
         run.log.events.contains { if case .runStopping = $0 { true } else { false } }
       })
     clock.advance(by: .seconds(599))
-    await clock.hasSleepers(2)
+    await clock.waitForSleepers(2)
     clock.advance(by: .seconds(1))
     #expect(try await applying.value.ends.map(\.outcome) == [.done, .notBegun])
   }
@@ -199,14 +199,14 @@ struct ExecutorTests {
     let clock = ManualClock()
     let run = slowRun(clock)
     let applying = Task { try await run.apply([step("a"), step("b")]) }
-    await clock.hasSleepers(2)
+    await clock.waitForSleepers(2)
     applying.cancel()
     #expect(try await applying.value.ends.map(\.outcome) == [.interrupted, .notBegun])
   }
 
   @Test("reports events in chronological order")
   func eventOrder() async throws {
-    let run = TestRun(shells: [ScriptedShell("web-1", [("do-", fine)])])
+    let run = TestRun(shells: [ScriptedShell("web-1", [("do-", succeeds)])])
     _ = try await run.apply([step("a"), step("b", after: ["a"])])
     let words = run.log.events.map { event in
       switch event {

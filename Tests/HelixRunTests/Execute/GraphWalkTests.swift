@@ -19,8 +19,9 @@ struct GraphWalkTests {
     }
   }
 
-  @Test("respects dependencies and limits on random graphs with random failures", arguments: 1...200)
-  func laws(seed: UInt64) throws {
+  @Test(
+    "respects dependencies and limits on random graphs with random failures", arguments: 1...200)
+  func invariants(seed: UInt64) throws {
     var generator = SeededGenerator(seed: seed)
     let graph = try StepGraph(Self.randomSteps(&generator))
     let parallelism = Int.random(in: 1...6, using: &generator)
@@ -49,8 +50,8 @@ struct GraphWalkTests {
     }
     #expect(outcomes.count == graph.steps.count)
     for step in graph.steps {
-      let isHindered = step.after.contains { outcomes[$0] != .done }
-      #expect((outcomes[step.id]?.name == "skipped") == isHindered)
+      let isBlocked = step.after.contains { outcomes[$0] != .done }
+      #expect((outcomes[step.id]?.name == "skipped") == isBlocked)
     }
     #expect(
       Dictionary(uniqueKeysWithValues: walk.outcomes.map { ($0.step.id, $0.outcome) }) == outcomes)
@@ -82,11 +83,11 @@ struct GraphWalkTests {
   func stopped() throws {
     var walk = GraphWalk(try StepGraph([step("a"), step("b", after: ["a"])]))
     let begun = walk.begin(atMost: 1).begun
-    let news = [walk.stop(.afterRunning), walk.stop(.afterRunning), walk.stop(.atOnce)]
+    let modeChanges = [walk.stop(.afterRunning), walk.stop(.afterRunning), walk.stop(.atOnce)]
     let skipped = walk.end(id("a"), .done)
     let later = walk.begin(atMost: 1).begun
     #expect(begun.map(\.id) == [id("a")])
-    #expect(news == [true, false, true])
+    #expect(modeChanges == [true, false, true])
     #expect(skipped?.isEmpty == true && later.isEmpty)
     #expect(walk.outcomes.map(\.outcome) == [.done, .notBegun])
   }

@@ -68,7 +68,7 @@ struct InstructionTests {
   }
 
   @Test("write: after a lost connection the old file stays, without a temporary file")
-  func writeCut() async throws {
+  func truncatedWrite() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old", to: "file")
     let cutting = SpyShell { command in
@@ -87,7 +87,7 @@ struct InstructionTests {
   }
 
   @Test("write: a value that is not known yet is an error")
-  func unlearned() async throws {
+  func missingValue() async throws {
     let error = await #expect(throws: Diagnostic.self) {
       try await TestRun(shells: [ScriptedShell()]).perform(
         .write(FileWrite(path: "/x", content: "\(learned: LearnedName("join address"))")))
@@ -96,7 +96,7 @@ struct InstructionTests {
   }
 
   @Test("write: fails if the path is a directory")
-  func folderInTheWay() async throws {
+  func pathIsDirectory() async throws {
     let scratch = try ScratchFolder()
     let error = await #expect(throws: Diagnostic.self) {
       try await TestRun(shells: [SpyShell()]).perform(
@@ -106,7 +106,8 @@ struct InstructionTests {
   }
 
   @Test(
-    "learn: fails unless the script succeeds and prints exactly one line", arguments: ["true", "echo; echo", "echo a; echo b", "false"])
+    "learn: fails unless the script succeeds and prints exactly one line",
+    arguments: ["true", "echo; echo", "echo a; echo b", "false"])
   func learn(script: String) async throws {
     let error = await #expect(throws: Diagnostic.self) {
       try await TestRun(shells: [SpyShell()]).perform(.learn(LearnedName("it"), script: script))
@@ -183,7 +184,7 @@ struct ArtifactInstallTests {
   }
 
   @Test("installs an executable on a new host and leaves no other files", .needsRootOrUserNamespace)
-  func fresh() async throws {
+  func firstInstall() async throws {
     let scratch = try ScratchFolder()
     try await run(scratch, SpyShell()).perform(install(scratch))
     #expect(try scratch.text(of: "bin/k3s") == "new program\n")
@@ -191,8 +192,10 @@ struct ArtifactInstallTests {
     #expect(scratch.names == ["artifact", "bin"])
   }
 
-  @Test("backs up the previous file, and does not upload an up-to-date file again", .needsRootOrUserNamespace)
-  func again() async throws {
+  @Test(
+    "backs up the previous file, and does not upload an up-to-date file again",
+    .needsRootOrUserNamespace)
+  func reinstall() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old program\n", to: "bin/k3s")
     try scratch.write("older\n", to: "keep/k3s")
@@ -204,9 +207,9 @@ struct ArtifactInstallTests {
     #expect(try scratch.text(of: "keep/k3s") == "old program\n")
     #expect(try scratch.text(of: "bin/k3s.part") == nil)
     #expect(spy.transfers.map(\.destination) == [scratch("bin/k3s.part")])
-    let asked = spy.commands.count
+    let commandCount = spy.commands.count
     try await run.perform(install(scratch))
-    #expect(spy.commands.count == asked + 1)
+    #expect(spy.commands.count == commandCount + 1)
     #expect(spy.transfers.count == 1)
     #expect(run.log.notes == ["uploading k3s", "\(scratch("bin/k3s")) is already at v1.29.1+k3s2"])
     #expect(try scratch.text(of: "keep/k3s") == "old program\n")
@@ -218,7 +221,7 @@ struct ArtifactInstallTests {
     try scratch.write("old program\n", to: "bin/k3s")
     try scratch.write("new prog", to: "damaged")
     let damaged = scratch("damaged")
-    let shell = SpyShell(misdirect: { transfer in
+    let shell = SpyShell(modifyTransfer: { transfer in
       var transfer = transfer
       transfer.source = damaged
       return transfer
@@ -251,23 +254,23 @@ struct ArtifactInstallTests {
   @Test("progress is reported per percent, and recorded per ten percent")
   func progress() async throws {
     let scratch = try ScratchFolder()
-    let shell = TalkativeShell(steps: (0...400).map { $0 * 5 })
+    let shell = ProgressReportingShell(steps: (0...400).map { $0 * 5 })
     let run = TestRun(
       shells: [shell], artifacts: FixedArtifacts(path: scratch("artifact")))
     try await run.perform(install(scratch))
-    let told = run.log.events.compactMap { event in
+    let uploads = run.log.events.compactMap { event in
       if case .uploading(let uploading) = event { uploading } else { nil }
     }
-    #expect(told.map(\.percent) == told.map(\.percent).sorted())
-    #expect(Set(told.map(\.percent)).count == told.count)
-    #expect(told.last?.percent == 100)
-    #expect(told.count { $0.isMilestone } <= 10)
-    #expect(told.last?.isMilestone == true)
+    #expect(uploads.map(\.percent) == uploads.map(\.percent).sorted())
+    #expect(Set(uploads.map(\.percent)).count == uploads.count)
+    #expect(uploads.last?.percent == 100)
+    #expect(uploads.count { $0.isMilestone } <= 10)
+    #expect(uploads.last?.isMilestone == true)
   }
 }
 
 /// A shell on which every command succeeds, and whose uploads report the given byte counts as progress.
-private struct TalkativeShell: Shell {
+private struct ProgressReportingShell: Shell {
   let host: HostName = "web-1"
   let steps: [Int]
 

@@ -83,7 +83,7 @@ struct LaunchTests {
   }
 
   @Test("two runs of the same step start it once, and both get its result")
-  func twoAttach() async throws {
+  func concurrentRuns() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let go = scratch("go")
@@ -110,7 +110,7 @@ struct LaunchTests {
   @Test(
     "keeps running after a disconnect, and the next run reuses the result if it is kept",
     arguments: [true, false])
-  func cut(_ keepsResult: Bool) async throws {
+  func disconnected(_ keepsResult: Bool) async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let script = """
@@ -123,20 +123,20 @@ struct LaunchTests {
     let long = launch(script, keepsResult: keepsResult)
     let performing = Task { try await first.perform(long) }
     #expect(await eventually { (try? scratch.text(of: "count")) == "x\n" })
-    machine.isCut = true
+    machine.isDisconnected = true
     let error = await #expect(throws: Diagnostic.self) { try await performing.value }
     #expect(error?.summary.contains("connect") == true, "\(String(describing: error))")
     #expect(first.log.notes.contains("connection lost; reconnecting"))
-    machine.isCut = false
+    machine.isDisconnected = false
     try scratch.write("", to: "go")
     let status = "\(machine.folder)/\(record(machine))/status"
     #expect(await eventually { access(status, F_OK) == 0 })
     try machine.boot("boot-1", uptime: 1040)
     let second = run(machine, "run-2")
     try await second.perform(long)
-    let told =
+    let expectedNote =
       "exited with status 0 while disconnected, 40 s ago; started by run run-1 (alice on laptop)"
-    #expect(second.log.notes == (keepsResult ? [told] : []))
+    #expect(second.log.notes == (keepsResult ? [expectedNote] : []))
     let done = keepsResult ? "x\n" : "x\nx\n"
     #expect(try scratch.text(of: "count") == done)
     // The result has now been acknowledged, so the next run executes the step again.
@@ -155,9 +155,9 @@ struct LaunchTests {
     let run = run(machine)
     let performing = Task { try await run.perform(launch(script)) }
     #expect(await eventually { (try? scratch.text(of: "count")) == "x\n" })
-    machine.isCut = true
+    machine.isDisconnected = true
     #expect(await eventually { !run.log.notes.isEmpty })
-    machine.isCut = false
+    machine.isDisconnected = false
     try scratch.write("", to: "go")
     try await performing.value
     #expect(try scratch.text(of: "count") == "x\n")
@@ -234,7 +234,7 @@ struct LaunchTests {
   }
 
   @Test("the host stops a step that takes too long")
-  func outOfTime() async throws {
+  func timesOut() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let error = await #expect(throws: Diagnostic.self) {
@@ -333,12 +333,12 @@ struct RebootTests {
     return machine
   }
 
-  private func orders(_ machine: FakeHost) -> Int {
+  private func rebootCount(_ machine: FakeHost) -> Int {
     machine.text(of: "orders")?.split(separator: "\n").count ?? 0
   }
 
   /// Advances the clock until the host has received `count` commands.
-  private func passing(_ clock: ManualClock, until count: Int, asked machine: FakeHost) async {
+  private func advance(_ clock: ManualClock, until count: Int, commandsOn machine: FakeHost) async {
     #expect(
       await eventually {
         clock.advance(by: .milliseconds(200))
@@ -354,10 +354,10 @@ struct RebootTests {
     let run = TestRun(shells: [machine], clock: clock)
     let rebooting = Task { try await run.perform(.reboot(Reboot(timeout: 100))) }
     #expect(await eventually { run.log.notes.count == 1 })
-    machine.isCut = true
-    await passing(clock, until: 3, asked: machine)
-    machine.isCut = false
-    await passing(clock, until: 5, asked: machine)
+    machine.isDisconnected = true
+    await advance(clock, until: 3, commandsOn: machine)
+    machine.isDisconnected = false
+    await advance(clock, until: 5, commandsOn: machine)
     try machine.boot("boot-2", uptime: 12)
     #expect(
       await eventually {
@@ -369,7 +369,7 @@ struct RebootTests {
       run.log.notes == ["rebooting, boot ID was boot-1", "host is back online, boot ID boot-2"])
     // Repeating the step in the same run does not reboot again.
     try await run.perform(.reboot(Reboot(timeout: 100)))
-    #expect(orders(machine) == 1)
+    #expect(rebootCount(machine) == 1)
   }
 
   @Test("does not reboot twice if the response is lost")
@@ -378,7 +378,7 @@ struct RebootTests {
     let machine = try machine(scratch)
     let run = TestRun(shells: [DisconnectingShell(machine)], clock: EagerClock())
     try await run.perform(.reboot(Reboot(timeout: 100)))
-    #expect(orders(machine) == 1)
+    #expect(rebootCount(machine) == 1)
   }
 
   @Test("times out if the host does not come back online")

@@ -10,7 +10,8 @@ struct RedactionTests {
   private static let canary = "c4n4ry/7f3a+9b=!"
 
   @Test(
-    "keeps a secret out of events, the record, the summary and argv, even if a host prints it", .needsRootOrUserNamespace
+    "keeps a secret out of events, the record, the summary and argv, even if a host prints it",
+    .needsRootOrUserNamespace
   )
   func canary() async throws {
     let scratch = try ScratchFolder()

@@ -28,7 +28,7 @@ struct TruncatedSecretTests {
   }
 
   private func shell(_ outputs: CommandOutput...) -> ScriptedShell {
-    ScriptedShell("web-1", [("sh", inTurn(outputs))])
+    ScriptedShell("web-1", [("sh", respondInOrder(outputs))])
   }
 
   @Test(

@@ -4,8 +4,8 @@ import Testing
 
 @testable import HelixRun
 
-private let fine: ScriptedShell.Answer = { _ in CommandOutput(status: 0) }
-private let broken: ScriptedShell.Answer = { _ in CommandOutput(status: 7, errors: "no\n") }
+private let succeeds: ScriptedShell.Answer = { _ in CommandOutput(status: 0) }
+private let fails: ScriptedShell.Answer = { _ in CommandOutput(status: 7, errors: "no\n") }
 
 @Suite("rollback of failed steps")
 struct UndoTests {
@@ -16,8 +16,8 @@ struct UndoTests {
   }
 
   @Test("runs and reports the undo instructions in order, and the step stays failed")
-  func undone() async throws {
-    let shell = ScriptedShell("web-1", [("do-a;", broken), ("undo-", fine)])
+  func rolledBack() async throws {
+    let shell = ScriptedShell("web-1", [("do-a;", fails), ("undo-", succeeds)])
     let run = TestRun(shells: [shell])
     let summary = try await run.apply([undoable("undo-1;", "undo-2;")])
     #expect(summary.ends.map(\.outcome.name) == ["failed"])
@@ -28,20 +28,20 @@ struct UndoTests {
   }
 
   @Test("skips the rollback if the condition is met after the timeout")
-  func comeTrue() async throws {
+  func conditionMetLate() async throws {
     let shell = ScriptedShell(
       "web-1",
       [
-        ("do-a;", fine), ("undo-1;", fine),
+        ("do-a;", succeeds), ("undo-1;", succeeds),
         (
           "is-ready;",
-          inTurn(
+          respondInOrder(
             [CommandOutput](repeating: CommandOutput(status: 1), count: 4) + [
               CommandOutput(status: 0)
             ])
         ),
       ])
-    let run = TestRun(shells: [shell], clock: PausingClock())
+    let run = TestRun(shells: [shell], clock: NoTimeoutClock())
     var step = undoable("undo-1;")
     step.instructions.append(.wait(Wait("ready", script: "is-ready;", timeout: 3)))
     #expect(try await run.apply([step]).verdict == .done)
@@ -49,43 +49,47 @@ struct UndoTests {
   }
 
   @Test("a failed rollback lists the remaining manual steps")
-  func notUndone() async throws {
+  func notRolledBack() async throws {
     let shell = ScriptedShell(
-      "web-1", [("do-a;", broken), ("undo-2;", broken), ("undo-", fine)])
+      "web-1", [("do-a;", fails), ("undo-2;", fails), ("undo-", succeeds)])
     let run = TestRun(shells: [shell])
-    let told = failure(try await run.apply([undoable("undo-1;", "undo-2;", "undo-3;")]), "a")
+    let diagnostic = failure(try await run.apply([undoable("undo-1;", "undo-2;", "undo-3;")]), "a")
     #expect(
-      told?.reason
+      diagnostic?.reason
         == "the rollback also failed: step \"do a\" failed with exit status 7")
     #expect(
-      told?.remedy
+      diagnostic?.remedy
         == "roll back manually on web-1: run undo-2;, run undo-3;; then fix the reported error, then run apply again"
     )
   }
 
   @Test("a failed rollback is reported with its cause")
   func cause() async throws {
-    let cut: ScriptedShell.Answer = { _ in throw Diagnostic("line cut", reason: "broken pipe") }
-    let shell = ScriptedShell("web-1", [("do-a;", broken), ("undo-1;", cut)])
-    let told = failure(try await TestRun(shells: [shell]).apply([undoable("undo-1;")]), "a")
-    #expect(told?.reason?.hasSuffix("also failed: line cut: broken pipe") == true, "\(told as Any)")
+    let disconnects: ScriptedShell.Answer = { _ in
+      throw Diagnostic("line cut", reason: "broken pipe")
+    }
+    let shell = ScriptedShell("web-1", [("do-a;", fails), ("undo-1;", disconnects)])
+    let diagnostic = failure(try await TestRun(shells: [shell]).apply([undoable("undo-1;")]), "a")
+    #expect(
+      diagnostic?.reason?.hasSuffix("also failed: line cut: broken pipe") == true,
+      "\(diagnostic as Any)")
   }
 
   @Test("suggests no manual steps if only the rollback's health check fails")
-  func notWell() {
+  func unhealthyAfterRollback() {
     let wait = Instruction.wait(Wait("web-1 runs", script: "", timeout: 60, interval: 2))
     let failure = Diagnostic("it failed", remedy: "mend it")
     #expect(
-      failure.notUndone([wait], "", on: "web-1").remedy
+      failure.notRolledBack([wait], "", on: "web-1").remedy
         == "the rollback on web-1 completed, but the health check still fails; find the cause, then run apply again"
     )
     #expect(
-      failure.notUndone([.run(script: "undo;"), wait], "", on: "web-1").remedy
+      failure.notRolledBack([.run(script: "undo;"), wait], "", on: "web-1").remedy
         == "roll back manually on web-1: run undo;; then mend it")
   }
 
   @Test("does not roll back a successful or interrupted step")
-  func leftAlone() async throws {
+  func noRollback() async throws {
     let clock = ManualClock()
     let stop = StopRequest()
     let slow: ScriptedShell.Answer = { _ in
@@ -94,12 +98,12 @@ struct UndoTests {
     }
     let run = TestRun(shells: [ScriptedShell("web-1", [("do-a;", slow)])], clock: clock)
     let applying = Task { try await run.apply([undoable("undo-1;")], stop: stop) }
-    await clock.hasSleepers(2)
+    await clock.waitForSleepers(2)
     stop.request()
     stop.request()
     #expect(try await applying.value.ends.map(\.outcome) == [.interrupted])
     #expect(run.log.notes.isEmpty)
-    let other = TestRun(shells: [ScriptedShell("web-1", [("do-a;", fine)])])
+    let other = TestRun(shells: [ScriptedShell("web-1", [("do-a;", succeeds)])])
     #expect(try await other.apply([undoable("undo-1;")]).verdict == .done)
   }
 }

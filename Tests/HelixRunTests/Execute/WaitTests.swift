@@ -4,8 +4,8 @@ import Testing
 
 @testable import HelixRun
 
-private let no = CommandOutput(status: 1, output: "NotReady\n")
-private let yes = CommandOutput(status: 0)
+private let notReady = CommandOutput(status: 1, output: "NotReady\n")
+private let ready = CommandOutput(status: 0)
 
 private let joining = TimeoutDiagnosis(
   name: "joining", script: "read-journal;",
@@ -56,8 +56,8 @@ struct WaitTests {
   }
 
   @Test("returns as soon as the condition is met")
-  func soon() async throws {
-    _ = try await wait([("is-ready;", inTurn([no, no, yes]))])
+  func conditionMet() async throws {
+    _ = try await wait([("is-ready;", respondInOrder([notReady, notReady, ready]))])
     #expect(clock.now == .seconds(4))
   }
 
@@ -65,25 +65,25 @@ struct WaitTests {
   func backsOff() async throws {
     var wait = Wait("ready", script: "is-ready;", timeout: 600, interval: 2, diagnosis: "joining")
     wait.backsOff = true
-    let fatal = inTurn([CommandOutput(status: 0, output: "token mismatch\n")])
+    let fatal = respondInOrder([CommandOutput(status: 0, output: "token mismatch\n")])
     func run(_ answers: [CommandOutput?]) async throws {
       let shell = ScriptedShell(
-        "web-1", [("is-ready;", inTurn(answers)), ("read-journal;", fatal)])
+        "web-1", [("is-ready;", respondInOrder(answers)), ("read-journal;", fatal)])
       try await TestRun(shells: [shell], diagnoses: ["joining": joining], clock: clock).perform(
         .wait(wait))
     }
-    try await run([no, no, yes])
+    try await run([notReady, notReady, ready])
     #expect(clock.now == .milliseconds(400))
-    await #expect(throws: Diagnostic.self) { try await run([no]) }
+    await #expect(throws: Diagnostic.self) { try await run([notReady]) }
     #expect((Duration.seconds(18)...Duration.seconds(22)).contains(clock.now))
   }
 
   @Test("checks and diagnoses change nothing on the host")
-  func questions() async throws {
+  func readOnly() async throws {
     let shell = ScriptedShell(
       "web-1",
       [
-        ("is-ready;", inTurn([no, no, no, no, no, yes])),
+        ("is-ready;", respondInOrder([notReady, notReady, notReady, notReady, notReady, ready])),
         ("read-journal;", { _ in CommandOutput(status: 0) }),
       ])
     let run = TestRun(shells: [shell], diagnoses: ["joining": joining], clock: clock)
@@ -94,10 +94,12 @@ struct WaitTests {
   }
 
   @Test("reports the cause from the newest matching line after a timeout")
-  func outOfTime() async throws {
+  func timesOut() async throws {
     let journal = CommandOutput(
       status: 0, output: "token mismatch\ndial: connection refused\nsomething else\n")
-    let error = await failure([("is-ready;", inTurn([no])), ("read-journal;", inTurn([journal]))])
+    let error = await failure([
+      ("is-ready;", respondInOrder([notReady])), ("read-journal;", respondInOrder([journal])),
+    ])
     #expect(
       error
         == Diagnostic(
@@ -119,16 +121,16 @@ struct WaitTests {
   }
 
   @Test("the diagnosis runs on the subject of the wait")
-  func asksOfSubject() async throws {
+  func diagnosesSubject() async throws {
     let run = TestRun(
       shells: [
         ScriptedShell(
           "web-1",
           [
-            ("is-ready;", inTurn([no])),
+            ("is-ready;", respondInOrder([notReady])),
             (
               "set -- server-plan master-1\nread-journal;",
-              inTurn([CommandOutput(status: 0, output: "token mismatch")])
+              respondInOrder([CommandOutput(status: 0, output: "token mismatch")])
             ),
           ])
       ], diagnoses: ["joining": joining], clock: clock)
@@ -144,7 +146,7 @@ struct WaitTests {
 
   @Test("quotes the last check's output if there is no diagnosis")
   func noDiagnosis() async throws {
-    let error = await failure([("is-ready;", inTurn([no]))], diagnosis: nil)
+    let error = await failure([("is-ready;", respondInOrder([notReady]))], diagnosis: nil)
     #expect(error?.evidence?.lastLines == ["NotReady"])
     #expect(error?.reason == nil)
     #expect(error?.remedy != nil)
@@ -154,7 +156,8 @@ struct WaitTests {
   func fatal() async throws {
     let journal = CommandOutput(status: 0, output: "level=fatal token mismatch\n")
     let error = await failure(
-      [("is-ready;", inTurn([no])), ("read-journal;", inTurn([journal]))], timeout: 600)
+      [("is-ready;", respondInOrder([notReady])), ("read-journal;", respondInOrder([journal]))],
+      timeout: 600)
     #expect(
       error?.summary == "gave up after 18 s waiting until web-1 is ready: the error is permanent")
     #expect(error?.reason == "the token is another cluster's")
@@ -163,18 +166,20 @@ struct WaitTests {
   @Test("keeps waiting if a fatal error does not persist")
   func fatalOnce() async throws {
     let fatal = CommandOutput(status: 0, output: "token mismatch\n")
-    let calm = CommandOutput(status: 0, output: "connection refused\n")
-    let answers = [CommandOutput](repeating: no, count: 24) + [yes]
+    let transient = CommandOutput(status: 0, output: "connection refused\n")
+    let answers = [CommandOutput](repeating: notReady, count: 24) + [ready]
     _ = try await wait(
       [
-        ("is-ready;", inTurn(answers)),
-        ("read-journal;", inTurn([fatal, calm, fatal, calm])),
+        ("is-ready;", respondInOrder(answers)),
+        ("read-journal;", respondInOrder([fatal, transient, fatal, transient])),
       ], timeout: 600)
   }
 
   @Test("reconnects with exponential backoff after a lost connection")
   func reconnect() async throws {
-    let run = try await wait([("is-ready;", inTurn([no, nil, nil, nil, no, yes]))])
+    let run = try await wait([
+      ("is-ready;", respondInOrder([notReady, nil, nil, nil, notReady, ready]))
+    ])
     #expect(
       run.log.notes
         == ["2 s (58 s left)", "4 s (56 s left)", "8 s (52 s left)"].map {
@@ -184,20 +189,20 @@ struct WaitTests {
   }
 
   @Test("extends the timeout for a host that becomes reachable near the deadline")
-  func backLate() async throws {
+  func lateReconnect() async throws {
     var answers = [CommandOutput?](repeating: nil, count: 7)
-    answers += [CommandOutput?](repeating: no, count: 20)
+    answers += [CommandOutput?](repeating: notReady, count: 20)
     _ = try await wait([
-      ("is-ready;", inTurn(answers + [yes])),
-      ("read-journal;", inTurn([yes])),
+      ("is-ready;", respondInOrder(answers + [ready])),
+      ("read-journal;", respondInOrder([ready])),
     ])
     #expect(clock.now == .seconds(60 + 20 * 2))
   }
 
   @Test("a long wait reports its time limit once")
-  func tellsDeadline() async throws {
-    let answers = [CommandOutput?](repeating: no, count: 20)
-    let run = try await wait([("is-ready;", inTurn(answers + [yes]))], diagnosis: nil)
+  func reportsDeadline() async throws {
+    let answers = [CommandOutput?](repeating: notReady, count: 20)
+    let run = try await wait([("is-ready;", respondInOrder(answers + [ready]))], diagnosis: nil)
     #expect(run.log.notes == ["waiting until web-1 is ready (30 s left)"])
   }
 
@@ -205,7 +210,7 @@ struct WaitTests {
   func wholeSeconds() async throws {
     let slow: ScriptedShell.Answer = { [clock] _ in
       try await clock.sleep(for: .milliseconds(30_400))
-      return clock.now > .seconds(31) ? yes : no
+      return clock.now > .seconds(31) ? ready : notReady
     }
     let run = try await wait([("is-ready;", slow)], timeout: 90, diagnosis: nil)
     #expect(run.log.notes == ["waiting until web-1 is ready (59 s left)"])
@@ -213,10 +218,11 @@ struct WaitTests {
 
   @Test("a long wait reports a persistent error once, before it times out")
   func reportsCause() async throws {
-    let answers = [CommandOutput?](repeating: no, count: 28)
+    let answers = [CommandOutput?](repeating: notReady, count: 28)
     let journal = CommandOutput(status: 0, output: "dial: connection refused\n")
     let run = try await wait([
-      ("is-ready;", inTurn(answers + [yes])), ("read-journal;", inTurn([journal])),
+      ("is-ready;", respondInOrder(answers + [ready])),
+      ("read-journal;", respondInOrder([journal])),
     ])
     #expect(
       run.log.notes.dropFirst() == [
@@ -227,23 +233,27 @@ struct WaitTests {
 
   @Test("an urgent line is reported once, by the first diagnosis, with the host in its fix")
   func reportsUrgentLine() async throws {
-    let answers = [CommandOutput?](repeating: no, count: 12)
+    let answers = [CommandOutput?](repeating: notReady, count: 12)
     let journal = CommandOutput(status: 0, output: "loop: exit\n")
     let run = try await wait([
-      ("is-ready;", inTurn(answers + [yes])), ("read-journal;", inTurn([journal])),
+      ("is-ready;", respondInOrder(answers + [ready])),
+      ("read-journal;", respondInOrder([journal])),
     ])
     #expect(run.log.notes == ["log: loop: exit", "possible cause: it loops; fix: see web-1"])
   }
 
   @Test("reports the last connection error of a host that stays unreachable")
-  func neverBack() async throws {
-    let error = await failure([("is-ready;", inTurn([nil])), ("read-journal;", inTurn([nil]))])
+  func staysUnreachable() async throws {
+    let error = await failure([
+      ("is-ready;", respondInOrder([nil])), ("read-journal;", respondInOrder([nil])),
+    ])
     #expect(error?.evidence?.lastLines == ["connection lost: broken pipe"])
   }
 
   @Test("a wait never exceeds the timeout of its step")
   func withinStep() async throws {
-    let run = TestRun(shells: [ScriptedShell("web-1", [("is-ready;", inTurn([no]))])], clock: clock)
+    let run = TestRun(
+      shells: [ScriptedShell("web-1", [("is-ready;", respondInOrder([notReady]))])], clock: clock)
     let wait = Wait("web-1 is ready", script: "is-ready;", timeout: 600)
     let error = await #expect(throws: Diagnostic.self) {
       try await run.perform(.wait(wait), timeout: 30)

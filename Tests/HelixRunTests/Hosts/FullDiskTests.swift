@@ -27,7 +27,7 @@ struct FullDiskTests {
       cluster: "helix", servers: ["web-1"], agents: [], others: [], shells: shells(of: [machine]),
       run: runIdentity("run-1"), clock: ManualClock())
     let error = await #expect(throws: ClusterLock.AcquireError.self) { try await lock.acquire() }
-    guard case .unreachable(let diagnostics) = error else { throw Diagnostic("another error") }
+    guard case .unreachable(let diagnostics) = error else { throw Diagnostic("unexpected error") }
     expectFullDisk(diagnostics.last)
   }
 

@@ -89,11 +89,12 @@ struct LocalShellTests {
 
   @Test(
     "passes stdin through sudo, with or without a password prompt", arguments: [true, false])
-  func escalation(asks: Bool) async throws {
+  func escalation(prompts: Bool) async throws {
     let scratch = try ScratchFolder()
     try scratch.write("in a file", to: "file")
-    let asking = #"IFS= read -r word; [ "$word" = "it's" ] || exit 1"#
-    let sudo = #"while [ "$1" != -- ]; do shift; done; shift; \#(asks ? asking : ":"); "$@""#
+    let readPassword = #"IFS= read -r word; [ "$word" = "it's" ] || exit 1"#
+    let sudo =
+      #"while [ "$1" != -- ]; do shift; done; shift; \#(prompts ? readPassword : ":"); "$@""#
     let programs = try TestSupport.ScratchFolder()
     try programs.program("#!/bin/sh\n\(sudo)\n", "sudo")
     let escalation = LocalBecome(
@@ -152,15 +153,15 @@ struct LocalShellTests {
       localHosts: ["cloud"])
     for (host, expected) in [(HostName.ansible, "horse"), ("cloud", ""), (.controller, "")] {
       let file = "${ANSIBLE_BECOME_PASSWORD_FILE-/dev/null}"
-      let said = try await shells.shell(to: host).run(
+      let result = try await shells.shell(to: host).run(
         Command(
           "env | grep -c horse; stat -c %a \(file); echo \(file); cat \(file)", become: .never))
-      let lines = said.output.split(separator: "\n").map(String.init)
-      #expect(lines[0] == "0", "it is in the environment of what Ansible starts")
+      let lines = result.output.split(separator: "\n").map(String.init)
+      #expect(lines[0] == "0", "the password leaked into the environment")
       #expect(lines.dropFirst(3).joined() == expected)
       guard host == .ansible else { continue }
       #expect(lines[1] == "600")
-      #expect(access(lines[2], F_OK) != 0, "\(lines[2]) stays")
+      #expect(access(lines[2], F_OK) != 0, "\(lines[2]) was not removed")
     }
   }
 

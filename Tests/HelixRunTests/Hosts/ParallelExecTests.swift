@@ -50,15 +50,15 @@ struct ParallelExecTests {
           (
             "uptime",
             { _ in
-              await gauge.stay()
+              await gauge.simulateWork()
               return CommandOutput(status: 0)
             }
           )
         ])
     }
     #expect(await run(shells, parallelism: parallelism).count == 25)
-    #expect(gauge.most <= parallelism)
-    #expect(gauge.most > (parallelism == 1 ? 0 : 1))
+    #expect(gauge.peak <= parallelism)
+    #expect(gauge.peak > (parallelism == 1 ? 0 : 1))
   }
 
   @Test("Ctrl-C cancels running commands, starts no more, and keeps the completed results")
@@ -76,7 +76,7 @@ struct ParallelExecTests {
     ]
     let stop = StopRequest()
     async let outcomes = run(shells, parallelism: 2, clock: clock, stop: stop)
-    await clock.hasSleepers(2)
+    await clock.waitForSleepers(2)
     stop.request()
     #expect(await outcomes == ["web-1": .ended(CommandOutput(status: 0))])
     #expect(shells[3].commands.isEmpty)

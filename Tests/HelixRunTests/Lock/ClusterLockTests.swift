@@ -57,15 +57,15 @@ struct ClusterLockTests {
   @Test("expires based only on the servers' uptime")
   func uptime() async throws {
     let servers = try LockServers(3)
-    let first = try await servers.take(runIdentity("first"))
-    try servers.pass(60)
-    let refused = await lockRefusal {
+    let first = try await servers.acquire(runIdentity("first"))
+    try servers.setElapsedTime(60)
+    let refused = await expectAcquireError {
       _ = try await servers.lock(runIdentity("second", user: "bob")).acquire()
     }
     #expect(refused?.isTaken == true)
     #expect(refused?.diagnostic?.summary == "cluster helix is locked by another run")
     #expect(refused?.diagnostic?.reason?.contains("alice on laptop (apply, process 4711") == true)
-    try servers.pass(61)
+    try servers.setElapsedTime(61)
     let second = try await servers.lock(runIdentity("second", user: "bob")).acquire()
     #expect(second.fence.number == first.fence.number + 1)
     #expect(servers.holders() == ["second", "second", "second"])
@@ -86,12 +86,12 @@ struct ClusterLockTests {
     }
     #expect(try await ask().state == .free)
     #expect(machine.text(of: "state/mutex") == nil)
-    let held = try await servers.take(runIdentity("first"))
-    try servers.pass(59)
+    let held = try await servers.acquire(runIdentity("first"))
+    try servers.setElapsedTime(59)
     let taken = try await ask()
     #expect(taken.state == .live && taken.holder?.run.who == "alice on laptop")
     #expect(taken.holder?.held == 59 && taken.highest == held.fence.number)
-    try servers.pass(61)
+    try servers.setElapsedTime(61)
     #expect(try await ask().state == .expired)
     try machine.boot("boot-2", uptime: 5)
     #expect(try await ask().state == .expired)
@@ -100,7 +100,7 @@ struct ClusterLockTests {
   }
 
   @Test("rejects an incomplete lock fact")
-  func factBrokenOff() {
+  func incompleteFact() {
     for answer in [
       FactAnswer(status: 1, output: "helix-lock seen free\n"), FactAnswer(status: 0, output: ""),
     ] {
@@ -112,9 +112,11 @@ struct ClusterLockTests {
   func reboot() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
-    let held = try await servers.take(runIdentity("first"), clock: clock)
+    let held = try await servers.acquire(runIdentity("first"), clock: clock)
     try servers.machines[0].boot("boot-2", uptime: 5)
-    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("second")).acquire() }
+    let refused = await expectAcquireError {
+      _ = try await servers.lock(runIdentity("second")).acquire()
+    }
     #expect(refused?.isTaken == true)
     await servers.tick(clock)
     #expect(servers.machines[0].text(of: "state/lock/holder")?.contains("boot boot-2") == true)
@@ -125,7 +127,7 @@ struct ClusterLockTests {
   }
 
   @Test("overrides a lock whose local holder process has exited")
-  func gone() async throws {
+  func exitedHolder() async throws {
     let servers = try LockServers(3)
     let mine = try #require(LocalProcess.mark(of: getpid()))
     let words = mine.split(separator: " ")
@@ -135,13 +137,17 @@ struct ClusterLockTests {
         process: mark)
     }
     let living = try await servers.lock(identity("living", mine)).acquire()
-    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("next")).acquire() }
+    let refused = await expectAcquireError {
+      _ = try await servers.lock(runIdentity("next")).acquire()
+    }
     #expect(refused?.isTaken == true)
     await living.release()
     // The same PID, first in another PID namespace and then with another start time.
     let elsewhere = identity("elsewhere", "\(words[0]) pid:[1] 1")
     let far = try await servers.lock(elsewhere).acquire()
-    let again = await lockRefusal { _ = try await servers.lock(runIdentity("next")).acquire() }
+    let again = await expectAcquireError {
+      _ = try await servers.lock(runIdentity("next")).acquire()
+    }
     #expect(again?.isTaken == true)
     await far.release()
     let dead = try await servers.lock(identity("dead", "\(words[0]) \(words[1]) 1")).acquire()
@@ -151,14 +157,16 @@ struct ClusterLockTests {
   }
 
   @Test("tolerates one unreachable server, but not an unreachable majority")
-  func silence() async throws {
+  func unreachableServers() async throws {
     let servers = try LockServers(3)
-    servers.machines[0].isCut = true
+    servers.machines[0].isDisconnected = true
     let held = try await servers.lock(runIdentity("first")).acquire()
     #expect(servers.holders() == [nil, "first", "first"])
     await held.release()
-    servers.machines[1].isCut = true
-    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("second")).acquire() }
+    servers.machines[1].isDisconnected = true
+    let refused = await expectAcquireError {
+      _ = try await servers.lock(runIdentity("second")).acquire()
+    }
     #expect(refused?.isTaken == false)
     #expect(
       refused?.diagnostic?.reason
@@ -173,7 +181,9 @@ struct ClusterLockTests {
   func deniedAccess() async throws {
     let servers = try LockServers(1)
     servers.machines[0].deniesAccess = true
-    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("first")).acquire() }
+    let refused = await expectAcquireError {
+      _ = try await servers.lock(runIdentity("first")).acquire()
+    }
     #expect(
       refused?.diagnostic?.reason?.hasSuffix("but helix-infra has no access to master-1") == true)
     #expect(refused?.diagnostic?.remedy?.hasPrefix("correct ansible_become_password") == true)
@@ -182,8 +192,8 @@ struct ClusterLockTests {
   @Test("a warning names the servers on which the release failed")
   func failedRelease() async throws {
     let servers = try LockServers(3)
-    let held = try await servers.take(runIdentity("first"))
-    servers.machines[1].isCut = true
+    let held = try await servers.acquire(runIdentity("first"))
+    servers.machines[1].isDisconnected = true
     await held.release()
     await held.release()
     let reasons = servers.warnings.withLock { $0.compactMap(\.reason) }
@@ -193,7 +203,7 @@ struct ClusterLockTests {
   @Test("a renewal that arrives after the release does not take the lock again")
   func lateRenewal() async throws {
     let servers = try LockServers(1)
-    let held = try await servers.take(runIdentity("first"))
+    let held = try await servers.acquire(runIdentity("first"))
     let renewal = try #require(servers.machines[0].commands.last)
     await held.release()
     #expect(try await servers.machines[0].run(renewal).status == 0)
@@ -206,20 +216,20 @@ struct ClusterLockTests {
   func slow() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
-    servers.machines[2].isMute = true
+    servers.machines[2].isHanging = true
     let lock = servers.lock(runIdentity("first"), clock: clock)
     let taking = Task { try await lock.acquire() }
-    await clock.hasSleepers(1)
+    await clock.waitForSleepers(1)
     clock.advance(by: .seconds(3))
     let held = try await taking.value
     #expect(servers.holders() == ["first", "first", nil])
     // The first request read the state, and the second one is the renewal.
     #expect(await eventually { servers.machines[2].commands.count == 2 })
-    servers.machines[2].isMute = false
+    servers.machines[2].isHanging = false
     // The renewal that hangs times out, and the next one succeeds.
     for _ in 1...2 {
       // One timer for each server, and one for the expiry of the lock.
-      await clock.hasSleepers(4)
+      await clock.waitForSleepers(4)
       clock.advance(by: .seconds(10))
     }
     #expect(await eventually { servers.holders().last == "first" })
@@ -234,7 +244,9 @@ struct ClusterLockTests {
     #expect(servers.holders() == [nil, "first", "first"])
     await held.release()
     try servers.machines[1].put("", in: "state/lock/highest.new/nothing")
-    let refused = await lockRefusal { _ = try await servers.lock(runIdentity("second")).acquire() }
+    let refused = await expectAcquireError {
+      _ = try await servers.lock(runIdentity("second")).acquire()
+    }
     #expect(refused?.isTaken == false)
     #expect(servers.holders() == [nil, nil, nil])
   }
@@ -251,7 +263,7 @@ struct ClusterLockTests {
   }
 
   @Test("releases all copies if the run is cancelled during acquisition", arguments: 1...6)
-  func givenUp(moment: Int) async throws {
+  func cancelledAcquisition(moment: Int) async throws {
     let servers = try LockServers(3)
     let taking = Task { try await servers.lock(runIdentity("first")).acquire() }
     #expect(

@@ -47,7 +47,7 @@ struct FenceTests {
   }
 
   @Test("fences every change, but no query")
-  func everyDeed() async throws {
+  func everyChange() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     try scratch.write("program\n", to: "artifact")
@@ -55,7 +55,7 @@ struct FenceTests {
     run.artifacts = FixedArtifacts(path: scratch("artifact"))
     run.home = scratch.path
     try machine.put("14 bob on desk\n", in: "state/fence")
-    let deeds: [Instruction] = [
+    let changes: [Instruction] = [
       .run(script: "echo >\(scratch("a"))"),
       .feed(StdinScript("feed", script: "cat >\(scratch("b"))", input: "text")),
       .write(FileWrite(path: scratch("c"), content: "text")),
@@ -66,21 +66,21 @@ struct FenceTests {
       .launch(BackgroundScript("long", script: "echo >\(scratch("e"))", timeout: 5)),
       .reboot(Reboot(timeout: 5)),
     ]
-    for deed in deeds {
-      let error = await #expect(throws: Diagnostic.self) { try await run.perform(deed) }
+    for change in changes {
+      let error = await #expect(throws: Diagnostic.self) { try await run.perform(change) }
       #expect(
         error?.summary == "a newer run (number 14, by bob on desk) has taken over the lock",
-        "\(deed)")
+        "\(change)")
     }
     #expect(scratch.names == ["artifact", "web-1"])
     try await run.perform(.learn(LearnedName("it"), script: "echo it"))
     try await run.perform(.wait(Wait("it is", script: "true", timeout: 5)))
-    let asked = machine.commands.suffix(2)
-    #expect(asked.allSatisfy { $0.effect == .query && !$0.wholeText.contains("helix_fence") })
+    let queries = machine.commands.suffix(2)
+    #expect(queries.allSatisfy { $0.effect == .query && !$0.wholeText.contains("helix_fence") })
   }
 
   @Test("a host that cannot store the run number rejects the command and reports why")
-  func unkept() async throws {
+  func cannotStoreNumber() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     try machine.put("#!/bin/sh\nexit 1\n", in: "bin/flock", mode: "0755")
@@ -105,7 +105,7 @@ struct FenceTests {
   }
 
   @Test("fencing does not affect a script's variables, input and exit status")
-  func untouched() async throws {
+  func noSideEffects() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
     let run = run(machine, 1)
@@ -121,7 +121,7 @@ struct FenceTests {
   }
 
   @Test("a host outside the cluster stores a number for each cluster, and repairs damaged files")
-  func outside() async throws {
+  func nonMemberHost() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-2", in: scratch)
     try machine.put("99 bob on desk\n", in: "state/fence")

@@ -32,14 +32,14 @@ final class LockServers: Sendable {
   }
 
   /// Acquires the lock and waits for the first renewals to finish.
-  func take(_ run: RunIdentity, clock: ManualClock = ManualClock()) async throws -> HeldLock {
+  func acquire(_ run: RunIdentity, clock: ManualClock = ManualClock()) async throws -> HeldLock {
     let held = try await lock(run, clock: clock).acquire()
-    await settle(clock)
+    await waitForRenewals(clock)
     return held
   }
 
   /// Waits until all renewals have finished and the next ones are scheduled.
-  func settle(_ clock: ManualClock) async {
+  func waitForRenewals(_ clock: ManualClock) async {
     var quiet = 0
     for _ in 0..<12_000 where quiet < 5 {
       // One timer for each server, and one for the expiry of the lock.
@@ -47,16 +47,16 @@ final class LockServers: Sendable {
       quiet = isQuiet ? quiet + 1 : 0
       try? await Task.sleep(for: .milliseconds(5))
     }
-    if quiet < 5 { Issue.record("renewals never came to rest") }
+    if quiet < 5 { Issue.record("the renewals did not finish") }
   }
 
   /// Advances the clock by one renewal interval.
   func tick(_ clock: ManualClock) async {
     clock.advance(by: .seconds(10))
-    await settle(clock)
+    await waitForRenewals(clock)
   }
 
-  func pass(_ seconds: Int) throws {
+  func setElapsedTime(_ seconds: Int) throws {
     for machine in machines { try machine.boot("boot-1", uptime: 1000 + seconds) }
   }
 
@@ -70,7 +70,7 @@ final class LockServers: Sendable {
 }
 
 /// Expects `work` to throw an `AcquireError`, and returns the error.
-func lockRefusal(_ work: () async throws -> Void) async -> ClusterLock.AcquireError? {
+func expectAcquireError(_ work: () async throws -> Void) async -> ClusterLock.AcquireError? {
   await #expect(throws: ClusterLock.AcquireError.self) { try await work() }
 }
 

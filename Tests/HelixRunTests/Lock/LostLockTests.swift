@@ -13,11 +13,11 @@ struct LostLockTests {
   func stolen() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
-    let held = try await servers.take(runIdentity("first"), clock: clock)
+    let held = try await servers.acquire(runIdentity("first"), clock: clock)
     let stop = StopRequest()
     await held.onLoss { stop.request() }
-    try servers.pass(61)
-    let second = try await servers.take(runIdentity("second", user: "bob"))
+    try servers.setElapsedTime(61)
+    let second = try await servers.acquire(runIdentity("second", user: "bob"))
     #expect(!stop.isRequested)
     await servers.tick(clock)
     #expect(stop.isRequested)
@@ -33,20 +33,20 @@ struct LostLockTests {
   func slept() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
-    let held = try await servers.take(runIdentity("first"), clock: clock)
+    let held = try await servers.acquire(runIdentity("first"), clock: clock)
     let stop = StopRequest()
     await held.onLoss { stop.request() }
-    for machine in servers.machines { machine.isCut = true }
+    for machine in servers.machines { machine.isDisconnected = true }
     clock.advance(by: .seconds(70))
     #expect(await eventually { stop.isRequested })
     #expect(
       await held.loss?.reason?.hasPrefix("this machine or the process was suspended for 70 s")
         == true)
-    for machine in servers.machines { machine.isCut = false }
+    for machine in servers.machines { machine.isDisconnected = false }
     await held.recheck(after: [])
     #expect(await held.loss?.reason?.hasPrefix("this machine or the process was suspended") == true)
-    try servers.pass(100)
-    _ = try await servers.take(runIdentity("second", user: "bob"))
+    try servers.setElapsedTime(100)
+    _ = try await servers.acquire(runIdentity("second", user: "bob"))
     await held.recheck(after: [])
     #expect(await held.loss?.reason?.hasPrefix("bob on laptop (apply") == true)
   }
@@ -55,13 +55,13 @@ struct LostLockTests {
   func unreachable() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
-    let held = try await servers.take(runIdentity("first"), clock: clock)
+    let held = try await servers.acquire(runIdentity("first"), clock: clock)
     let stop = StopRequest()
     await held.onLoss { stop.request() }
-    servers.machines[0].isCut = true
+    servers.machines[0].isDisconnected = true
     for _ in 1...8 { await servers.tick(clock) }
     #expect(await held.loss == nil)
-    servers.machines[1].isCut = true
+    servers.machines[1].isDisconnected = true
     for _ in 1...5 { await servers.tick(clock) }
     #expect(await held.loss == nil)
     // The loss is detected at the expiry time, before the next renewal.
@@ -74,21 +74,21 @@ struct LostLockTests {
   }
 
   @Test("a released lock is not released again")
-  func givenBackOnce() async throws {
+  func releasedOnce() async throws {
     let servers = try LockServers(3)
-    let held = try await servers.take(runIdentity("first"))
+    let held = try await servers.acquire(runIdentity("first"))
     await held.release()
     #expect(servers.holders() == [nil, nil, nil])
-    let asked = servers.machines.map(\.commands.count)
+    let commandCounts = servers.machines.map(\.commands.count)
     await held.release()
-    #expect(servers.machines.map(\.commands.count) == asked)
+    #expect(servers.machines.map(\.commands.count) == commandCounts)
   }
 
   @Test("detects a manually removed lock, and fences off its run number")
   func unlocked() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
-    let held = try await servers.take(runIdentity("first"), clock: clock)
+    let held = try await servers.acquire(runIdentity("first"), clock: clock)
     try await unlock(servers)
     #expect(servers.machines[0].text(of: "state/fence") == "9 bob on laptop, who unlocked\n")
     await servers.tick(clock)
@@ -111,7 +111,7 @@ struct LostLockTests {
   @Test("detects the loss immediately when a fence rejects a command")
   func refused() async throws {
     let servers = try LockServers(3)
-    let held = try await servers.take(runIdentity("first"))
+    let held = try await servers.acquire(runIdentity("first"))
     try await unlock(servers)
     var failure = Diagnostic("it failed")
     await held.recheck(after: [failure])
@@ -124,7 +124,7 @@ struct LostLockTests {
   @Test("does not remove the lock if its holder has changed")
   func changed() async throws {
     let servers = try LockServers(1)
-    _ = try await servers.take(runIdentity("first"))
+    _ = try await servers.acquire(runIdentity("first"))
     let script = LockScripts.remove(holder: "other", number: 9, by: runIdentity("unlock"))
     let output = try await servers.machines[0].run(
       .script(ShellScript(script, .stopsOnFailure), .change, become: .root, timeout: .seconds(10)))

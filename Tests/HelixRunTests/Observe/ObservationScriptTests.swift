@@ -15,7 +15,7 @@ private let shells = ["dash", "bash", "bash --posix", "busybox sh"].filter { lin
 struct ObservationScriptTests {
   private let key = SecretValue("it's the key")
 
-  private func ask(
+  private func gatherFacts(
     _ commands: [String], in shell: String, limit: Int = 1024 * 1024, noise: String = ""
   ) async throws -> [FactAnswer?] {
     let requests = commands.enumerated().map { number, command in
@@ -62,7 +62,7 @@ struct ObservationScriptTests {
 
   @Test("preserves each fact's output byte for byte", arguments: shells)
   func exact(shell: String) async throws {
-    let answers = try await ask(
+    let answers = try await gatherFacts(
       [
         "printf 'no newline'", "printf 'two\\n\\n'", "true", "printf '\\nfirst is empty'", "exit 3",
       ],
@@ -89,11 +89,11 @@ struct ObservationScriptTests {
   @Test("output of the login shell is ignored, with or without a newline", arguments: shells)
   func noise(shell: String) async throws {
     let motd = "Welcome\\nn0nce of anything\\n\\nlast login: yesterday"
-    #expect(try await ask(["echo so"], in: shell, noise: motd).first??.output == "so\n")
+    #expect(try await gatherFacts(["echo so"], in: shell, noise: motd).first??.output == "so\n")
   }
 
   @Test("a start-up file that reads the script's first line is detected", arguments: shells)
-  func swallowed(shell: String) async throws {
+  func firstLineConsumed(shell: String) async throws {
     let script = ObservationScript(
       [FactRequest(id: FactID("a"), command: "echo a")], nonce: "n0nce")
     let output = try await LocalHost.shell.run(
@@ -106,7 +106,7 @@ struct ObservationScriptTests {
   @Test("preserves output that resembles a frame marker", arguments: shells)
   func lookalike(shell: String) async throws {
     let text = "guess end 0 0\nguess begin 1\nguess done\n"
-    let answers = try await ask(["printf '\(text)'", "echo two"], in: shell)
+    let answers = try await gatherFacts(["printf '\(text)'", "echo two"], in: shell)
     #expect(answers.map { $0?.output } == [text, "two\n"])
   }
 
@@ -116,7 +116,7 @@ struct ObservationScriptTests {
       "echo 'unclosed", "if then fi", "cat; echo read nothing", "echo hidden >&2; kill -9 0x",
       "no-such-program-here", "set -e; false; echo not reached", "echo well",
     ]
-    let answers = try await ask(commands, in: shell)
+    let answers = try await gatherFacts(commands, in: shell)
     #expect(answers.allSatisfy { $0 != nil })
     #expect(answers[0]?.status != 0)
     #expect(answers[1]?.status != 0)
@@ -131,7 +131,7 @@ struct ObservationScriptTests {
   func endless(shell: String) async throws {
     for endless in ["while :; do echo more; done", "yes"] {
       let error = await #expect(throws: Diagnostic.self) {
-        try await ask(["echo well", endless, "echo late"], in: shell, limit: 64 * 1024)
+        try await gatherFacts(["echo well", endless, "echo late"], in: shell, limit: 64 * 1024)
       }
       #expect(error?.summary == "the facts from the host exceed the limit of 64 KiB")
       #expect(error?.reason == "the limit was reached while reading the fact fact-1")
@@ -140,23 +140,25 @@ struct ObservationScriptTests {
 
   @Test("computes the same fingerprint as the controller", arguments: shells)
   func fingerprint(shell: String) async throws {
-    let answers = try await ask(["printf value | helix_fingerprint"], in: shell)
+    let answers = try await gatherFacts(["printf value | helix_fingerprint"], in: shell)
     // printf "%s:%s" "$key" "$(printf "%s:value" "$key" | sha256sum | cut -c1-64)" | sha256sum
-    let agreed = "828a68fb1dc65c22c554868d75b1a8c61c39bd39ee6343355802ed906ef9dd1e"
-    #expect(answers[0] == FactAnswer(status: 0, output: agreed + "\n"))
+    let expected = "828a68fb1dc65c22c554868d75b1a8c61c39bd39ee6343355802ed906ef9dd1e"
+    #expect(answers[0] == FactAnswer(status: 0, output: expected + "\n"))
   }
 
   @Test("keeps the fingerprint key out of the environment and argv", arguments: shells)
   func hiddenKey(shell: String) async throws {
-    let look = "env; cat /proc/self/environ /proc/$$/environ /proc/$$/cmdline | tr '\\0' '\\n'"
-    let answers = try await ask([look, "echo ${#HELIX_KEY}"], in: "HELIX_KEY=old \(shell)")
+    let dumpEnvironment =
+      "env; cat /proc/self/environ /proc/$$/environ /proc/$$/cmdline | tr '\\0' '\\n'"
+    let answers = try await gatherFacts(
+      [dumpEnvironment, "echo ${#HELIX_KEY}"], in: "HELIX_KEY=old \(shell)")
     #expect(answers[0]?.output.contains("LC_ALL=C") == true)
     #expect(answers[0]?.output.contains("the key") == false)
     #expect(answers[1]?.output == "12\n")
   }
 
   @Test("rejects truncated output", arguments: [0.2, 0.6, 0.99])
-  func cut(share: Double) throws {
+  func truncated(share: Double) throws {
     let script = ObservationScript(
       ["a", "b"].map { FactRequest(id: FactID($0), command: $0) }, nonce: "n0nce")
     let whole =

@@ -17,12 +17,12 @@ struct ObserverTests {
         hosts: hosts.filter { $0 != .controller }.map { host($0) },
         remote: ScriptedProvider(shells), local: local),
       key: SecretValue("secret-key"), clock: ManualClock(), events: log)
-    let question = [
+    let requests = [
       FactRequest(id: FactID("one"), command: "echo 1"),
       FactRequest(id: FactID("two"), command: "echo 2; exit 4"),
     ]
     return try await observer.observe(
-      Dictionary(uniqueKeysWithValues: hosts.map { ($0, question) }))
+      Dictionary(uniqueKeysWithValues: hosts.map { ($0, requests) }))
   }
 
   @Test("gathers all facts of a host in one round trip")
@@ -45,12 +45,12 @@ struct ObserverTests {
   }
 
   @Test("reports an unreachable host and still queries the others")
-  func silent() async throws {
+  func unreachableHost() async throws {
     let observation = try await observe(["web-1", "web-2"], shells: [SpyShell("web-1")])
     #expect(observation.unreachableReason(of: "web-1") == nil)
-    let silence = observation.unreachableReason(of: "web-2")
-    #expect(silence?.summary == "cannot connect to web-2")
-    #expect(silence?.place == .host("web-2", address: "10.0.0.7"))
+    let diagnostic = observation.unreachableReason(of: "web-2")
+    #expect(diagnostic?.summary == "cannot connect to web-2")
+    #expect(diagnostic?.place == .host("web-2", address: "10.0.0.7"))
     #expect(log.events.count == 4)
   }
 
@@ -58,7 +58,7 @@ struct ObserverTests {
   func keyOfOtherUser(takesFingerprint: Bool) async throws {
     let shell = SpyShell(
       "web-1",
-      spoil: { command in
+      modifyCommand: { command in
         var command = command
         command.become = .never
         return command
@@ -75,7 +75,7 @@ struct ObserverTests {
   }
 
   @Test("a shell that echoes its script does not reveal the key")
-  func keyInComplaint() async throws {
+  func keyInErrorOutput() async throws {
     let shell = ScriptedShell(
       "web-1",
       [
@@ -85,15 +85,15 @@ struct ObserverTests {
         )
       ])
     let observation = try await observe(["web-1"], shells: [shell])
-    let silence = try #require(observation.unreachableReason(of: "web-1"))
-    #expect("\(silence)".contains("HELIX_KEY"))
-    #expect(!"\(silence)".contains("secret-key"))
+    let diagnostic = try #require(observation.unreachableReason(of: "web-1"))
+    #expect("\(diagnostic)".contains("HELIX_KEY"))
+    #expect(!"\(diagnostic)".contains("secret-key"))
     #expect(!"\(log.events)".contains("secret-key"))
   }
 
   @Test("queries all hosts concurrently", .timeLimit(.minutes(1)))
   func allAtOnce() async throws {
-    let meeting = Barrier(of: 25)
+    let barrier = Barrier(of: 25)
     let hosts = (1...25).map { HostName("web-\($0)") }
     let shells = hosts.map { name in
       ScriptedShell(
@@ -102,7 +102,7 @@ struct ObserverTests {
           (
             "sh -s",
             { _ in
-              await meeting.join()
+              await barrier.join()
               return CommandOutput(status: 0)
             }
           )
@@ -127,7 +127,7 @@ struct ObserverTests {
         )
       ])
     let task = Task { try await observe(["web-1"], shells: [shell]) }
-    await clock.hasSleepers(1)
+    await clock.waitForSleepers(1)
     task.cancel()
     await #expect(throws: CancellationError.self) { try await task.value }
     #expect(log.events.count == 1)

@@ -53,12 +53,12 @@ final class ClusterHistoryTests {
   func merged() async throws {
     let user = "bob'\n$(exit 1) \\n %s"
     await store("1", phase())
-    servers[0].isCut = true
+    servers[0].isDisconnected = true
     await store("1", phase() + phase())
-    (servers[0].isCut, servers[1].isCut) = (false, true)
+    (servers[0].isDisconnected, servers[1].isDisconnected) = (false, true)
     await store("2", phase(user: user))
     #expect(await history.read().problems.map(\.severity) == [.warning])
-    servers[1].isCut = false
+    servers[1].isDisconnected = false
     let runs = try #require(await history.read().runs)
     #expect(runs.map(\.start?.user) == ["alice", user])
     #expect(runs.map(\.start?.overview?.changeCount) == [80, 40])
@@ -73,9 +73,9 @@ final class ClusterHistoryTests {
     ]
     await store("1", events)
     #expect(await history.read().runs?.map(\.end) == [nil])
-    servers[unreachable].isCut = true
+    servers[unreachable].isDisconnected = true
     await store("1", events + [.runEnded(.init(verdict: .failed, steps: [:], seconds: 0))])
-    servers[unreachable].isCut = false
+    servers[unreachable].isDisconnected = false
     #expect(await history.read().runs?.map(\.end?.verdict) == [.failed])
   }
 
@@ -101,7 +101,7 @@ final class ClusterHistoryTests {
   @Test("distinguishes an empty history from unreachable servers")
   func unreachable() async {
     #expect(await history.read().runs == [])
-    for server in servers { server.isCut = true }
+    for server in servers { server.isDisconnected = true }
     let reading = await history.read()
     #expect(reading.runs == nil && reading.problems.map(\.severity) == [.error, .error])
   }
@@ -117,9 +117,9 @@ final class ClusterHistoryTests {
       phase(hosts: (1...2000).map { "worker-\($0)" }, detail: String(repeating: "é", count: 999))
         + [.stepEnded(.init(step: step, outcome: .failed(why), seconds: 1))])
     let lines = try #require(servers[0].text(of: "state/history")).split(separator: "\n")
-    #expect(lines.count == ClusterHistory.mostRuns)
+    #expect(lines.count == ClusterHistory.maxRuns)
     #expect(
-      lines.allSatisfy { $0.utf8.count <= ClusterHistory.mostBytes + 2 && !$0.contains("hunter") })
+      lines.allSatisfy { $0.utf8.count <= ClusterHistory.maxBytes + 2 && !$0.contains("hunter") })
     var status = stat()
     stat("\(servers[0].folder)/state/history", &status)
     #expect(status.st_mode & 0o777 == 0o600)
@@ -138,9 +138,9 @@ final class ClusterHistoryTests {
 
   @Test("does not wait for a server that hangs", .timeLimit(.minutes(5)))
   func hanging() async {
-    for server in servers { server.isMute = true }
+    for server in servers { server.isHanging = true }
     let advancing = Task { [clock] in
-      await clock.hasSleepers(1)
+      await clock.waitForSleepers(1)
       clock.advance(by: .seconds(3))
     }
     await store("1", phase())

@@ -59,7 +59,7 @@ struct RunRecordTests {
   }
 
   @Test("writes flat JSON lines with a version and time, readable only by the owner")
-  func shape() async throws {
+  func lineFormat() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch("state"), clock: ManualClock())
     await record.report(
@@ -100,7 +100,7 @@ struct RunRecordTests {
   }
 
   @Test("an incomplete last line is ignored, an invalid one in the middle is an error")
-  func cut() async throws {
+  func truncated() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch("state"), clock: ManualClock())
     for event in Self.everyEvent.prefix(3) { await record.report(event) }
@@ -117,14 +117,14 @@ struct RunRecordTests {
   }
 
   @Test("old records stay readable")
-  func kept() throws {
+  func oldFormat() throws {
     let reading = try RunHistory.read(fixture("record-v1.jsonl"))
     #expect(reading.lines.count == 9)
     #expect(reading.isComplete)
     guard case .stepEnded(let failed) = reading.lines[6].event,
       case .failed(let diagnostic) = failed.outcome
     else {
-      Issue.record("the seventh line is the end of a step that failed")
+      Issue.record("expected line 7 to report a failed step")
       return
     }
     #expect(diagnostic.place == .host("master-1", address: "10.77.0.11"))

@@ -10,9 +10,9 @@ struct SimulationTests {
   @Test(
     "etcd keeps quorum, every run terminates, and no step runs twice or too early",
     arguments: 0..<tries(20))
-  func laws(hundred: Int) {
+  func invariants(batch: Int) {
     for number in 0..<1000 {
-      let seed = UInt64(hundred * 1000 + number)
+      let seed = UInt64(batch * 1000 + number)
       var random = SplitMix64(seed: seed)
       let setup = RandomSetup.make(&random)
       var simulation = Simulation(
@@ -28,10 +28,10 @@ struct SimulationTests {
   @Test(
     "without faults, an accepted plan never fails for lack of quorum",
     arguments: 0..<tries(5))
-  func votesAreThere(hundred: Int) throws {
+  func acceptedPlansKeepQuorum(batch: Int) throws {
     var (passed, refused) = (0, 0)
     for number in 0..<1000 {
-      let seed = UInt64(hundred * 1000 + number)
+      let seed = UInt64(batch * 1000 + number)
       var random = SplitMix64(seed: seed)
       let setup = RandomSetup.make(&random, patience: 600)
       // Skip clusters without quorum, where the health of the members is unknown.
@@ -49,7 +49,7 @@ struct SimulationTests {
         $0.outcome != .done || !refusals.contains($0.step.id)
       }
       guard result.violations.isEmpty, isDone || !refusals.isEmpty,
-        isRefused || !setup.isStrict
+        isRefused || !setup.hasOnlyHardDependencies
       else {
         let ends = result.ends.map { "\($0.step.id) \($0.outcome.name)" }.joined(separator: ", ")
         Issue.record("seed \(seed), refused \(refusals.sorted()): \(ends)")
@@ -61,15 +61,15 @@ struct SimulationTests {
 
   @Test("the same seed gives the same run", arguments: 0..<50)
   func sameSeed(seed: UInt64) {
-    let tell = {
+    let simulate = {
       var random = SplitMix64(seed: seed)
       let setup = RandomSetup.make(&random)
       var simulation = Simulation(setup, parallelism: 4, seed: seed, isTracing: true)
       return (setup.graph.steps.isEmpty, simulation.run().story)
     }
-    let (hasNothingToDo, story) = tell()
-    #expect(hasNothingToDo || !story.isEmpty)
-    #expect(tell().1 == story)
+    let (hasNothingToDo, trace) = simulate()
+    #expect(hasNothingToDo || !trace.isEmpty)
+    #expect(simulate().1 == trace)
   }
 
   @Test("restarts no further servers after a step leaves a member down")
@@ -96,7 +96,7 @@ struct SimulationTests {
 
 extension SimulationSetup {
   /// Whether no step uses `follows`; otherwise a step could run after a refused step and recover a member.
-  fileprivate var isStrict: Bool {
+  fileprivate var hasOnlyHardDependencies: Bool {
     graph.steps.allSatisfy { $0.follows.isEmpty }
   }
 }

@@ -19,7 +19,7 @@ final class EagerClock: RunClock {
 }
 
 /// A clock that skips sleeps of up to ten seconds and blocks on longer ones, so that timeouts never fire.
-final class PausingClock: RunClock {
+final class NoTimeoutClock: RunClock {
   private let time = Mutex(Duration.zero)
 
   var now: Duration { time.withLock { $0 } }
@@ -92,7 +92,7 @@ final class ManualClock: RunClock {
   var sleeperCount: Int { state.withLock { $0.sleepers.count } }
 
   /// Waits until at least `count` tasks are sleeping.
-  func hasSleepers(_ count: Int) async {
+  func waitForSleepers(_ count: Int) async {
     #expect(await eventually { self.state.withLock { $0.sleepers.count } >= count })
   }
 }

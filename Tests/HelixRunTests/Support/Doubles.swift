@@ -71,14 +71,14 @@ final class EventLog: EventSink {
   func report(_ event: Event) async { received.withLock { $0.append(event) } }
 
   /// The outcomes of the steps, in order of completion.
-  var endings: [(step: String, word: String)] {
+  var stepOutcomes: [(step: String, word: String)] {
     events.compactMap { event in
       guard case .stepEnded(let ended) = event else { return nil }
       return (ended.step.description, ended.outcome.name)
     }
   }
 
-  var begun: [String] {
+  var startedSteps: [String] {
     events.compactMap { event in
       guard case .stepStarted(let started) = event else { return nil }
       return started.step.description
@@ -95,17 +95,17 @@ final class EventLog: EventSink {
 
 /// Measures the peak number of concurrent tasks.
 final class ConcurrencyCounter: Sendable {
-  private let state = Mutex((now: 0, most: 0))
+  private let state = Mutex((now: 0, peak: 0))
 
-  var most: Int { state.withLock { $0.most } }
+  var peak: Int { state.withLock { $0.peak } }
 
   /// Counts the caller as active, and yields repeatedly so that other tasks can overlap with it.
-  func stay() async {
+  func simulateWork() async {
     state.withLock { state in
       state.now += 1
-      state.most = max(state.most, state.now)
+      state.peak = max(state.peak, state.now)
     }
-    for _ in 0..<(most > 1 ? 20 : 2000) { await Task.yield() }
+    for _ in 0..<(peak > 1 ? 20 : 2000) { await Task.yield() }
     state.withLock { $0.now -= 1 }
   }
 }

@@ -11,13 +11,15 @@ final class FakeHost: Shell {
   let host: HostName
   let folder: String
   private let state = Mutex(
-    (isCut: false, isMute: false, deniesAccess: false, busy: 0, requests: [Command]()))
+    (isDisconnected: false, isHanging: false, deniesAccess: false, busy: 0, requests: [Command]()))
 
   /// Creates a host with an uptime of 1000 seconds.
   init(_ host: HostName, in scratch: borrowing ScratchFolder) throws {
     self.host = host
     folder = scratch(host.rawValue)
-    guard mkdir(folder, 0o700) == 0 else { throw Diagnostic("no folder for \(host)") }
+    guard mkdir(folder, 0o700) == 0 else {
+      throw Diagnostic("cannot create the directory for \(host)")
+    }
     try boot("boot-1", uptime: 1000)
   }
 
@@ -44,9 +46,9 @@ final class FakeHost: Shell {
   var isBusy: Bool { state.withLock { $0.busy > 0 } }
 
   /// Whether commands fail with a connection error.
-  var isCut: Bool {
-    get { state.withLock { $0.isCut } }
-    set { state.withLock { $0.isCut = newValue } }
+  var isDisconnected: Bool {
+    get { state.withLock { $0.isDisconnected } }
+    set { state.withLock { $0.isDisconnected = newValue } }
   }
 
   /// Whether sudo refuses the password.
@@ -56,9 +58,9 @@ final class FakeHost: Shell {
   }
 
   /// Whether commands hang without a response.
-  var isMute: Bool {
-    get { state.withLock { $0.isMute } }
-    set { state.withLock { $0.isMute = newValue } }
+  var isHanging: Bool {
+    get { state.withLock { $0.isHanging } }
+    set { state.withLock { $0.isHanging = newValue } }
   }
 
   func run(_ command: Command) async throws -> CommandOutput {
@@ -67,24 +69,24 @@ final class FakeHost: Shell {
       state.busy += 1
     }
     defer { state.withLock { $0.busy -= 1 } }
-    if isMute { try await Task.sleep(for: .seconds(3600)) }
-    if isCut { throw Diagnostic("cannot connect to \(host)") }
+    if isHanging { try await Task.sleep(for: .seconds(3600)) }
+    if isDisconnected { throw Diagnostic("cannot connect to \(host)") }
     if deniesAccess {
       let sudo = PrivilegeEscalation(method: .sudo, user: "root", password: nil)
       throw BecomeProblem.passwordRefused.diagnostic(sudo, user: "ops")
     }
-    var here = command
-    here.line = moved(command.line)
+    var local = command
+    local.line = relocatePaths(command.line)
     if case .text(let text) = command.input {
-      here.input = .text("PATH=\(folder)/bin:$PATH\n\(moved(text))")
+      local.input = .text("PATH=\(folder)/bin:$PATH\n\(relocatePaths(text))")
     }
-    let output = try await LocalHost.shell.run(here)
+    let output = try await LocalHost.shell.run(local)
     // A disconnect during the command loses the response, although the command took effect.
-    if isCut { throw Diagnostic("the connection to \(host) was lost") }
+    if isDisconnected { throw Diagnostic("the connection to \(host) was lost") }
     return output
   }
 
-  private func moved(_ text: String) -> String {
+  private func relocatePaths(_ text: String) -> String {
     text.replacing("/var/lib/helix-infra", with: "\(folder)/state")
       .replacing("/proc/uptime", with: "\(folder)/uptime")
       .replacing("/proc/sys/kernel/random/boot_id", with: "\(folder)/boot_id")

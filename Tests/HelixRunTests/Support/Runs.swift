@@ -71,7 +71,7 @@ func failure(_ summary: RunSummary, _ name: String) -> Diagnostic? {
 }
 
 /// Returns a handler that yields the outputs in order and repeats the last; nil simulates a lost connection.
-func inTurn(_ outputs: [CommandOutput?]) -> ScriptedShell.Answer {
+func respondInOrder(_ outputs: [CommandOutput?]) -> ScriptedShell.Answer {
   let rest = Mutex(outputs)
   return { _ in
     let next = rest.withLock { $0.count > 1 ? $0.removeFirst() : $0.first ?? nil }

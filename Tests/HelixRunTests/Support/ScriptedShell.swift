@@ -54,33 +54,33 @@ extension Command {
 /// Records commands and transfers, optionally modifies them, and forwards them to the local shell.
 final class SpyShell: Shell {
   let host: HostName
-  private let spoil: @Sendable (Command) -> Command
-  private let misdirect: @Sendable (FileTransfer) -> FileTransfer
+  private let modifyCommand: @Sendable (Command) -> Command
+  private let modifyTransfer: @Sendable (FileTransfer) -> FileTransfer
   private let received = Mutex<[Command]>([])
-  private let carried = Mutex<[FileTransfer]>([])
+  private let receivedTransfers = Mutex<[FileTransfer]>([])
 
   init(
-    _ host: HostName = "web-1", spoil: @escaping @Sendable (Command) -> Command = { $0 },
-    misdirect: @escaping @Sendable (FileTransfer) -> FileTransfer = { $0 }
+    _ host: HostName = "web-1", modifyCommand: @escaping @Sendable (Command) -> Command = { $0 },
+    modifyTransfer: @escaping @Sendable (FileTransfer) -> FileTransfer = { $0 }
   ) {
     self.host = host
-    self.spoil = spoil
-    self.misdirect = misdirect
+    self.modifyCommand = modifyCommand
+    self.modifyTransfer = modifyTransfer
   }
 
   var commands: [Command] { received.withLock { $0 } }
 
   func run(_ command: Command) async throws -> CommandOutput {
     received.withLock { $0.append(command) }
-    return try await LocalHost.shell.run(spoil(command))
+    return try await LocalHost.shell.run(modifyCommand(command))
   }
 
   /// The transfers received, in order.
-  var transfers: [FileTransfer] { carried.withLock { $0 } }
+  var transfers: [FileTransfer] { receivedTransfers.withLock { $0 } }
 
   func send(_ transfer: FileTransfer) async throws {
-    carried.withLock { $0.append(transfer) }
-    try await LocalHost.shell.send(misdirect(transfer))
+    receivedTransfers.withLock { $0.append(transfer) }
+    try await LocalHost.shell.send(modifyTransfer(transfer))
   }
 
   func close() async {}

@@ -6,17 +6,17 @@ import Testing
 
 @testable import HelixRun
 
-private let fine: ScriptedShell.Answer = { _ in CommandOutput(status: 0) }
+private let succeeds: ScriptedShell.Answer = { _ in CommandOutput(status: 0) }
 
 @Suite("quorum checks before steps")
-struct VoteTests {
+struct QuorumSchedulingTests {
   /// Returns servers that consistently report the members in `down` as unhealthy.
   private func servers(
     _ count: Int, down: @escaping @Sendable () -> Set<Int> = { [] },
     _ rules: [(String, ScriptedShell.Answer)] = []
   ) -> [ScriptedShell] {
     (1...count).map { number in
-      let word: ScriptedShell.Answer = { _ in
+      let status: ScriptedShell.Answer = { _ in
         let down = down()
         let voters = (1...count).map { "voter m\($0) \(down.contains($0) ? "Unknown" : "True")" }
         let own = down.contains(number) ? ["etcd unhealthy"] : ["etcd healthy", "ready", "voters"]
@@ -24,7 +24,7 @@ struct VoteTests {
         return CommandOutput(status: 0, output: lines.joined(separator: "\n") + "\n")
       }
       return ScriptedShell(
-        HostName("m\(number)"), [("count-votes", word)] + rules + [("do-", fine)])
+        HostName("m\(number)"), [("count-votes", status)] + rules + [("do-", succeeds)])
     }
   }
 
@@ -59,30 +59,30 @@ struct VoteTests {
   @Test("restarts at most two of five servers at once", .timeLimit(.minutes(5)))
   func twoOfFive() async throws {
     let gauge = ConcurrencyCounter()
-    let meeting = Barrier(of: 2)
+    let barrier = Barrier(of: 2)
     let first: ScriptedShell.Answer = { _ in
-      await meeting.join()
-      await gauge.stay()
+      await barrier.join()
+      await gauge.simulateWork()
       return CommandOutput(status: 0)
     }
-    let staying: ScriptedShell.Answer = { _ in
-      await gauge.stay()
+    let working: ScriptedShell.Answer = { _ in
+      await gauge.simulateWork()
       return CommandOutput(status: 0)
     }
-    let shells = servers(5, [("do-m1;", first), ("do-m2;", first), ("do-", staying)])
-    let run = TestRun(shells: shells, clock: PausingClock())
+    let shells = servers(5, [("do-m1;", first), ("do-m2;", first), ("do-", working)])
+    let run = TestRun(shells: shells, clock: NoTimeoutClock())
     let summary = try await apply(run, (1...5).map(restart), quorum(5))
     #expect(summary.verdict == .done)
-    #expect(gauge.most <= 2)
+    #expect(gauge.peak <= 2)
     #expect(waits(run).contains("m3: \"restart m1\" must finish first"))
   }
 
   @Test(
     "events report the members that are healthy, and those that a step can stop",
     arguments: [(0, 3), (BackgroundScript.rolledBackStatus, 3), (1, 2)])
-  func census(status: Int, healthyAfterwards: Int) async throws {
+  func memberCounts(status: Int, healthyAfterwards: Int) async throws {
     let shells = servers(3, [("do-m1;", { _ in CommandOutput(status: status) })])
-    let run = TestRun(shells: shells, clock: PausingClock())
+    let run = TestRun(shells: shells, clock: NoTimeoutClock())
     _ = try await apply(run, [restart(1)], quorum(3))
     let voters = run.log.events.compactMap { event -> Event.Voters? in
       switch event {
@@ -99,20 +99,20 @@ struct VoteTests {
   }
 
   @Test("treats a server as unavailable if its step finishes during the quorum check")
-  func endedDuringCount() {
+  func finishedDuringCheck() {
     let claim = { (number: Int) in
       QuorumTracker.Claim(.voter(HostName("m\(number)")), subject: HostName("m\(number)"))
     }
     var scheduler = QuorumScheduler(quorum(5))
     scheduler.grant(claim(1), to: 1)
-    guard case .counts = scheduler.ask(for: claim(2), at: 2, now: .zero) else {
-      Issue.record("nobody was asked")
+    guard case .startCheck = scheduler.request(for: claim(2), at: 2, now: .zero) else {
+      Issue.record("no quorum check was started")
       return
     }
     scheduler.release(1, .done)
     let voters = Dictionary(uniqueKeysWithValues: (1...5).map { ("m\($0)", true) })
     let healthy = EtcdStatus(etcd: .healthy, isLearner: false, isReady: true, voters: voters)
-    scheduler.take(
+    scheduler.record(
       Dictionary(uniqueKeysWithValues: (1...5).map { (HostName("m\($0)"), healthy) }), at: .zero)
     let verdicts = [2, 3].map { number in
       let verdict = scheduler.decide(claim(number), at: number, now: .zero, isIdle: false)
@@ -125,16 +125,16 @@ struct VoteTests {
 
   @Test("a step reports why it waits for a server to recover, while other steps continue")
   func waitsUntilBack() async throws {
-    let asked = Atomic(0)
+    let queryCount = Atomic(0)
     let shells = servers(
-      3, down: { asked.add(1, ordering: .relaxed).newValue > 6 ? [] : [2] },
-      [("do-other;", fine)])
-    let run = TestRun(shells: shells, clock: PausingClock(), parallelism: 1)
+      3, down: { queryCount.add(1, ordering: .relaxed).newValue > 6 ? [] : [2] },
+      [("do-other;", succeeds)])
+    let run = TestRun(shells: shells, clock: NoTimeoutClock(), parallelism: 1)
     let other = Step(
       id("other"), title: "other", host: "m3", instructions: [.run(script: "do-other;")])
     let summary = try await apply(run, [restart(1), other], quorum(3))
     #expect(summary.verdict == .done)
-    #expect(run.log.begun == [id("other"), id("m1")].map(\.description))
+    #expect(run.log.startedSteps == [id("other"), id("m1")].map(\.description))
     #expect(
       waits(run).first
         == "m1: 2 of 3 etcd members are healthy (not healthy: m2); stopping m1 would leave 1, but quorum requires 2"
@@ -142,19 +142,19 @@ struct VoteTests {
   }
 
   @Test("a step that waited too long fails with the reason, and its dependents are skipped")
-  func patience() async throws {
-    let run = TestRun(shells: servers(3, down: { [2] }), clock: PausingClock())
+  func quorumTimeout() async throws {
+    let run = TestRun(shells: servers(3, down: { [2] }), clock: NoTimeoutClock())
     var next = step("next", after: ["m1"])
     next.host = "m3"
     let summary = try await apply(run, [restart(1), next], quorum(3, patience: 20))
-    let told = failure(summary, "m1")
+    let diagnostic = failure(summary, "m1")
     #expect(
-      told?.summary
+      diagnostic?.summary
         == "step \"restart m1\" was not started: it could cost etcd its quorum (waited 20 s)"
     )
-    #expect(told?.reason?.contains("quorum requires 2") == true)
+    #expect(diagnostic?.reason?.contains("quorum requires 2") == true)
     #expect(summary.ends.map(\.outcome.name) == ["failed", "skipped"])
-    #expect(run.log.begun.isEmpty)
+    #expect(run.log.startedSteps.isEmpty)
   }
 
   @Test("after one Ctrl-C a step that waits for quorum is not started, and the run ends at once")
@@ -169,8 +169,8 @@ struct VoteTests {
   }
 
   @Test("an unreachable server counts as unhealthy")
-  func silentServer() async throws {
-    let run = TestRun(shells: Array(servers(3).prefix(2)), clock: PausingClock())
+  func unreachableServer() async throws {
+    let run = TestRun(shells: Array(servers(3).prefix(2)), clock: NoTimeoutClock())
     let summary = try await apply(run, [restart(1)], quorum(3, patience: 10))
     #expect(failure(summary, "m1")?.reason?.contains("not healthy: m3") == true)
   }
@@ -187,9 +187,9 @@ struct VoteTests {
     }
   }
 
-  private func failing(for looks: Int, clock: any RunClock = PausingClock()) -> FailingRestart {
+  private func failing(for queries: Int, clock: any RunClock = NoTimeoutClock()) -> FailingRestart {
     let hasFailed = Atomic(false)
-    let looked = Atomic(0)
+    let queryCount = Atomic(0)
     let fails: ScriptedShell.Answer = { _ in
       hasFailed.store(true, ordering: .relaxed)
       return CommandOutput(status: 7)
@@ -198,8 +198,8 @@ struct VoteTests {
       3,
       down: {
         guard hasFailed.load(ordering: .relaxed) else { return [] }
-        return looked.add(1, ordering: .relaxed).newValue > looks ? [] : [3]
-      }, [("undo-m1;", fine), ("do-m1;", fails)])
+        return queryCount.add(1, ordering: .relaxed).newValue > queries ? [] : [3]
+      }, [("undo-m1;", succeeds), ("do-m1;", fails)])
     var step = restart(1)
     step.undo = [.run(script: "undo-m1;")]
     return FailingRestart(
@@ -220,32 +220,32 @@ struct VoteTests {
   }
 
   @Test("skips a rollback that could lose quorum, and reports why")
-  func undoneNever() async throws {
+  func rollbackWithoutQuorum() async throws {
     let failing = failing(for: .max)
     let summary = try await apply(failing.run, [failing.step], quorum(3, patience: 20))
-    let told = failure(summary, "m1")
+    let diagnostic = failure(summary, "m1")
     let why = "the step was not rolled back because etcd could lose quorum: "
-    #expect(told?.reason?.hasPrefix(why) == true)
-    #expect(told?.remedy == "recover the unhealthy servers, then run apply again")
+    #expect(diagnostic?.reason?.hasPrefix(why) == true)
+    #expect(diagnostic?.remedy == "recover the unhealthy servers, then run apply again")
     #expect(failing.commands.count == 1)
   }
 
   @Test(
     "skips and reports pending rollbacks after a second Ctrl-C or cancellation",
     arguments: [true, false])
-  func stoppedBeforeUndo(isAsked: Bool) async throws {
+  func stoppedBeforeUndo(usesCtrlC: Bool) async throws {
     let failing = failing(for: .max, clock: ManualClock())
     let stop = StopRequest()
     let applying = Task { try await apply(failing.run, [failing.step], quorum(3), stop: stop) }
     #expect(await eventually { !waits(failing.run).isEmpty })
-    if isAsked {
+    if usesCtrlC {
       stop.request()
       stop.request()
     } else {
       applying.cancel()
     }
-    let told = failure(try await applying.value, "m1")
-    #expect(told?.reason == "the step was not rolled back because the run was stopped")
+    let diagnostic = failure(try await applying.value, "m1")
+    #expect(diagnostic?.reason == "the step was not rolled back because the run was stopped")
     #expect(failing.commands.count == 1)
   }
 }
