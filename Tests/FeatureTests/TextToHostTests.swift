@@ -30,7 +30,7 @@ struct TextToHostTests {
     "a file has the name and the bytes that a task gives it", .needsRootOrUserNamespace
   )
   func files() async throws {
-    let host = HostOnShell()
+    let host = LocalTaskRunner()
     let folder = try AwkwardFolder()
     let names = awkwardTexts(40, seed: 2, without: ["/", "\n", "\r"])
     for (number, text) in awkwardTexts(40, seed: 3).enumerated() {
@@ -233,17 +233,5 @@ struct TextToHostTests {
         guard let texts, !texts.contains(nil) else { return (entry.key, .other("\(entry.value)")) }
         return (entry.key, .texts(texts.compactMap { $0.map { ExactText($0) } }))
       })
-  }
-}
-
-struct TextReader: SourceReader {
-  let texts: [String: String]
-
-  func text(of path: String) -> String? { texts[path] }
-  func names(in folder: String) -> [String]? {
-    let names = texts.keys.filter { $0.hasPrefix("\(folder)/") }.map {
-      String($0.dropFirst(folder.count + 1))
-    }
-    return names.isEmpty ? nil : names.sorted()
   }
 }

@@ -8,10 +8,10 @@ import Testing
 @Suite("the rollback timer around files that take effect at once")
 struct ConnectionGuardTests {
   private static let state = "/var/lib/helix-infra/way-back"
-  private let host: RelocatedHost
+  private let host: ShellHost
 
   init() throws {
-    host = try RelocatedHost()
+    host = try ShellHost.withSystemd()
     try host.root.folder("etc/ssh/sshd_config.d")
   }
 
@@ -30,10 +30,10 @@ struct ConnectionGuardTests {
     for instruction in try instructions(writing: text, to: path) {
       if case .wait(let wait) = instruction {
         #expect(wait.isOnNewConnection == true)
-        if isLockedOut { _ = try host.run("sh \(Self.state)-*/script") }
+        if isLockedOut { _ = try host.apply("sh \(Self.state)-*/script") }
         continue
       }
-      let status = try host.run(try #require(instruction.script)).status
+      let status = try host.apply(try #require(instruction.script)).status
       if status != 0 { return status }
     }
     return 0
@@ -48,26 +48,26 @@ struct ConnectionGuardTests {
   func rollsBack(_ path: String) throws {
     #expect(
       try apply("bad", to: path, isLockedOut: true) == Int32(BackgroundScript.rolledBackStatus))
-    #expect(try host.run("[ -e \(path) ]").status == 1)
-    #expect(host.calls.contains("restart helix-way-back-\(shortDigest(path)).timer"))
+    #expect(try host.apply("[ -e \(path) ]").status == 1)
+    #expect(try host.calls.contains("restart helix-way-back-\(shortDigest(path)).timer"))
     #expect(try apply("good", to: path, isLockedOut: false) == 0)
-    #expect(try host.run("ls /etc/systemd/system/").output == "")
+    #expect(try host.apply("ls /etc/systemd/system/").output == "")
     #expect(
       try apply("bad", to: path, isLockedOut: true) == Int32(BackgroundScript.rolledBackStatus))
-    #expect(try host.run("cat \(path)").output == "good\n")
+    #expect(try host.apply("cat \(path)").output == "good\n")
   }
 
   @Test("confirming one file leaves the timer and the copy of a concurrent write")
   func concurrentWrites() throws {
     try host.root.write("old\n", to: "etc/hosts.deny")
     for script in try instructions(writing: "bad", to: "/etc/hosts.deny").prefix(3).map(\.script) {
-      _ = try host.run(try #require(script))
+      _ = try host.apply(try #require(script))
     }
-    #expect(try host.run("cat /etc/hosts.deny").output == "bad\n")
+    #expect(try host.apply("cat /etc/hosts.deny").output == "bad\n")
     #expect(try apply("good", to: "/etc/hosts.allow", isLockedOut: false) == 0)
-    #expect(try host.run("ls /etc/systemd/system/*.timer | wc -l").output == "1\n")
-    _ = try host.run("sh \(Self.state)-*/script")
-    #expect(try host.run("cat /etc/hosts.deny /etc/hosts.allow").output == "old\ngood\n")
+    #expect(try host.apply("ls /etc/systemd/system/*.timer | wc -l").output == "1\n")
+    _ = try host.apply("sh \(Self.state)-*/script")
+    #expect(try host.apply("cat /etc/hosts.deny /etc/hosts.allow").output == "old\ngood\n")
   }
 
   @Test("a confirmed write keeps the copies that a later service restart rolls back to")
@@ -76,20 +76,20 @@ struct ConnectionGuardTests {
     for path in ["/etc/ssh/sshd_config", "/etc/hosts.deny"] {
       #expect(try apply("new", to: path, isLockedOut: false) == 0)
     }
-    #expect(try host.run("cat \(Self.state)/files/*/content").output == "old\n")
+    #expect(try host.apply("cat \(Self.state)/files/*/content").output == "old\n")
   }
 
   @Test("a host without systemd gets the file without a timer")
   func withoutSystemd() throws {
-    _ = try host.run("rmdir /run/systemd/system")
+    _ = try host.apply("rmdir /run/systemd/system")
     #expect(try apply("new", to: "/etc/hosts.deny", isLockedOut: false) == 0)
-    #expect(try host.run("cat /etc/hosts.deny").output == "new\n" && host.calls.isEmpty)
+    #expect(try host.apply("cat /etc/hosts.deny").output == "new\n" && host.calls.isEmpty)
   }
 
   @Test("a file that a service must load starts no timer")
   func inertFile() throws {
     #expect(try apply("new", to: "/etc/nftables.conf", isLockedOut: false) == 0)
-    #expect(host.calls.isEmpty)
+    #expect(try host.calls.isEmpty)
   }
 
   /// Starts the timer for a change of /etc/nftables.conf, and returns the change's exit status.
@@ -97,11 +97,11 @@ struct ConnectionGuardTests {
     let instructions = ConnectionGuard.guarding(
       change, on: "node-1", title: "change", files: ["/etc/motd", "/etc/nftables.conf"],
       rollback: rollback)
-    return try host.run(try #require(instructions.first?.script)).status
+    return try host.apply(try #require(instructions.first?.script)).status
   }
 
   private func confirm() throws -> Int32 {
-    try host.run(try #require(RollbackTimer().confirming(on: "node-1").last?.script)).status
+    try host.apply(try #require(RollbackTimer().confirming(on: "node-1").last?.script)).status
   }
 
   @Test("a failed change restores the files and then the unit at once")
@@ -112,9 +112,9 @@ struct ConnectionGuardTests {
     #expect(
       try start("false\nsystemctl unreachable", rollback)
         == Int32(BackgroundScript.rolledBackStatus))
-    #expect(try host.run("cat /etc/nftables.conf; ls /etc/systemd/system/").output == "old\n")
+    #expect(try host.apply("cat /etc/nftables.conf; ls /etc/systemd/system/").output == "old\n")
     #expect(
-      host.calls == [
+      try host.calls == [
         "enable --quiet --no-reload helix-way-back.timer", "daemon-reload",
         "restart helix-way-back.timer",
         "disable --now -- a.service", "mask -- a.service",
@@ -127,10 +127,10 @@ struct ConnectionGuardTests {
     arguments: [false, true])
   func parameter(hasNewerRun: Bool) throws {
     #expect(try start("echo 1 >/run/value", .parameter(file: "/run/value", value: "0 it's")) == 0)
-    if hasNewerRun { _ = try host.run("echo newer >\(LockQuery.fence)") }
-    _ = try host.run("sh \(Self.state)/script")
-    #expect(try host.run("cat /run/value").output == (hasNewerRun ? "1\n" : "0 it's\n"))
-    #expect(host.calls.contains { $0.hasPrefix("try-restart networking") } == !hasNewerRun)
+    if hasNewerRun { _ = try host.apply("echo newer >\(LockQuery.fence)") }
+    _ = try host.apply("sh \(Self.state)/script")
+    #expect(try host.apply("cat /run/value").output == (hasNewerRun ? "1\n" : "0 it's\n"))
+    #expect(try host.calls.contains { $0.hasPrefix("try-restart networking") } == !hasNewerRun)
     #expect(try confirm() == (hasNewerRun ? 0 : Int32(BackgroundScript.rolledBackStatus)))
   }
 
@@ -139,17 +139,17 @@ struct ConnectionGuardTests {
     arguments: [false, true])
   func releasedTimer(hasFired: Bool) throws {
     // The files that 4621a412 leaves on a host.
-    _ = try host.run(
+    _ = try host.apply(
       """
       mkdir -p /var/lib/helix-infra/way-back
       touch /var/lib/helix-infra/way-back/script /var/lib/helix-infra/way-back/runs
       touch /etc/systemd/system/helix-way-back.timer /etc/systemd/system/helix-way-back.service
       """)
     if hasFired {
-      _ = try host.run("rm /etc/systemd/system/*; touch /var/lib/helix-infra/way-back/taken-back")
+      _ = try host.apply("rm /etc/systemd/system/*; touch /var/lib/helix-infra/way-back/taken-back")
     }
     #expect(try confirm() == (hasFired ? 81 : 0))
-    #expect(host.calls.first == "stop helix-way-back.timer")
-    #expect(try host.run("ls /etc/systemd/system/; ls /var/lib/helix-infra/").output == "")
+    #expect(try host.calls.first == "stop helix-way-back.timer")
+    #expect(try host.apply("ls /etc/systemd/system/; ls /var/lib/helix-infra/").output == "")
   }
 }

@@ -1,5 +1,6 @@
 import HelixModel
 import HelixPlan
+import HelixSpec
 import TestSupport
 import Testing
 
@@ -22,7 +23,8 @@ struct EarlierTaskTests {
       let entries = task.arguments.sorted { $0.key < $1.key }.map {
         Mapping.Entry(key: $0.key, keyLocation: here, value: YAMLNode($0.value, at: here))
       }
-      guard let call = declared.withEarlierTasks(demandOf(task.module, Mapping(entries))) else {
+      guard let call = declared.withEarlierTasks(TaskCall(task.module, mapping: Mapping(entries)))
+      else {
         return nil
       }
       let resource = try NativeModules.resource(for: call)
@@ -34,14 +36,14 @@ struct EarlierTaskTests {
     ])
     #expect(declared.findContradictions() == [])
     let desired = DesiredState(stages: stages)
-    let known = (desired.requiredFacts[HostCase.host] ?? []).map { request in
+    let known = (desired.requiredFacts[TaskCall.testHost] ?? []).map { request in
       let name = String(request.id.rawValue.prefix { $0 != ":" })
       return (request.id, FactAnswer(status: 0, output: answers[name] ?? ""))
     }
     return try Planner.plan(
       desired,
       observation: Observation(
-        hosts: [HostCase.host: .answered(Dictionary(uniqueKeysWithValues: known))]),
+        hosts: [TaskCall.testHost: .answered(Dictionary(uniqueKeysWithValues: known))]),
       fingerprints: TrueDigests())
   }
 
@@ -58,14 +60,13 @@ struct EarlierTaskTests {
 
   /// Runs the first script of a change, and returns the arguments of each call of systemctl.
   private func systemctlCalls(_ change: Change, _ plan: Plan) throws -> [String] {
-    let host = try RelocatedHost()
+    let host = try ShellHost.withSystemd()
     // It also resolves every alias to real.service.
-    try host.root.program(
-      "#!/bin/sh\necho \"$*\" >>\(host.root.file("calls"))\necho real.service\n", "bin/systemctl")
+    try host.program("systemctl", "echo real.service")
     let step = try #require(plan.graph.steps.first { change.steps.contains($0.id) })
-    let result = try host.run(try #require(step.instructions.first?.script))
+    let result = try host.apply(try #require(step.instructions.first?.script))
     #expect(result.status == 0, "\(result.all)")
-    return host.calls
+    return try host.calls
   }
 
   private let chrony: (String, [String: Value]) = ("apt", ["name": .text("chrony")])
@@ -243,7 +244,7 @@ struct EarlierTaskTests {
         guard let value else { continue }
         arguments.set(.init(key: key, keyLocation: here, value: YAMLNode(.text(value), at: here)))
       }
-      let call = demandOf("apt", arguments)
+      let call = TaskCall("apt", mapping: arguments)
       declared.add(call, try NativeModules.resource(for: call).address)
     }
     #expect(declared.findContradictions().count == 1)

@@ -45,7 +45,7 @@ struct FileComparisonTests {
     ),
   ]
 
-  private let here = HostOnShell()
+  private let runner = LocalTaskRunner()
   private let folder: ScratchFolder
 
   init() throws {
@@ -120,7 +120,7 @@ struct FileComparisonTests {
     let root = try folder.folder("host")
     try #require(try run(script: "cd \(root); \(setup)").status == 0)
     let desired = try compile(Self.playbook([task.replacing("@", with: root)])).desired
-    let plan = try await here.plan(desired)
+    let plan = try await runner.plan(desired)
     #expect(plan.leftOut.map { $0.reason?.contains(reason) } == [true], "\(plan.changes)")
   }
 
@@ -133,9 +133,9 @@ struct FileComparisonTests {
     try #require(try run(script: setup).status == 0)
     let task = "file: { path: \(root)/d, recurse: true, mode: u+x }"
     let desired = try compile(Self.playbook([task])).desired
-    await here.apply(try await here.plan(desired))
+    await runner.apply(try await runner.plan(desired))
     #expect(try run(script: "cd \(root); stat -c %a f d/g").output == "644\n744\n")
-    let again = try await here.plan(desired)
+    let again = try await runner.plan(desired)
     #expect(again.pending == [] && again.deferred == [])
     #expect(again.warnings.map { $0.summary.hasSuffix("keeps its mode and owner") } == [true])
   }
@@ -152,7 +152,8 @@ struct FileComparisonTests {
       assert os.getxattr(sys.argv[1], "system.posix_acl_access") == acl
       """
     try #require(try run("python3", ["-c", script, file, "set"]).status == 0)
-    try await here.triple("copy", ["dest": .text(file), "content": .text("new")], .update)
+    try await runner.expectConvergence(
+      "copy", ["dest": .text(file), "content": .text("new")], .update)
     #expect(try run("python3", ["-c", script, file, "check"]).status == 0)
     #expect(folder.files(below: "host").count == 1)
   }
@@ -166,7 +167,7 @@ struct FileComparisonTests {
       "service: { name: app, state: started }", "copy: { src: sshd_config, dest: /etc/ssh }",
     ]
     let desired = try compile(Self.playbook(tasks)).desired
-    let answers = (desired.requiredFacts[HostCase.host] ?? []).map { request in
+    let answers = (desired.requiredFacts[TaskCall.testHost] ?? []).map { request in
       let output =
         switch request.id.rawValue {
         case "file:/etc/systemd/system", "file:/etc/ssh": "sort directory\nmode 755\n"
@@ -177,7 +178,7 @@ struct FileComparisonTests {
     }
     let plan = try Planner.plan(
       desired,
-      observation: Observation(hosts: [HostCase.host: .answered(Dictionary(answers) { $1 })]),
+      observation: Observation(hosts: [TaskCall.testHost: .answered(Dictionary(answers) { $1 })]),
       fingerprints: TrueDigests())
     #expect(plan.pending.map(\.address.kind) == ["file", "service"])
     #expect(plan.leftOut.map(\.reason) == ["/etc/ssh is a directory"])
@@ -189,7 +190,7 @@ struct FileComparisonTests {
     let file = try folder.write("", to: "host/f")
     let native = try compile(Self.playbook(["file: { path: \(file)/, state: absent }"]))
     try #require(!isDelegated(native.plays))
-    let plan = try await here.plan(native.desired)
+    let plan = try await runner.plan(native.desired)
     #expect(plan.pending.isEmpty && plan.leftOut.isEmpty)
   }
 
@@ -226,12 +227,12 @@ struct FileComparisonTests {
 
     let native = try compile(make(ours).playbook)
     try #require(!isDelegated(native.plays), "\(native.plays)")
-    await here.apply(try await here.plan(native.desired))
+    await runner.apply(try await runner.plan(native.desired))
     let (expected, actual) = (try state(of: theirs), try state(of: ours))
     #expect(expected.subtracting(actual).sorted() == [], "only Ansible made these")
     #expect(actual.subtracting(expected).sorted() == [], "only helix-infra made these")
     for root in [ours, theirs] {
-      let again = try await here.plan(compile(make(root).playbook).desired)
+      let again = try await runner.plan(compile(make(root).playbook).desired)
       #expect(again.pending.map(\.address) == [])
       #expect(again.leftOut.map(\.reason) == [])
     }
@@ -251,9 +252,10 @@ struct FileComparisonTests {
   private func compile(_ playbook: String) throws -> (plays: [PlayCall], desired: DesiredState) {
     let path = try folder.write(playbook, to: "site.yaml")
     let host = HelixModel.Host(
-      name: HostCase.host, connection: Connection(address: "127.0.0.1", become: .root),
+      name: TaskCall.testHost, connection: Connection(address: "127.0.0.1", become: .root),
       groups: ["all"], variables: Mapping(), location: SourceLocation(file: "hosts.yaml"))
-    let inventory = Inventory(hosts: [host], groups: [Group(name: "all", hosts: [HostCase.host])])
+    let inventory = Inventory(
+      hosts: [host], groups: [Group(name: "all", hosts: [TaskCall.testHost])])
     let reader = PlaybookReader(
       inventory: inventory, catalogue: Catalogue.core.specs, sources: DiskSourceReader())
     let request = PlanRequest(inventory: "inventory", playbooks: [path])

@@ -9,7 +9,6 @@ import Testing
 
 /// A fixture folder: what a task asks for, what the host answers, and the plan that comes of it.
 struct HostCase: CustomTestStringConvertible, Sendable {
-  static let host: HostName = "node-1"
 
   /// The kind's folder.
   let kind: String
@@ -17,13 +16,10 @@ struct HostCase: CustomTestStringConvertible, Sendable {
 
   var testDescription: String { "\(kind)/\(folder.lastPathComponent)" }
 
-  static let fixtures = URL(filePath: #filePath).deletingLastPathComponent()
-    .deletingLastPathComponent().appending(path: "Fixtures")
-
   static let all: [HostCase] = NativeModules.resourceTypes.map(folderName).flatMap(cases)
 
   static func cases(of kind: String) -> [HostCase] {
-    let root = fixtures.appending(path: kind)
+    let root = featureFixtures.appending(path: kind)
     let names = (try? FileManager.default.contentsOfDirectory(atPath: root.path)) ?? []
     return names.sorted().map { HostCase(kind: kind, folder: root.appending(path: $0)) }
   }
@@ -42,7 +38,7 @@ struct HostCase: CustomTestStringConvertible, Sendable {
   func call() throws -> TaskCall {
     let data = try Data(contentsOf: folder.appending(path: "desired.json"))
     let call = try #require(JSONDecoder().decode([String: JSONValue].self, from: data).first)
-    var task = demandOf(call.key, try #require(call.value.node.mapping))
+    var task = TaskCall(call.key, mapping: try #require(call.value.node.mapping))
     task.bytes = (try? Data(contentsOf: folder.appending(path: "bytes"))).map { [UInt8]($0) }
     return task
   }
@@ -59,25 +55,8 @@ struct HostCase: CustomTestStringConvertible, Sendable {
       let output = String(decoding: data[data.index(after: lineEnd)...], as: UTF8.self)
       answers[question.request.id] = FactAnswer(status: status, output: output)
     }
-    return Observation(hosts: [Self.host: .answered(answers)])
+    return Observation(hosts: [TaskCall.testHost: .answered(answers)])
   }
-}
-
-/// A task on the fixtures' host.
-func demandOf(_ module: String, _ arguments: Mapping) -> TaskCall {
-  TaskCall(
-    module: module, arguments: arguments, host: HostCase.host, title: "a task", become: .root,
-    location: SourceLocation(file: "playbooks/site.yaml", line: 3, column: 7))
-}
-
-/// The plan for one resource alone.
-func planOf(
-  _ resource: any Resource, _ observation: Observation,
-  fingerprints: any Fingerprinter = TrueDigests()
-) throws -> Plan {
-  let stage = Stage(title: "fixture", items: [Stage.Item(resources: [resource])])
-  return try Planner.plan(
-    DesiredState(stages: [stage]), observation: observation, fingerprints: fingerprints)
 }
 
 /// A value in JSON, as the arguments of a fixture are written.
@@ -129,31 +108,5 @@ extension JSONValue {
         let name = node.mapping?["secret"]?.text.map { SecretName($0) }
         return name.map { .secret($0) } ?? .literal(node.text ?? "")
       })
-  }
-}
-
-/// SHA-256 by the same program that the hosts use, so that fixtures can be taken from real answers.
-struct TrueDigests: Fingerprinter {
-  let key = SecretValue("key")
-
-  /// What a fixture can have written by hand.
-  func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? {
-    text.plain ?? "of \(text.shown.split(separator: "\n").joined(separator: "·"))"
-  }
-
-  func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
-    throw Diagnostic("unexpected secret argument")
-  }
-
-  func digest(of bytes: [UInt8]) -> String {
-    do {
-      let file = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
-      defer { try? FileManager.default.removeItem(at: file) }
-      try Data(bytes).write(to: file)
-      return String(try run("sha256sum", [file.path]).output.prefix(64))
-    } catch {
-      Issue.record(error)
-      return ""
-    }
   }
 }

@@ -14,7 +14,7 @@ struct HostFactsCase: CustomTestStringConvertible, Sendable {
   var testDescription: String { folder.lastPathComponent }
 
   static let all: [HostFactsCase] = {
-    let root = HostCase.fixtures.appending(path: "host-facts")
+    let root = featureFixtures.appending(path: "host-facts")
     let names = (try? FileManager.default.contentsOfDirectory(atPath: root.path)) ?? []
     return names.sorted().map { HostFactsCase(folder: root.appending(path: $0)) }
   }()

@@ -87,7 +87,7 @@ extension HostCase {
   fileprivate func demandOrRecord() -> TaskCall {
     do { return try call() } catch {
       Issue.record(error, "\(testDescription)")
-      return demandOf("nothing", Mapping())
+      return TaskCall("nothing", mapping: Mapping())
     }
   }
 }

@@ -8,40 +8,30 @@ import Testing
 
 @Suite("host resources: scripts against stub programs")
 struct HostScriptTests {
-  private let host: RelocatedHost
+  private let host: ShellHost
 
-  init() throws { host = try RelocatedHost() }
-
-  private func stub(_ name: String, _ script: String) throws {
-    try host.install("#!/bin/sh\n\(script)\n", at: "/bin/\(name)")
-  }
+  init() throws { host = try ShellHost.withSystemd() }
 
   /// Plans a task; the stubs answer its facts unless an answer is given.
   private func plan(
     _ module: String, _ arguments: [String: String], answer: String? = nil
   ) throws -> Plan {
-    let here = SourceLocation(file: "site.yaml", line: 1, column: 1)
-    let entries = arguments.sorted(by: <).map { key, text in
-      Mapping.Entry(
-        key: key, keyLocation: here,
-        value: YAMLNode(Bool(text).map(Value.bool) ?? .text(text), at: here))
-    }
-    let resource = try NativeModules.resource(for: demandOf(module, Mapping(entries)))
+    let resource = try NativeModules.resource(for: TaskCall(module, strings: arguments))
     var answers: [FactID: FactAnswer] = [:]
     for request in resource.requiredFacts.map(\.request) {
-      let output = try answer ?? host.run("set +eu\n\(request.command)").output
+      let output = try answer ?? host.run(script: request.command).output
       answers[request.id] = FactAnswer(status: 0, output: output)
     }
-    return try planOf(resource, Observation(hosts: [HostCase.host: .answered(answers)]))
+    return try planOf(resource, Observation(hosts: [TaskCall.testHost: .answered(answers)]))
   }
 
   private func apply(_ plan: Plan) throws -> ProcessResult {
-    try host.run(try #require(plan.graph.steps.first?.instructions.first?.script))
+    try host.apply(try #require(plan.graph.steps.first?.instructions.first?.script))
   }
 
   @Test("is-enabled determines whether an init script starts at boot", arguments: ["disabled", ""])
   func initScript(state: String) throws {
-    try stub(
+    try host.stub(
       "systemctl",
       """
       [ "$1" = show ] || exec echo \(state)
@@ -54,7 +44,7 @@ struct HostScriptTests {
 
   @Test("fails if an unmet condition keeps a unit from starting", arguments: ["no", "yes"])
   func condition(result: String) throws {
-    try stub(
+    try host.stub(
       "systemctl",
       "case $1 in is-active) exit 3 ;; show) echo \(result) ;; status) echo Condition ;; esac")
     let plan = try plan(
@@ -85,10 +75,10 @@ struct HostScriptTests {
 
   @Test("removes a new directory whose owner cannot be set")
   func directory() throws {
-    try stub("chown", "exit 1")
+    try host.stub("chown", "exit 1")
     let plan = try plan(
       "file", ["path": "/var/lib/a/b", "state": "directory", "owner": "x", "mode": "0755"])
     #expect(try apply(plan).status == 1)
-    #expect(try host.run("ls /var/lib/").output == "")
+    #expect(try host.apply("ls /var/lib/").output == "")
   }
 }

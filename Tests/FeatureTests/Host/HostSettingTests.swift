@@ -1,5 +1,6 @@
 import HelixModel
 import HelixPlan
+import HelixSpec
 import TestSupport
 import Testing
 
@@ -7,9 +8,9 @@ import Testing
 
 @Suite("sysctl, swap, modprobe and timezone tasks compared with Ansible")
 struct HostSettingTests {
-  private let host: TaskHost
+  private let host: ShellHost
 
-  init() throws { host = try TaskHost() }
+  init() throws { host = try ShellHost.withSystemd() }
 
   /// The running values are those that Linux 6.18 reports.
   @Test(
@@ -34,7 +35,7 @@ struct HostSettingTests {
     let task = ("sysctl", ["name": "net.ipv4.route.flush", "value": "1"])
     let new = try host.plan([task], answers: ["sysctl": "known write-only\n"])
     #expect(new.changes.flatMap(\.fields).map(\.name) == ["running", "in /etc/sysctl.conf"])
-    try host.files.root.write("net.ipv4.route.flush=1\n", to: "etc/sysctl.conf")
+    try host.root.write("net.ipv4.route.flush=1\n", to: "etc/sysctl.conf")
     #expect(try host.plan([task]).changes.map(\.action) == [.none])
   }
 
@@ -48,7 +49,7 @@ struct HostSettingTests {
         plan.warnings.map(\.remedy) == ["set sysctl_file: /etc/sysctl.d/99-sysctl.conf in the task"]
       )
     }
-    _ = try host.files.run("mkdir /etc/sysctl.d; ln -s ../sysctl.conf /etc/sysctl.d/99-sysctl.conf")
+    _ = try host.apply("mkdir /etc/sysctl.d; ln -s ../sysctl.conf /etc/sysctl.d/99-sysctl.conf")
     #expect(try host.plan([("sysctl", arguments)]).warnings.isEmpty)
     arguments["sysctl_file"] = "/etc/sysctl.d/90-k3s"
     #expect(try host.plan([("sysctl", arguments)]).warnings.count == 1)
@@ -58,7 +59,8 @@ struct HostSettingTests {
   func sharedReload() throws {
     var declared = TaskDeclarations()
     for (name, reload) in [("a", "false"), ("b", "true")] {
-      let call = TaskHost.call(("sysctl", ["name": "net.\(name)", "value": "1", "reload": reload]))
+      let call = TaskCall(
+        "sysctl", strings: ["name": "net.\(name)", "value": "1", "reload": reload])
       #expect(declared.findContradictions().isEmpty)
       declared.add(call, try NativeModules.resource(for: call).address)
     }
@@ -70,11 +72,11 @@ struct HostSettingTests {
     arguments: [("1", 0), ("on", 1)])
   func copiedSysctlFile(listed: String, conflicts: Int) throws {
     var declared = TaskDeclarations()
-    for task in [
+    for (module, arguments) in [
       ("copy", ["dest": "/etc/sysctl.conf", "content": "net.a=\(listed)\n"]),
       ("sysctl", ["name": "net.a", "value": "on"]),
     ] {
-      let call = TaskHost.call(task)
+      let call = TaskCall(module, strings: arguments)
       declared.add(call, try NativeModules.resource(for: call).address)
     }
     #expect(declared.findContradictions().count == conflicts)
@@ -91,7 +93,7 @@ struct HostSettingTests {
     ])
   func delegation(module: String, arguments: [String: String]) {
     let error = #expect(throws: Diagnostics.self) {
-      try NativeModules.resource(for: TaskHost.call((module, arguments)))
+      try NativeModules.resource(for: TaskCall(module, strings: arguments))
     }
     #expect(error?.all.map(\.delegation) == [.always])
   }
@@ -115,7 +117,7 @@ struct HostSettingTests {
       ("\(enabled)/dphys-swapfile.service", ""), ("\(enabled)/zramswap.service", ""),
       ("\(generated)/swap.target.wants/dev-zram0.swap", "[Swap]\nWhat=/dev/zram0\n"),
       ("\(generated)/swap.target.requires/old.swap", "[Unit]\nSourcePath=/etc/fstab\n"),
-    ] { try host.files.root.write(text, to: path) }
+    ] { try host.root.write(text, to: path) }
     let task = ("mount", ["fstype": "swap", "state": "absent"])
     func units() throws -> [String?] {
       try host.plan([task]).changes.flatMap(\.fields).filter { $0.name == "units at boot" }
@@ -124,7 +126,7 @@ struct HostSettingTests {
     #expect(try units() == ["dev-zram0.swap, dphys-swapfile.service, zramswap.service"])
     try host.apply(host.plan([task]))
     #expect(
-      host.files.calls == [
+      try host.calls == [
         "disable -- dphys-swapfile.service", "disable -- zramswap.service",
         "mask -- dev-zram0.swap",
       ])
@@ -133,14 +135,14 @@ struct HostSettingTests {
 
   @Test("recognizes a loaded kernel module by its alias")
   func moduleAlias() throws {
-    let loaded = try host.files.run("ls /sys/module | head -n 1").output.trimmingBlanks
+    let loaded = try host.apply("ls /sys/module | head -n 1").output.trimmingBlanks
     try host.stub("modprobe", "echo \(loaded)")
     #expect(try host.plan([("modprobe", ["name": "an-alias"])]).pending.isEmpty)
   }
 
   @Test("a line with module options does not load the module at boot", arguments: ["", " x=1"])
   func moduleLine(options: String) throws {
-    try host.files.root.write("a-b\(options)\n", to: "etc/modules-load.d/modules.conf")
+    try host.root.write("a-b\(options)\n", to: "etc/modules-load.d/modules.conf")
     let plan = try host.plan([("modprobe", ["name": "a_b", "persistent": "present"])])
     #expect(plan.changes.flatMap(\.fields).contains { $0.name == "at boot" } == !options.isEmpty)
   }
@@ -153,6 +155,6 @@ struct HostSettingTests {
     #expect(plan.leftOut.isEmpty)
     let script = try #require(
       plan.graph.steps.last { $0.title.contains("zone") }?.instructions.first?.script)
-    #expect(try host.files.run(script).all.contains("No/Such is not a time zone file"))
+    #expect(try host.apply(script).all.contains("No/Such is not a time zone file"))
   }
 }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("host resources: on a real shell")
 struct HostShellTests {
-  private let here = HostOnShell()
+  private let runner = LocalTaskRunner()
   private let folder: AwkwardFolder
 
   init() throws { folder = try AwkwardFolder() }
@@ -18,7 +18,7 @@ struct HostShellTests {
       "cafe\u{301} ☃\n", String(repeating: "0123456789\n", count: 20_000),
     ])
   func newFile(content: String) async throws {
-    try await here.triple(
+    try await runner.expectConvergence(
       "copy", ["dest": .text(folder("a/b c")), "content": .text(content)], .create)
     #expect(try Array(folder.text(of: "a/b c").utf8) == Array(content.utf8))
     #expect(try folder.mode(of: "a/b c") == 0o644)
@@ -27,31 +27,32 @@ struct HostShellTests {
   @Test("a file with secrets is written without showing them", .needsRootOrUserNamespace)
   func secretFile() async throws {
     let canary = "c4n4ry/7f3a+9b=! 'ü\n"
-    var here = here
-    here.secrets = ["pw": canary]
+    var runner = runner
+    runner.secrets = ["pw": canary]
     let text: TemplateText = "user=web\npw=\(secret: SecretName("pw"))\n"
     let pair: TemplateText = "web:\(secret: SecretName("pw"))"
     let content = text.followed(by: "auth=").followed(
       by: try #require(pair.coded(.encodedInBase64)))
     let wanted = "user=web\npw=\(canary)\nauth=\(Base64.encode(Array("web:\(canary)".utf8)))"
     let arguments: [String: Value] = ["dest": .text(folder("f")), "content": .sensitive(content)]
-    try await here.triple("copy", arguments, .create)
+    try await runner.expectConvergence("copy", arguments, .create)
     #expect(try folder.text(of: "f") == wanted)
     #expect(try folder.mode(of: "f") == 0o600)
 
     try folder.write(wanted.replacing("user=web", with: "user=\(canary)"), to: "f", mode: 0o640)
-    let (_, observation) = try await here.observed("copy", arguments)
-    let plan = try await here.plan("copy", arguments)
-    await here.apply(plan)
+    let (_, observation) = try await runner.observe("copy", arguments)
+    let plan = try await runner.plan("copy", arguments)
+    await runner.apply(plan)
     #expect(try folder.text(of: "f") == wanted)
     #expect(try folder.mode(of: "f") == 0o640)
-    let (_, attributes) = try await here.observed(
+    let (_, attributes) = try await runner.observe(
       "file", ["path": .text(folder("f")), "state": .text("file")])
     let encoder = JSONEncoder()
     let seen = [
       String(decoding: try encoder.encode(plan), as: UTF8.self), HostPlanText.of(plan),
       String(decoding: try encoder.encode(observation), as: UTF8.self),
-      String(decoding: try encoder.encode(attributes), as: UTF8.self), "\(await here.told.events)",
+      String(decoding: try encoder.encode(attributes), as: UTF8.self),
+      "\(await runner.recorder.events)",
     ]
     for text in seen {
       #expect(!text.contains("c4n4ry"))
@@ -64,7 +65,7 @@ struct HostShellTests {
   @Test("a file that differs by one byte is found and fixed")
   func oneByte() async throws {
     try folder.write("one\r\ntwo", to: "file", mode: 0o640)
-    try await here.triple(
+    try await runner.expectConvergence(
       "copy", ["dest": .text(folder("file")), "content": .text("one\ntwo")], .update)
     #expect(try folder.text(of: "file") == "one\ntwo")
     #expect(try folder.mode(of: "file") == 0o640, "a mode nobody asked for stays")
@@ -75,7 +76,7 @@ struct HostShellTests {
     .enabled(if: geteuid() == 0, "only root can give a file to another user"))
   func attributesOfFile() async throws {
     try folder.write("x\n", to: "file", mode: 0o4755)
-    try await here.triple(
+    try await runner.expectConvergence(
       "template",
       [
         "dest": .text(folder("file")), "content": .text("x\n"), "mode": .text("0600"),
@@ -87,7 +88,7 @@ struct HostShellTests {
   @Test("binary files are compared by checksum")
   func binary() async throws {
     try Data([0x7F, 0x45, 0x00, 0xFF, 0xFE]).write(to: URL(filePath: folder("file")))
-    let plan = try await here.plan(
+    let plan = try await runner.plan(
       "copy", ["dest": .text(folder("file")), "content": .text("x")])
     #expect(plan.changes.first?.fields.map(\.name) == ["sha256"])
   }
@@ -98,7 +99,7 @@ struct HostShellTests {
     try folder.write("dear\n", to: "target")
     try FileManager.default.createSymbolicLink(
       atPath: folder("file"), withDestinationPath: folder("target"))
-    try await here.triple(
+    try await runner.expectConvergence(
       "copy", ["dest": .text(folder("file")), "content": .text("x")], .replace)
     #expect(try folder.text(of: "target") == "dear\n")
   }
@@ -107,7 +108,7 @@ struct HostShellTests {
     "a folder is made with its parents, which get the same mode",
     arguments: ["0755", "0700", "1777", "2750"])
   func newFolder(mode: String) async throws {
-    try await here.triple(
+    try await runner.expectConvergence(
       "file",
       ["path": .text(folder("a/b c/")), "state": .text("directory"), "mode": .text(mode)], .create)
     #expect(try folder.mode(of: "a/b c") == Int(mode, radix: 8))
@@ -120,7 +121,7 @@ struct HostShellTests {
       atPath: folder("d"), withIntermediateDirectories: false,
       attributes: [.posixPermissions: 0o6775])
     try FileManager.default.setAttributes([.posixPermissions: 0o6775], ofItemAtPath: folder("d"))
-    try await here.triple(
+    try await runner.expectConvergence(
       "file", ["path": .text(folder("d")), "state": .text("directory"), "mode": .integer(0o755)],
       .update)
   }
@@ -130,8 +131,9 @@ struct HostShellTests {
     try FileManager.default.createDirectory(
       atPath: folder("old"), withIntermediateDirectories: false)
     let link: [String: Value] = ["path": .text(folder("link")), "state": .text("link")]
-    try await here.triple("file", link.merging(["src": .text("old")]) { $1 }, .create)
-    try await here.triple("file", link.merging(["src": .text("-n it's\nnew")]) { $1 }, .update)
+    try await runner.expectConvergence("file", link.merging(["src": .text("old")]) { $1 }, .create)
+    try await runner.expectConvergence(
+      "file", link.merging(["src": .text("-n it's\nnew")]) { $1 }, .update)
     #expect(try folder.names == ["link", "old"], "nothing was put into the folder it pointed to")
   }
 
@@ -142,7 +144,7 @@ struct HostShellTests {
       atPath: folder("d/e"), withIntermediateDirectories: true)
     try FileManager.default.createSymbolicLink(
       atPath: folder("d/e/link"), withDestinationPath: folder("target"))
-    try await here.triple(
+    try await runner.expectConvergence(
       "file", ["path": .text(folder("d")), "state": .text("absent")], .delete)
     #expect(try folder.names == ["target"])
   }
@@ -152,7 +154,7 @@ struct HostShellTests {
     try folder.write(
       "# net.ipv4.ip_forward=9\nvm.swappiness = 10\r\n-net/ipv4/ip_forward=0\nplain words\n"
         + "net.ipv4.ip_forward = 0\nkernel.panic=5", to: "k3s.conf", mode: 0o600)
-    try await here.triple("sysctl", setting("net.ipv4.ip_forward", "1"), .update)
+    try await runner.expectConvergence("sysctl", setting("net.ipv4.ip_forward", "1"), .update)
     #expect(
       try folder.text(of: "k3s.conf")
         == "# net.ipv4.ip_forward=9\nvm.swappiness = 10\r\nnet.ipv4.ip_forward=1\nplain words\n"
@@ -171,13 +173,13 @@ struct HostShellTests {
       ("net.ipv6.conf.default.stable_secret", "2001:db8::1"),
     ])
   func sysctlNames(name: String, value: String) async throws {
-    try await here.triple("sysctl", setting(name, value), .create)
+    try await runner.expectConvergence("sysctl", setting(name, value), .create)
   }
 
   @Test("removes every line of a kernel parameter, also if the last has no value")
   func sysctlRemoval() async throws {
     try folder.write("kernel.panic = 5\nvm.swappiness=1\nkernel/panic=\n", to: "k3s.conf")
-    try await here.triple(
+    try await runner.expectConvergence(
       "sysctl", setting("kernel.panic", "1").merging(["state": .text("absent")]) { $1 }, .delete)
     #expect(try folder.text(of: "k3s.conf") == "vm.swappiness=1\n")
   }
@@ -187,7 +189,7 @@ struct HostShellTests {
     try FileManager.default.createDirectory(atPath: folder("d"), withIntermediateDirectories: false)
     try folder.write("", to: "d/file")
     try FileManager.default.createSymbolicLink(atPath: folder("link"), withDestinationPath: "d")
-    try await here.triple(
+    try await runner.expectConvergence(
       "file", ["path": .text(folder("link")), "recurse": .bool(true), "mode": .text("go-rx")],
       .update)
     #expect(try [folder.mode(of: "d"), folder.mode(of: "d/file")] == [0o700, 0o600])
@@ -198,7 +200,7 @@ struct HostShellTests {
     try folder.write("", to: "sysctl.conf")
     try FileManager.default.createSymbolicLink(
       atPath: folder("k3s.conf"), withDestinationPath: "sysctl.conf")
-    try await here.triple("sysctl", setting("kernel.panic", "10"), .create)
+    try await runner.expectConvergence("sysctl", setting("kernel.panic", "10"), .create)
     #expect(try folder.text(of: "sysctl.conf") == "kernel.panic=10\n")
     #expect(
       try FileManager.default.destinationOfSymbolicLink(atPath: folder("k3s.conf"))
@@ -207,12 +209,12 @@ struct HostShellTests {
 
   @Test("packages are distinguished from unknown names")
   func packages() async throws {
-    let installed = try await here.plan("apt", ["name": .text("awk")])
+    let installed = try await runner.plan("apt", ["name": .text("awk")])
     #expect(installed.changes.map(\.reason) == ["already installed"], "\(installed.changes)")
     // Whether apt counts it as installed for another's sake is the machine's own business.
-    let known = try await here.plan("apt", ["name": .text("dash, awk")])
+    let known = try await runner.plan("apt", ["name": .text("dash, awk")])
     #expect(known.changes.flatMap(\.fields).allSatisfy { $0.after == "kept" }, "\(known.changes)")
-    let missing = try await here.plan("apt", ["name": .text("helix-no-such-package")])
+    let missing = try await runner.plan("apt", ["name": .text("helix-no-such-package")])
     #expect(missing.changes.map(\.action) == [.create], "\(missing.changes)")
   }
 
@@ -224,7 +226,7 @@ struct HostShellTests {
       ("sysctl", ["name": "kernel.ostype", "value": "Linux"]),
     ])
   func harmlessFacts(module: String, arguments: [String: String]) async throws {
-    let plan = try await here.plan(module, arguments.mapValues { .text($0) })
+    let plan = try await runner.plan(module, arguments.mapValues { .text($0) })
     #expect(plan.changes.count == 1)
     #expect(plan.changes.first?.relied.count == 1)
   }

@@ -11,7 +11,7 @@ import Testing
 
 /// A host on this machine whose login user is `nobody` with umask 027; setpriv(1) stands in for sudo.
 private struct MultiUserShell: Shell, ShellProvider {
-  let host = HostCase.host
+  let host = TaskCall.testHost
   var hasSudo = true
   var rootUmask = "022"
 
@@ -71,7 +71,7 @@ struct TaskUserTests {
         value: YAMLNode(Bool(text).map(Value.bool) ?? .text(text), at: here))
     }
     return TaskCall(
-      module: module, arguments: Mapping(entries), host: HostCase.host, title: "a task",
+      module: module, arguments: Mapping(entries), host: TaskCall.testHost, title: "a task",
       become: user, location: here)
   }
 
@@ -80,7 +80,7 @@ struct TaskUserTests {
   private func converge(
     _ tasks: [TaskCall], on shell: MultiUserShell = MultiUserShell()
   ) async throws -> Plan {
-    let host = HostOnShell(remote: shell)
+    let host = LocalTaskRunner(remote: shell)
     let plan = try await host.plan(tasks)
     #expect(plan.pending.count == tasks.count, "\(plan.changes)")
     await host.apply(plan)
@@ -113,7 +113,7 @@ struct TaskUserTests {
   func becomeUser() async throws {
     try await converge([task("copy", "app/f", as: .user("daemon"))])
     #expect(try state("app/f") == ["1:1 644"])
-    let plan = try await HostOnShell(remote: MultiUserShell())
+    let plan = try await LocalTaskRunner(remote: MultiUserShell())
       .plan([task("copy", "app/g", as: .user("missing"))])
     #expect(plan.leftOut.map(\.reason) == ["unknown user missing"])
   }
@@ -139,7 +139,7 @@ struct TaskUserTests {
   @Test("without sudo, a path that only root can see is deferred and never reported as absent")
   func noRoot() async throws {
     try shell("mkdir -m 700 private; touch private/f")
-    let plan = try await HostOnShell(remote: MultiUserShell(hasSudo: false))
+    let plan = try await LocalTaskRunner(remote: MultiUserShell(hasSudo: false))
       .plan([task("file", "private/f", ["state": "absent"])])
     #expect(plan.leftOut.map(\.reason) == ["cannot manage \(directory("private/f")) without root"])
   }

@@ -8,9 +8,9 @@ import Testing
 /// The unit states are those that systemd 257 reports; the expected results are those of ansible-core 2.19.
 @Suite("service tasks compared with Ansible")
 struct UnitTaskTests {
-  private let host: TaskHost
+  private let host: ShellHost
 
-  init() throws { host = try TaskHost() }
+  init() throws { host = try ShellHost.withSystemd() }
 
   /// Replaces systemctl with a stub that reports these properties, and logs the commands that change something.
   private func stubUnit(_ properties: String, install: String = "", also: String = "") throws {
@@ -40,7 +40,7 @@ struct UnitTaskTests {
     let plan = try host.plan([("systemd", ["name": "a"].merging(arguments) { $1 })])
     #expect(plan.leftOut.isEmpty)
     try host.apply(plan)
-    return host.files.calls
+    return try host.calls
   }
 
   @Test(
@@ -123,8 +123,8 @@ struct UnitTaskTests {
   private func restart(startedAt time: String) throws -> Plan {
     try stubUnit("UnitFileState=enabled ActiveState=active")
     try host.stub("date", "exit 1")
-    try host.files.root.write("\(time)\n", to: "time")
-    try #require(host.files.run("printf a >/etc/a; touch -d @1798277611 /etc/a").status == 0)
+    try host.root.write("\(time)\n", to: "time")
+    try #require(host.apply("printf a >/etc/a; touch -d @1798277611 /etc/a").status == 0)
     return try host.plan([
       ("copy", ["dest": "/etc/a", "content": "a"]),
       ("systemd", ["name": "a", "state": "restarted"]),

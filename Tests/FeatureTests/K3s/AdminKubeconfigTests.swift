@@ -14,7 +14,7 @@ struct AdminKubeconfigTests {
       (servers + (endpoint.map { ["endpoint \($0)"] } ?? [])).joined(separator: "\n"))
     cluster.operation = AdminKubeconfig(mergingInto: "~/.kube/config")
     let answers = answers.merging(["kubeconfig": "absent\n"]) { given, _ in given }
-    return try plan(cluster, cluster.observation { _, fact in answers[fact.rawValue] })
+    return try planCluster(cluster, cluster.observation { _, fact in answers[fact.rawValue] })
   }
 
   /// Requires that the plan's only instruction merges a kubeconfig for `address` from `host`.

@@ -8,15 +8,15 @@ import Testing
 
 @Suite("plans for nodes that another tool installed")
 struct AdoptionPlanTests {
-  private static let config = AdoptedHost.config
-  private static let server = AdoptedHost(
+  private static let config = K3sInstallation.config
+  private static let server = K3sInstallation(
     command: "server --cluster-init --token k3s-token --disable servicelb --disable traefik",
     files: [config: "kubelet-arg: max-pods=200\n"])
-  private static let agent = AdoptedHost(
+  private static let agent = K3sInstallation(
     service: "k3s-node", command: "agent --server https://192.0.2.11:6443 --token k3s-token")
 
   private func scenario(
-    _ more: String = "", server: AdoptedHost = server, agent: AdoptedHost = agent
+    _ more: String = "", server: K3sInstallation = server, agent: K3sInstallation = agent
   ) throws -> K3sScenario {
     var scenario = try K3sScenario(
       "server master-1 server", "agent worker-1 agent", "server-config disable [traefik,servicelb]",
@@ -96,11 +96,11 @@ struct AdoptionPlanTests {
   func releasedDropIn() throws {
     let path = String(dropIn("k3s-node").dropFirst())
     let text = "[Service]\nExecStart=\nExecStart=/usr/local/bin/k3s agent\n"
-    let agent = AdoptedHost(service: "k3s-node", command: "agent", files: [path: text])
+    let agent = K3sInstallation(service: "k3s-node", command: "agent", files: [path: text])
     var scenario = try scenario(agent: agent)
     try scenario.setConfig(of: "worker-1")
     scenario.answers["worker-1/k3s-token"] = nil
-    let host = try agent.shell()
+    let host = try agent.makeHost()
     func plan() throws -> Plan {
       let lines = try host.askRaw(MachineFacts.fact).1.split(separator: "\n")
       scenario.answers["worker-1/k3s-machine"] =
@@ -198,7 +198,7 @@ struct AdoptionPlanTests {
     let unit = InstalledUnit.fact(.server)
     let shown =
       try "\(declared.plan()) \(scenario(server: server).plan())"
-      + unit.summary(server.shell().ask(unit))
+      + unit.summary(server.makeHost().ask(unit))
     // The fingerprints of a scenario contain their values.
     #expect(
       !shown.replacing("\(CredentialPatterns.hiddenMark)fp-\(url)", with: "").contains(":canary@"))
@@ -223,14 +223,15 @@ struct AdoptionPlanTests {
     let fact = InstalledUnit.fact(.server)
     let summaries = try ["--debug", "--selinux"].map { flag in
       fact.summary(
-        try AdoptedHost(command: "server $FLAGS", environment: "FLAGS=\(flag)").shell().ask(fact))
+        try K3sInstallation(command: "server $FLAGS", environment: "FLAGS=\(flag)").makeHost().ask(
+          fact))
     }
     #expect(summaries[0] != summaries[1])
   }
 
   @Test("etcd is restored with the flags and the node name of a unit that is not migrated")
   func restore() throws {
-    let host = try AdoptedHost(
+    let host = try K3sInstallation(
       command: "--debug server --etcd-snapshot-schedule-cron 0 */6 * * * $FLAGS -t canary",
       environment: #""FLAGS=--node-ip 192.0.2.11""#,
       files: [
@@ -238,11 +239,11 @@ struct AdoptionPlanTests {
         "etc/k3s.env": "K3S_NODE_NAME='attic'\n",
         "var/lib/rancher/k3s/server/db/etcd/name": "",
       ]
-    ).shell()
+    ).makeHost()
     try host.program(
       "k3s", #"printf '<%s>' "$K3S_NODE_NAME" "$@"; echo restart without --cluster-reset"#)
     let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
-    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
     let reset = try #require(steps.first { $0.id.name == "reset" }?.instructions.last)
     let ran = try host.apply([reset])
     let flags =
@@ -252,10 +253,10 @@ struct AdoptionPlanTests {
 
   @Test("a snapshot uses the S3 settings of a unit that is not migrated, without keys in arguments")
   func snapshot() throws {
-    let host = try AdoptedHost(
+    let host = try K3sInstallation(
       command: "server --etcd-s3 --etcd-s3-bucket b --disable x --etcd-s3-secret-key=flag",
       environment: "AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=overridden"
-    ).shell()
+    ).makeHost()
     try host.program("k3s", #"echo "$AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY $*""#)
     let ran = try host.apply([
       .run(script: "\(ScriptLibrary.etcdSnapshot)\nhelix_etcd_snapshot 60 save")

@@ -34,7 +34,7 @@ struct BlockedDrainTests {
       "k3s-evictions":
         "budget\tshop\tdb\t{}\npod\tshop\tdb-1\t\(node)\tRunning\tCluster\t{}\tTrue\nanswered\n",
     ]
-    let plan = try FeatureTests.plan(cluster, cluster.observation { answers[$1.rawValue] })
+    let plan = try planCluster(cluster, cluster.observation { answers[$1.rawValue] })
     try #require(plan.refusals.isEmpty)
     return plan
   }

@@ -24,7 +24,7 @@ struct ClockSkewTests {
   private func refusals(_ answers: [String]) throws -> [String] {
     let clocks = Dictionary(uniqueKeysWithValues: zip(cluster.hosts.map(\.name), answers))
     let observation = try cluster.observation { $1 == "k3s-clock" ? clocks[$0] : nil }
-    return try plan(cluster, observation).refusals.map(\.summary)
+    return try planCluster(cluster, observation).refusals.map(\.summary)
   }
 
   private func status(_ answers: [String]) throws -> StatusReport {

@@ -36,13 +36,13 @@ struct ComponentCheckTests {
       }
       return host == "master-2" && fact == "k3s-state" ? state : nil
     }
-    return try plan(cluster, observation)
+    return try planCluster(cluster, observation)
   }
 
   @Test("records before the drain, and checks between the uncordon and the next node")
   func order() throws {
     let cluster = try K3sCaseCluster(Self.cluster + "\nruns v1.29.1+k3s2")
-    let plan = try FeatureTests.plan(cluster, cluster.observation { _, _ in nil })
+    let plan = try planCluster(cluster, cluster.observation { _, _ in nil })
     #expect(
       try plan.runs("master-2/k3s-drain#drain", after: "master-2/k3s-component-baseline#record"))
     #expect(try plan.requireStep(Self.check).follows.contains { $0.name == "uncordon" })
@@ -80,18 +80,5 @@ struct ComponentCheckTests {
     #expect(try plan.runs(Self.check, after: "worker-1/k3s-service#restart"))
     #expect(plan.graph.steps.filter { $0.id.address.kind == ComponentCheck.kind }.count == 1)
     #expect(plan.warnings.contains { $0.summary.hasPrefix("the remaining nodes are upgraded") })
-  }
-}
-
-extension Plan {
-  func requireStep(_ id: String) throws -> Step {
-    let step = graph.steps.first { $0.id.description == id }
-    return try #require(step, "no step \(id)")
-  }
-
-  /// Returns whether a step starts only after another has succeeded.
-  func runs(_ later: String, after earlier: String) throws -> Bool {
-    let steps = Dictionary(uniqueKeysWithValues: graph.steps.map { ($0.id, $0) })
-    return try requireStep(later).waits(for: requireStep(earlier).id, among: steps)
   }
 }

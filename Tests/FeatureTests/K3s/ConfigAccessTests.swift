@@ -61,7 +61,8 @@ struct ConfigAccessTests {
       "server master-1 server", "config debug true",
       "server-config write-kubeconfig-mode \(kubeconfig)")
     try scenario.adopt(
-      "master-1", AdoptedHost(command: "server", files: [AdoptedHost.config: "token: k3s-token\n"]))
+      "master-1",
+      K3sInstallation(command: "server", files: [K3sInstallation.config: "token: k3s-token\n"]))
     setMode(mode, in: &scenario)
     #expect(try write(scenario)?.mode == "0\(mode)")
     try scenario.setConfigFile(

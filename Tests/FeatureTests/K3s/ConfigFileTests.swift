@@ -9,7 +9,7 @@ import Testing
 
 @Suite("the reader of k3s's config files")
 struct ConfigFileTests {
-  private static let config = AdoptedHost.config
+  private static let config = K3sInstallation.config
 
   @Test(
     "reads every form that k3s reads",
@@ -21,28 +21,28 @@ struct ConfigFileTests {
       "%YAML 1.1\n--- # first\nd: >-\n  /srv/k3s\nx: &list [a, !!str b]\ndisable: *list\n---\ndisable: c\n",
     ])
   func forms(text: String) throws {
-    let host = AdoptedHost(command: "server", files: [Self.config: text])
+    let host = K3sInstallation(command: "server", files: [Self.config: text])
     let settings = try #require(try host.settings()).all
     #expect(
       settings["data-dir"]?.texts == ["/srv/k3s"] && settings["disable"]?.texts == ["a", "b"])
-    #expect(try host.shell().ask(K3sHostState.fact).dataDirectory.path == "/srv/k3s")
+    #expect(try host.makeHost().ask(K3sHostState.fact).dataDirectory.path == "/srv/k3s")
   }
 
   @Test("reads files of config.yaml.d whose names start with a dot")
   func dotFiles() throws {
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       command: "server", files: ["\(Self.config).d/.disk.yaml": "data-dir: /srv/k3s\n"])
     #expect(try host.settings()?.all["data-dir"]?.texts == ["/srv/k3s"])
-    #expect(try host.shell().ask(K3sHostState.fact).dataDirectory.path == "/srv/k3s")
+    #expect(try host.makeHost().ask(K3sHostState.fact).dataDirectory.path == "/srv/k3s")
   }
 
   @Test(
     "names an invalid line without quoting it, and still finds the data directory",
     arguments: ["canary", "a: [canary", "b: \"canary"])
   func invalid(line: String) throws {
-    let host = try AdoptedHost(
+    let host = try K3sInstallation(
       command: "server", files: [Self.config: "debug: true\n\n\(line)\ndata-dir: /srv/k3s\n"]
-    ).shell()
+    ).makeHost()
     let (config, raw) = try host.askRaw(InstalledConfig.fact)
     #expect(config.settings == nil && !raw.contains("canary"))
     #expect(
@@ -97,7 +97,7 @@ struct ConfigFileTests {
     func some(_ texts: String...) -> String {
       texts.filter { _ in Bool.random(using: &random) }.joined()
     }
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       command: "server" + some(" -d /flag", " --node-ip=192.0.2.1"),
       environment: some("K3S_DATA_DIR=/unit"),
       files: [
@@ -107,7 +107,7 @@ struct ConfigFileTests {
           "data-dir: /drop-in\n", "node-ip: 192.0.2.3\n", "node-ip+: 192.0.2.4\n"),
       ])
     let (planner, scripts) = try (
-      host.settings()?.all, host.shell().ask(K3sHostState.fact).settings
+      host.settings()?.all, host.makeHost().ask(K3sHostState.fact).settings
     )
     for key in ["data-dir", "node-ip"] {
       #expect(planner?[key]?.plain == scripts[.server, key]?.value)
@@ -117,9 +117,9 @@ struct ConfigFileTests {
   @Test("a restore runs with the unit's environment, and without its join settings")
   func restore() throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
-    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
     let reset = try #require(steps.first { $0.id.name == "reset" }?.instructions.last)
-    let host = try AdoptedHost(
+    let host = try K3sInstallation(
       command: "server",
       environment: #"HTTPS_PROXY=http://proxy:3128 "SSL_CERT_FILE=/a b" K3S_URL=https://peer"#,
       files: [
@@ -128,7 +128,7 @@ struct ConfigFileTests {
         Self.config: #"{"server": "https://peer", "etcd-s3": true}"#,
         "\(Self.config).d/.a.yaml": "  server: https://peer\n  etcd-s3-bucket: b\n",
       ]
-    ).shell()
+    ).makeHost()
     try host.program(
       "k3s",
       #"""

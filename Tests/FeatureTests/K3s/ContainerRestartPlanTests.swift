@@ -105,8 +105,8 @@ struct ContainerRestartPlanTests {
 
   @Test("the agents of a SQLite server check for a restore even if its upgrade fails")
   func rollback() throws {
-    let fixture = try K3sCase(folder: K3sCase.fixtures.appending(path: "k3s/sqlite-upgrade"))
-    let plan = try plan(fixture.cluster, fixture.observation())
+    let fixture = try K3sCase(folder: featureFixtures.appending(path: "k3s/sqlite-upgrade"))
+    let plan = try planCluster(fixture.cluster, fixture.observation())
     let read = try #require(plan.graph.steps.first { $0.id.name == "read-restore" })
     #expect(read.host == "master-1" && read.after.isEmpty)
     #expect(read.follows.map(\.address).contains(ClusterState.service("master-1")))

@@ -216,7 +216,7 @@ struct CrashLoopTests {
     let state =
       try K3sScenario.profile("agent", "k3s-state")
       + "\ncrash-loop-of-k3s-agent kubelet exited: oops\n"
-    return try plan(
+    return try planCluster(
       cluster,
       cluster.observation { $0 == "worker-1" && $1.rawValue == "k3s-state" ? state : nil })
   }
@@ -240,7 +240,7 @@ struct CrashLoopTests {
       crash-loop-of-k3s level=fatal failed to find memory cgroup
       unit k3s-agent inactive
       """
-    let result = try plan(
+    let result = try planCluster(
       cluster,
       cluster.observation { $0 == "master-2" && $1.rawValue == "k3s-state" ? state : nil })
     let reasons = result.changes.compactMap { change -> String? in
@@ -263,7 +263,7 @@ struct CrashLoopTests {
   func newAgent() throws {
     let cluster = try K3sCaseCluster(
       "\(Self.declared)\nagent worker-1 fresh\nnode worker-1 gone")
-    let result = try plan(cluster, cluster.observation { _, _ in nil })
+    let result = try planCluster(cluster, cluster.observation { _, _ in nil })
     #expect(diagnosedWaits(of: result).last == "worker-1 is ready, according to its own kubelet")
   }
 

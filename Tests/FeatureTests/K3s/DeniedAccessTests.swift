@@ -18,7 +18,7 @@ struct DeniedAccessTests {
     for host in observation.hosts.keys where observation.unreachableReason(of: host) != nil {
       observation.hosts[host] = .unreachable(failure)
     }
-    let refusals = try plan(fixture.cluster, observation).refusals
+    let refusals = try planCluster(fixture.cluster, observation).refusals
     #expect(refusals.contains { $0.remedy == failure.remedy }, "\(refusals)")
     #expect(!"\(refusals)".contains("--lost") && !"\(refusals)".contains("is unreachable"))
   }
@@ -27,7 +27,7 @@ struct DeniedAccessTests {
   func unreachable() throws {
     let name = "ssh-upgrade-while-a-server-is-silent"
     let fixture = try #require(K3sCase.all.first { $0.name == name })
-    let refusals = try plan(fixture.cluster, fixture.observation()).refusals
+    let refusals = try planCluster(fixture.cluster, fixture.observation()).refusals
     #expect(refusals.map { $0.remedy?.hasSuffix("apply --lost master-3") } == [true])
   }
 }

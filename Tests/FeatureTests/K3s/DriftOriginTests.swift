@@ -13,8 +13,8 @@ struct DriftOriginTests {
   private static let host: HostName = "master-1"
 
   private func fixture(_ name: String) throws -> Plan {
-    let fixture = try K3sCase(folder: K3sCase.fixtures.appending(path: "k3s/\(name)"))
-    return try plan(fixture.cluster, fixture.observation())
+    let fixture = try K3sCase(folder: featureFixtures.appending(path: "k3s/\(name)"))
+    return try planCluster(fixture.cluster, fixture.observation())
   }
 
   private func drift(_ plan: Plan) -> [String] {

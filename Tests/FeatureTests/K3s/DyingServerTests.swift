@@ -23,7 +23,7 @@ struct DyingServerTests {
     arguments: deaths)
   func everyPoint(death: Death) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == death.plan })
-    let setup = SimulationSetup(try plan(fixture.cluster, fixture.observation()))
+    let setup = SimulationSetup(try planCluster(fixture.cluster, fixture.observation()))
     let servers = fixture.cluster.hosts.filter(\.isServer).map(\.name)
     var (ended, stopped, refused) = (0, 0, 0)
     for step in setup.graph.steps {

@@ -8,9 +8,9 @@ import Testing
 /// The expected values follow k3s's pkg/configfilearg/parser.go and its tests, with real flags for their sample keys.
 @Suite("settings spread over flags, environment and config files")
 struct EffectiveSettingsTests {
-  private static let config = AdoptedHost.config
+  private static let config = K3sInstallation.config
 
-  private func values(_ host: AdoptedHost, _ role: K3sNodeRole = .server) throws -> [String:
+  private func values(_ host: K3sInstallation, _ role: K3sNodeRole = .server) throws -> [String:
     [String]]
   {
     try #require(try host.settings(role)).all.values.mapValues(\.texts)
@@ -19,7 +19,7 @@ struct EffectiveSettingsTests {
   /// `Test_UnitParser_Parse`, "read config file when not specified".
   @Test("files of config.yaml.d replace keys in the order of their names, and `key+` appends")
   func dropIns() throws {
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       command: "server",
       files: [
         Self.config: "cluster-domain: base\nsnapshotter: native\nkubelet-arg: [a=0]\nlog:\n",
@@ -42,7 +42,7 @@ struct EffectiveSettingsTests {
   /// `Test_UnitMustParse`: the config's keys are inserted before the flags.
   @Test("flags append to the lists of the config and override its other values")
   func flags() throws {
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       command:
         "server --disable traefik --disable=servicelb -cluster-domain b --cluster-domain=c -i 192.0.2.1"
         + " --secrets-encryption --debug=false --kubelet-arg --max-pods=9"
@@ -59,7 +59,7 @@ struct EffectiveSettingsTests {
 
   @Test("the environment only sets keys that neither the config nor a flag sets")
   func environment() throws {
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       service: "k3s-agent", command: "agent --node-name flag $MORE --log ${DIRECTORY}/k3s$$.log",
       environment:
         #"K3S_URL=https://old:6443 "MORE=--node-label 'a=b' --debug" DIRECTORY=/var/log"#,
@@ -83,7 +83,7 @@ struct EffectiveSettingsTests {
 
   @Test("a variable can span lines, and can hold the subcommand")
   func variables() throws {
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       command: "$ARGUMENTS --data-dir=${DISK}/k3s",
       files: [
         "etc/k3s.env":
@@ -93,7 +93,7 @@ struct EffectiveSettingsTests {
       try values(host, .agent) == [
         "node-label": ["a=b"], "node-ip": ["192.0.2.1"], "data-dir": ["/srv/k3s"],
       ])
-    let state = try host.shell().ask(K3sHostState.fact)
+    let state = try host.makeHost().ask(K3sHostState.fact)
     #expect(state.unit(.agent).isActive && !state.unit(.server).isActive)
     #expect(state.dataDirectory.path == "/srv/k3s")
   }
@@ -101,11 +101,11 @@ struct EffectiveSettingsTests {
   /// `Test_UnitParser_Parse`, "read config file", has words before the subcommand.
   @Test("before the subcommand, --debug applies and --data-dir does not")
   func globalFlags() throws {
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       command: "--debug=true --data-dir /srv/k3s server --disable b",
       files: [Self.config: "disable: a\n"])
     #expect(try values(host) == ["debug": ["true"], "disable": ["a", "b"]])
-    #expect(try host.shell().ask(K3sHostState.fact).dataDirectory.path != "/srv/k3s")
+    #expect(try host.makeHost().ask(K3sHostState.fact).dataDirectory.path != "/srv/k3s")
     let running =
       #"["--debug","true","--data-dir","/srv/k3s","server","--disable","a","--disable","b"]"#
     #expect(try host.settings()?.differences(from: running) == [])
@@ -121,7 +121,7 @@ struct EffectiveSettingsTests {
   @Test(
     "no credential leaves the host in a comment, a wrapper's arguments or the Node's annotation")
   func hiddenCredentials() throws {
-    let host = try AdoptedHost(command: "K3S_TOKEN=canary-1 server").shell()
+    let host = try K3sInstallation(command: "K3S_TOKEN=canary-1 server").makeHost()
     try host.write(
       """
       #ExecStart=/usr/local/bin/k3s server --token canary-2
@@ -140,14 +140,14 @@ struct EffectiveSettingsTests {
 
   @Test("no credential leaves the host in a plan's facts, wherever it is set")
   func secrets() throws {
-    let host = try AdoptedHost(
+    let host = try K3sInstallation(
       command: "server -t canary-1 --agent-token=canary-2 -vpn-auth canary-3 $MORE",
       environment: #""MORE=--etcd-s3-secret-key canary-4" K3S_TOKEN=canary-5 OTHER=canary-6"#,
       files: [
         "etc/k3s.env": "AWS_SESSION_TOKEN=canary-7\nHTTPS_PROXY=http://u:canary-8@proxy\n",
         "\(Self.config).d/a.yaml": "etcd-s3-access-key: canary-9\n",
       ]
-    ).shell()
+    ).makeHost()
     let (unit, rawUnit) = try host.askRaw(InstalledUnit.fact(.server))
     let (config, rawConfig) = try host.askRaw(InstalledConfig.fact)
     #expect(!(rawUnit + rawConfig).contains("canary"), "\(rawUnit + rawConfig)")
@@ -158,7 +158,7 @@ struct EffectiveSettingsTests {
   @Test("the Node's arguments are compared with the files")
   func annotation() throws {
     let settings = try #require(
-      try AdoptedHost(
+      try K3sInstallation(
         command: "server --token x --disable traefik --kubelet-arg --max-pods=9 --selinux",
         files: [Self.config: "debug: true\nunknown: 1\nkubelet-arg: [v=2]\n"]
       ).settings())
@@ -172,7 +172,8 @@ struct EffectiveSettingsTests {
 
   @Test("the role comes from the command line", arguments: ["k3s", "k3s-agent", "k3s-node"])
   func role(service: String) throws {
-    let state = try AdoptedHost(service: service, command: "agent --server https://a").shell()
+    let state = try K3sInstallation(service: service, command: "agent --server https://a")
+      .makeHost()
       .ask(K3sHostState.fact)
     #expect(state.unit(.agent).isActive && state.unit(.agent).name == service)
     #expect(!state.unit(.server).isActive && !state.unit(.server).isEnabled)

@@ -117,12 +117,12 @@ struct EnvironmentTests {
 
   @Test("is deleted when the node is uninstalled", .needsRootOrUserNamespace)
   func uninstalled() throws {
-    let host = try RelocatedHost()
+    let host = try ShellHost.withSystemd()
     let files = [
       Self.path, K3sPaths.environmentDropIn("k3s-agent"), "/var/lib/helix-infra/k3s-service-files",
     ].map { String($0.dropFirst()) }
     for file in files { try host.root.write("text", to: file) }
-    let ran = try host.runIsolated(try #require(NodeScripts.uninstallation(.agent).script))
+    let ran = try host.applyIsolated(try #require(NodeScripts.uninstallation(.agent).script))
     #expect(ran.status == 0 && files.allSatisfy { host.root.text(of: $0) != "text" }, "\(ran.all)")
   }
 
@@ -131,7 +131,7 @@ struct EnvironmentTests {
     var scenario = try scenario(Self.proxy)
     try scenario.adopt(
       "worker-1",
-      AdoptedHost(
+      K3sInstallation(
         service: "k3s-node", command: "agent --server https://192.0.2.11:6443 --token k3s-token"))
     #expect(try restartScript(scenario.plan()).contains(K3sPaths.environmentDropIn("k3s-node")))
   }

@@ -57,7 +57,7 @@ struct EtcdAPITests {
     }
 
     func replay(_ recording: String, as call: String, after earlier: String? = nil) throws {
-      let file = K3sCase.fixtures.appending(path: "etcd/\(recording).json")
+      let file = featureFixtures.appending(path: "etcd/\(recording).json")
       let text = try String(contentsOf: file, encoding: .utf8)
       try host.write(
         variant == .spaced ? text.replacing(",", with: ", ") : text, to: path(call, after: earlier))
@@ -158,7 +158,7 @@ struct EtcdAPITests {
 
   private func defragmentation() throws -> [Step] {
     let fixture = try #require(K3sCase.all.first { $0.name == "defragment" })
-    return try plan(fixture.cluster, fixture.observation()).graph.steps
+    return try planCluster(fixture.cluster, fixture.observation()).graph.steps
   }
 
   private func defragment(_ server: Server) throws -> ProcessResult {

@@ -12,7 +12,7 @@ struct FirewallTests {
 
   private func recorded(_ name: String) throws -> String {
     try String(
-      contentsOf: K3sCase.fixtures.appending(path: "firewalls/\(name).txt"), encoding: .utf8)
+      contentsOf: featureFixtures.appending(path: "firewalls/\(name).txt"), encoding: .utf8)
   }
 
   /// Returns a cluster in which one host has a recorded firewall.
@@ -154,14 +154,12 @@ struct FirewallTests {
   /// Runs the fact on a host where ufw is enabled and whose `nft` and `iptables` are the given scripts.
   private func answer(on host: ShellHost, nft: String = "", iptables: String = "") throws -> String
   {
-    try host.write("ENABLED=yes\n", to: "ufw.conf")
+    try host.write("ENABLED=yes\n", to: "etc/ufw/ufw.conf")
     try host.program("nft", nft)
     try host.program("iptables", iptables)
     try host.program("ip6tables", "")
     try host.program("systemctl", "exit 3")
-    let script = Firewall.fact.request.command.replacing(
-      "/etc/ufw/ufw.conf", with: host.path("ufw.conf"))
-    return try host.run(.run(script: script)).output
+    return try host.run(script: Firewall.fact.request.command).output
   }
 
   @Test("the fact reads neither a blocklist nor the table of kube-proxy")

@@ -44,7 +44,7 @@ struct HostConflictTests {
     ])
   func nodeIP(value: String, expected: [Diagnostic.Severity]) throws {
     var scenario = try K3sScenario("server master-1 server also=fd00::1")
-    try scenario.setHostFiles(of: "master-1", [AdoptedHost.config: "node-ip: \(value)\n"])
+    try scenario.setHostFiles(of: "master-1", [K3sInstallation.config: "node-ip: \(value)\n"])
     let found = try problems(scenario).filter { $0.summary.hasPrefix("node-ip") }
     #expect(found.map(\.severity) == expected)
   }

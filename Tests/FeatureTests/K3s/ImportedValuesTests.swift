@@ -44,9 +44,10 @@ struct ImportedValuesTests {
     var scenario = try K3sScenario(
       "server master-1 server", "server master-2 server", "server-config disable [traefik]",
       "host-config master-1 cluster-cidr [10.42.0.0/16]", "host-config master-2 disable []")
-    try scenario.adopt("master-1", AdoptedHost(command: commands[0] + " --cluster-init"))
+    try scenario.adopt("master-1", K3sInstallation(command: commands[0] + " --cluster-init"))
     try scenario.adopt(
-      "master-2", AdoptedHost(command: "server --server https://192.0.2.11:6443 --token k3s-token"))
+      "master-2",
+      K3sInstallation(command: "server --server https://192.0.2.11:6443 --token k3s-token"))
     #expect(try scenario.plan().changedAddresses == [])
   }
 

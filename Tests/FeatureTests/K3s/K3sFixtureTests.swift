@@ -9,18 +9,18 @@ struct K3sFixtureTests {
   /// Planned once for all tests.
   private static let plans = Dictionary(
     uniqueKeysWithValues: K3sCase.all.map { fixture in
-      (fixture.name, Result { try plan(fixture.cluster, fixture.observation()) })
+      (fixture.name, Result { try planCluster(fixture.cluster, fixture.observation()) })
     })
 
   @Test("a cluster in a given state gives the recorded plan", arguments: K3sCase.all)
   func recordedPlan(_ fixture: K3sCase) throws {
     let plan = try #require(Self.plans[fixture.name]).get()
-    try expectRecorded(words(of: plan), at: fixture.folder.appending(path: "plan.txt"))
+    try expectRecorded(fixtureText(of: plan), at: fixture.folder.appending(path: "plan.txt"))
     let refused = fixture.folder.appending(path: "refused.txt")
     if plan.refusals.isEmpty {
       #expect(!FileManager.default.fileExists(atPath: refused.path), "nothing was refused")
     } else {
-      try expectRecorded(words(of: plan.refusals), at: refused)
+      try expectRecorded(fixtureText(of: plan.refusals), at: refused)
     }
     let steps = fixture.folder.appending(path: "steps.json")
     if FileManager.default.fileExists(atPath: steps.path) {
@@ -31,7 +31,7 @@ struct K3sFixtureTests {
   @Test("the same facts give the same bytes", arguments: sampled(K3sCase.all))
   func sameBytes(_ fixture: K3sCase) throws {
     let first = try #require(Self.plans[fixture.name]).get()
-    #expect(try json(first) == json(plan(fixture.cluster, fixture.observation())))
+    #expect(try json(first) == json(planCluster(fixture.cluster, fixture.observation())))
   }
 
   @Test("every script of every plan is POSIX sh")

@@ -111,18 +111,6 @@ extension Instruction {
     }
   }
 
-  /// What of it stands in a script on the host.
-  var script: String? {
-    switch self {
-    case .run(let script), .learn(_, let script): script
-    case .launch(let launch): launch.script
-    case .wait(let wait): wait.script
-    case .feed(let feed): feed.script
-    case .fetch(let fetch): fetch.script
-    case .download(let download): download.script
-    case .reboot, .write, .install, .upload, .provider: nil
-    }
-  }
 }
 
 extension Step {
@@ -193,6 +181,6 @@ private struct RandomCluster {
       preconditionFailure("the cluster of seed \(seed) cannot be read")
     }
     self.cluster = cluster
-    plan = Result { try FeatureTests.plan(cluster, cluster.observation { _, _ in nil }) }
+    plan = Result { try planCluster(cluster, cluster.observation { _, _ in nil }) }
   }
 }

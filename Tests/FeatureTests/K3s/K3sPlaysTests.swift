@@ -97,7 +97,7 @@ struct K3sPlaysTests {
         .replacingOccurrences(of: " agent\n", with: " fresh\n"))
     cluster.operation = RestoreSiteData(
       snapshot: ClusterRecord.Snapshot(name: "on-demand-1", folder: "home", saved: 0, from: "home"))
-    let plan = try FeatureTests.plan(cluster, cluster.observation { _, _ in nil })
+    let plan = try planCluster(cluster, cluster.observation { _, _ in nil })
     #expect(plan.refusals.isEmpty && plan.pending.contains { $0.address.kind == "restore" })
     #expect(plan.warnings.contains { $0.summary.hasSuffix("do not run during a restore") })
   }

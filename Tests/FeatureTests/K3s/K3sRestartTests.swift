@@ -241,7 +241,7 @@ struct K3sRestartTests {
   )
   func binary() throws {
     let old = try host.read(Self.binary)
-    try host.date(Self.binary, "2001-01-01")
+    try host.setModificationTime(of: Self.binary, to: "2001-01-01")
     let restart = try restart(with: [Self.binary: "new"])
     try host.program("k3s.next", Self.healthy + " # new")
     let new = try host.read("\(Self.binary).next")

@@ -9,20 +9,19 @@ import Testing
 /// The scripts of facts and steps, run by a real shell in a folder that stands for a host's root.
 @Suite("k3s scripts in a shell")
 struct K3sShellTests {
-  private let root: ScratchFolder
+  private let host: ShellHost
   private let canary = "canary-c0ffee-token"
 
   init() throws {
-    root = try ScratchFolder()
-    for folder in ["etc/rancher/k3s/config.yaml.d", "etc/systemd/system", "usr/local/bin"] {
-      try root.folder(folder)
-    }
+    host = try ShellHost(directories: [
+      "etc/rancher/k3s/config.yaml.d", "etc/systemd/system", "usr/local/bin",
+    ])
   }
 
   @Test("a restore keeps the flags of the unit, unpacks the snapshot, and hears that it is done")
   func restore() throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
-    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
     let reset = try #require(steps.first { $0.id.name == "reset" }?.instructions.last?.script)
     let host = try ShellHost()
     let folder = "/var/lib/rancher/k3s/server/db/snapshots"
@@ -67,16 +66,16 @@ struct K3sShellTests {
 
   @Test("every fact is answered on a host without k3s, and its answer is understood")
   func factsOnAnyHost() throws {
-    #expect(try ask(InstalledBinary.fact) == nil)
-    #expect(try ask(TokenFile.fact) == nil)
-    #expect(try !ask(InstalledConfig.fact).exists)
-    #expect(try ask(InstalledUnit.fact(.server)).text == nil)
-    #expect(try ask(K3sHostState.fact).serverCA == nil)
-    #expect(try ask(NodeList.fact) == nil)
-    #expect(try !ask(MachineFacts.fact).machine.isEmpty)
-    #expect(try ask(ClockReading.fact).host > 1_700_000_000)
-    #expect(try ask(TakenPort.fact([1])) == [])
-    #expect(try ask(EndpointProbe.fact(["127.0.0.1:1"])) == ["127.0.0.1:1": .nothing])
+    #expect(try host.ask(InstalledBinary.fact) == nil)
+    #expect(try host.ask(TokenFile.fact) == nil)
+    #expect(try !host.ask(InstalledConfig.fact).exists)
+    #expect(try host.ask(InstalledUnit.fact(.server)).text == nil)
+    #expect(try host.ask(K3sHostState.fact).serverCA == nil)
+    #expect(try host.ask(NodeList.fact) == nil)
+    #expect(try !host.ask(MachineFacts.fact).machine.isEmpty)
+    #expect(try host.ask(ClockReading.fact).host > 1_700_000_000)
+    #expect(try host.ask(TakenPort.fact([1])) == [])
+    #expect(try host.ask(EndpointProbe.fact(["127.0.0.1:1"])) == ["127.0.0.1:1": .nothing])
   }
 
   @Test(
@@ -95,9 +94,9 @@ struct K3sShellTests {
         done
       }
       """
-    #expect(try ask(MachineFacts.fact, after: disks, in: shell).data.free == 900_000)
-    try root.folder("var/lib/rancher")
-    let machine = try ask(MachineFacts.fact, after: disks, in: shell)
+    #expect(try host.ask(MachineFacts.fact, after: disks, in: shell).data.free == 900_000)
+    try host.root.folder("var/lib/rancher")
+    let machine = try host.ask(MachineFacts.fact, after: disks, in: shell)
     #expect(machine.data.free == 300_000 && machine.binary.free == 900_000)
     #expect(machine.obstacle(to: .install) != nil && machine.obstacle(to: .upgrade) == nil)
   }
@@ -110,7 +109,7 @@ struct K3sShellTests {
         journalctl() { echo \(line); }
         """
       let isRejected = !invocation.isEmpty && line != "started"
-      #expect(try ask(K3sHostState.fact, after: stubs).passwordIsRejected == isRejected)
+      #expect(try host.ask(K3sHostState.fact, after: stubs).passwordIsRejected == isRejected)
     }
   }
 
@@ -126,14 +125,14 @@ struct K3sShellTests {
           ActiveState=inactive MainPID=0
       }
       """
-    let state = try ask(K3sHostState.fact, after: said, in: shell)
+    let state = try host.ask(K3sHostState.fact, after: said, in: shell)
     // What stands on the disk counts, not what systemd remembers.
     #expect(
       state.unit(.server) == K3sHostState.Unit(name: "k3s", activity: "failed", isEnabled: false))
     #expect(
       state.unit(.agent)
         == K3sHostState.Unit(name: "k3s-agent", activity: "inactive", isEnabled: false))
-    let silent = try ask(K3sHostState.fact, after: "systemctl() { return 1; }", in: shell)
+    let silent = try host.ask(K3sHostState.fact, after: "systemctl() { return 1; }", in: shell)
     #expect(silent.unit(.server).activity == "unknown")
   }
 
@@ -142,8 +141,8 @@ struct K3sShellTests {
   func votes(shell: String) throws {
     let none = try EtcdStatus(shellOutput(K3sQuorum.script, in: shell))
     #expect(none == EtcdStatus(etcd: .absent, isLearner: false, isReady: false, voters: nil))
-    try root.folder("var/lib/rancher/k3s/server/db/etcd/member")
-    try root.program(
+    try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
+    try host.root.program(
       """
       #!/bin/sh
       case "$*" in
@@ -180,8 +179,8 @@ struct K3sShellTests {
     "etcd's own list of members is understood, and silence is no cluster of one",
     arguments: ["sh", "bash", "busybox sh"])
   func members(shell: String) throws {
-    try root.folder("var/lib/rancher/k3s/server/db/etcd/member")
-    try root.write("m1-3a5f17c2", to: "var/lib/rancher/k3s/server/db/etcd/name")
+    try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
+    try host.write("m1-3a5f17c2", to: "var/lib/rancher/k3s/server/db/etcd/name")
     // k3s pkg/etcd/etcd.go, `infoHandler`: etcd's MemberListResponse by Go's encoding/json.
     let said = { (answer: String) in
       """
@@ -211,14 +210,14 @@ struct K3sShellTests {
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: alone, in: shell)) == expected)
     // What was taken out of etcd while it ran rejoins.
     expected.member = nil
-    try root.write("", to: "var/lib/rancher/k3s/server/db/etcd/tombstone")
+    try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/tombstone")
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: alone, in: shell)) == expected)
   }
 
   private func shellOutput(
     _ script: String, after prelude: String = "", in shell: String
   ) throws -> String {
-    try run(script: "\(prelude)\n\(inRoot(script))", in: shell).output
+    try host.run(script: "\(prelude)\n\(script)", in: shell).output
   }
 
   #if os(Linux)
@@ -228,7 +227,7 @@ struct K3sShellTests {
       let name = try String(contentsOfFile: "/proc/self/comm", encoding: .utf8)
         .trimmingCharacters(in: .newlines)
       #expect(
-        try ask(TakenPort.fact([listener.port])) == [
+        try host.ask(TakenPort.fact([listener.port])) == [
           TakenPort(port: listener.port, process: name)
         ])
     }
@@ -239,12 +238,12 @@ struct K3sShellTests {
     let config = "# by hand\ntoken: \(canary)\n\ntls-san:\n- 192.0.2.10\ndisable: [traefik]\n"
     let registries = "mirrors:\n  docker.io:\n    endpoint: [https://mirror.example]\n"
     let seen = try ["\n", "\r\n"].map { lineEnd in
-      try root.write(config.replacing("\n", with: lineEnd), to: "etc/rancher/k3s/config.yaml")
-      try root.write(
+      try host.write(config.replacing("\n", with: lineEnd), to: "etc/rancher/k3s/config.yaml")
+      try host.write(
         registries.replacing("\n", with: lineEnd), to: "etc/rancher/k3s/registries.yaml")
-      let shown = try #require(try ask(InstalledRegistries.fact)).shown.description
+      let shown = try #require(try host.ask(InstalledRegistries.fact)).shown.description
       #expect(shown.contains("endpoint: [https://mirror.example]"))
-      return try ask(InstalledConfig.fact).settings
+      return try host.ask(InstalledConfig.fact).settings
     }
     #expect(seen[0]?["tls-san"] == .list(["192.0.2.10"]))
     #expect(seen[0]?["token"] != nil && seen[0] == seen[1])
@@ -263,7 +262,7 @@ struct K3sShellTests {
 
   @Test("a secret in the config never leaves the host, however it is written")
   func secretsInConfigStay() throws {
-    try root.write(
+    try host.write(
       """
       # token: \(canary)
       token: "\(canary)"   # the \(canary)
@@ -281,9 +280,9 @@ struct K3sShellTests {
       - 192.0.2.10
       secrets-encryption: true
       """, to: "etc/rancher/k3s/config.yaml")
-    try root.write(
+    try host.write(
       "token: \(canary)\nnode-label+:\n- a=b\n", to: "etc/rancher/k3s/config.yaml.d/a.yaml")
-    let (answer, raw) = try askRaw(InstalledConfig.fact)
+    let (answer, raw) = try host.askRaw(InstalledConfig.fact)
     #expect(!raw.contains(canary))
     let settings = try #require(answer.settings)
     #expect(settings["disable"] == .list(["traefik", "servicelb"]))
@@ -295,8 +294,8 @@ struct K3sShellTests {
     }
     #expect(answer.overlays == ["a.yaml node-label+ token"])
     for odd in ["\u{FEFF}token: \(canary)", "  token: \(canary)", "server: x # token: \(canary)"] {
-      try root.write("\(odd)\n", to: "etc/rancher/k3s/config.yaml")
-      let (_, raw) = try askRaw(InstalledConfig.fact)
+      try host.write("\(odd)\n", to: "etc/rancher/k3s/config.yaml")
+      let (_, raw) = try host.askRaw(InstalledConfig.fact)
       #expect(!raw.contains(canary), "\(odd)")
     }
   }
@@ -305,17 +304,17 @@ struct K3sShellTests {
   func tokenForms() throws {
     let hash = String(repeating: "ab", count: 32)
     let fingerprint = try fingerprint(of: canary)
-    try root.write(canary + "\n", to: "etc/rancher/k3s/token")
-    var (answer, raw) = try askRaw(TokenFile.fact)
+    try host.write(canary + "\n", to: "etc/rancher/k3s/token")
+    var (answer, raw) = try host.askRaw(TokenFile.fact)
     #expect(answer?.caHash == nil && answer?.password == fingerprint && !raw.contains(canary))
-    try root.write("K10\(hash)::server:\(canary)\n", to: "etc/rancher/k3s/token")
-    (answer, raw) = try askRaw(TokenFile.fact)
+    try host.write("K10\(hash)::server:\(canary)\n", to: "etc/rancher/k3s/token")
+    (answer, raw) = try host.askRaw(TokenFile.fact)
     #expect(answer?.caHash == hash && answer?.password == fingerprint && !raw.contains(canary))
   }
 
   @Test("a secret in a unit's flags or environment never leaves the host")
   func secretsInUnitStay() throws {
-    try root.write(
+    try host.write(
       """
       [Service]
       Environment=K3S_TOKEN=\(canary)
@@ -328,8 +327,8 @@ struct K3sShellTests {
       \t'--disable' 'traefik'
 
       """, to: "etc/systemd/system/k3s.service")
-    try root.write("K3S_TOKEN='\(canary)'\n", to: "etc/systemd/system/k3s.service.env")
-    let (answer, raw) = try askRaw(InstalledUnit.fact(.server))
+    try host.write("K3S_TOKEN='\(canary)'\n", to: "etc/systemd/system/k3s.service.env")
+    let (answer, raw) = try host.askRaw(InstalledUnit.fact(.server))
     #expect(!raw.contains(canary))
     #expect(answer.variables == ["K3S_TOKEN"])
     #expect(answer.text == "[Service]\nEnvironment=‹redacted›\nExecStart=‹redacted›\n")
@@ -337,16 +336,16 @@ struct K3sShellTests {
 
   @Test("our own unit and scripts are recognised")
   func ownUnit() throws {
-    try root.write(NodeScripts.unit(.agent), to: "etc/systemd/system/k3s-agent.service")
-    try root.write(NodeScripts.kill, to: "usr/local/bin/k3s-killall.sh")
-    let answer = try ask(InstalledUnit.fact(.agent), keepingPathsInside: false)
+    try host.write(NodeScripts.unit(.agent), to: "etc/systemd/system/k3s-agent.service")
+    try host.write(NodeScripts.kill, to: "usr/local/bin/k3s-killall.sh")
+    let answer = try host.ask(InstalledUnit.fact(.agent))
     #expect(answer.isOurs)
     #expect(answer.scripts.count == 1 && answer.scripts.values.first?.count == 64)
   }
 
   @Test("a kubeconfig gets its address and names, and nothing else changes")
   func kubeconfig() throws {
-    try root.write(
+    try host.write(
       """
       apiVersion: v1
       clusters:
@@ -367,49 +366,20 @@ struct K3sShellTests {
 
       """, to: "etc/rancher/k3s/k3s.yaml")
     let rewrite = KubeconfigRewrite(server: "https://192.0.2.10:6443", name: "helix")
-    let text = try run(script: inRoot(rewrite.script)).output
+    let text = try host.run(script: rewrite.script).output
     #expect(!text.contains("default") && !text.contains("127.0.0.1"))
     #expect(text.contains("server: https://192.0.2.10:6443\n  name: helix\n"))
     #expect(text.contains("- name: helix\n") && text.contains("current-context: helix\n"))
-    let served = try #require(try ask(KubeconfigContent.served(rewrite)))
-    try root.write(text, to: "kept")
-    let path = root.file("kept")
-    let kept = try #require(try ask(KubeconfigContent.kept(at: path, name: "helix")))
+    let served = try #require(try host.ask(KubeconfigContent.served(rewrite)))
+    try host.write(text, to: "kept")
+    let path = host.path("kept")
+    let kept = try #require(try host.ask(KubeconfigContent.kept(at: path, name: "helix")))
     #expect(kept.values == served.values && kept.values.count == 3)
     #expect(kept.hasOwnEntry && kept.clusters == 1)
   }
 }
 
-// MARK: - Running
-
 extension K3sShellTests {
-  private func ask<Value>(
-    _ fact: Fact<Value>, keepingPathsInside: Bool = true, after prelude: String = "",
-    in shell: String = "sh"
-  ) throws -> Value {
-    try askRaw(fact, keepingPathsInside: keepingPathsInside, after: prelude, in: shell).0
-  }
-
-  private func askRaw<Value>(
-    _ fact: Fact<Value>, keepingPathsInside: Bool = true, after prelude: String = "",
-    in shell: String = "sh"
-  ) throws -> (Value, String) {
-    let script =
-      "HELIX_KEY=key\n\(FactPrelude.script)\n\(prelude)\n\(inRoot(fact.request.script))"
-    let result = try run(script: script, in: shell)
-    let output =
-      keepingPathsInside
-      ? result.output.replacingOccurrences(of: root.path, with: "") : result.output
-    return (try fact.parse(FactAnswer(status: Int(result.status), output: output)), output)
-  }
-
-  /// The script with a host's folders moved below the scratch folder.
-  private func inRoot(_ script: String) -> String {
-    ["/etc/rancher", "/etc/systemd", "/usr/local/bin", "/var/lib/rancher"].reduce(script) {
-      $0.replacingBytes($1, with: root.path + $1)
-    }
-  }
-
   private func fingerprint(of text: String) throws -> String {
     let script = "HELIX_KEY=key\n\(FactPrelude.script)\nprintf '%s' \(text) | helix_fingerprint"
     return try run(script: script).output.trimmingCharacters(in: .newlines)

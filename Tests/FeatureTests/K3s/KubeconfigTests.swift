@@ -62,7 +62,7 @@ struct KubeconfigTests {
       "k3s-kubeconfig": try host.askRaw(KubeconfigContent.served(rewrite)).1,
       "kubeconfig": try host.askRaw(KubeconfigContent.kept(at: path, name: "helix")).1,
     ]
-    let plan = try FeatureTests.plan(
+    let plan = try planCluster(
       cluster, cluster.observation { _, fact in answers[fact.rawValue] })
     let change = try #require(plan.changes.first { $0.address.kind == "kubeconfig" })
     try #require(change.status == .planned, "\(plan.refusals)")

@@ -7,22 +7,22 @@ struct KubeletStartTests {
   ///
   /// The API reports the renewals of the lease in turn and repeats the last. After a rollback, the kubelet is healthy.
   private func restart(renewals: [Int], ready: String, year: Int = 2001) throws -> Int32 {
-    let host = try WorkloadHost(before: WorkloadHost.healthy)
-    for restart in 1...2 { try host.report(WorkloadHost.healthy, afterRestart: restart) }
+    let scenario = try RestartScenario(before: RestartScenario.healthy)
+    for restart in 1...2 { try scenario.report(RestartScenario.healthy, afterRestart: restart) }
     let times = renewals.map { "\(year)-01-01T00:00:0\($0).500000Z\n" }
-    try host.shell.write(times.joined(), to: "renewals")
-    try host.shell.program(
+    try scenario.host.write(times.joined(), to: "renewals")
+    try scenario.host.program(
       "k3s",
       """
-      if grep -q new "$ROOT/\(WorkloadHost.config)"; then
+      if grep -q new "$ROOT/\(RestartScenario.config)"; then
         case "$*" in
         *'get lease '*) head -n 1 "$ROOT/renewals"; sed -i '1{$!d}' "$ROOT/renewals"; exit ;;
         *lastHeartbeatTime*) echo \(ready); exit ;;
         esac
       fi
-      \(try host.shell.read("usr/local/bin/k3s"))
+      \(try scenario.host.read("usr/local/bin/k3s"))
       """)
-    return try host.change().status
+    return try scenario.change().status
   }
 
   @Test(

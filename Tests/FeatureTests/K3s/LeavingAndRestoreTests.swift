@@ -19,7 +19,7 @@ struct LeavingAndRestoreTests {
 
   private func step(_ name: String, of fixture: String) throws -> Step {
     let fixture = try #require(K3sCase.all.first { $0.name == fixture })
-    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
     return try #require(steps.first { $0.id.name == name }, "\(steps.map(\.id))")
   }
 
@@ -66,7 +66,7 @@ struct LeavingAndRestoreTests {
   @Test("k3s is not uninstalled while a volume is mounted", arguments: [true, false])
   func mountedVolume(isMounted: Bool) throws {
     try host.program("awk", isMounted ? "echo /var/lib/kubelet/pods/one/volumes/data" : "true")
-    // It ends the script, whose rest would remove files outside the folder.
+    // The stub kills the shell that called it.
     try host.program("k3s-agent-uninstall.sh", "echo uninstalled; kill $PPID")
     let ran = try host.run(NodeScripts.uninstallation(.agent))
     #expect(ran.output.contains("uninstalled") == !isMounted, "\(ran.all)")

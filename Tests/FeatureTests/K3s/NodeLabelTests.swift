@@ -29,7 +29,7 @@ struct NodeLabelTests {
   @Test("warns about an item that another tool wrote")
   func adopted() throws {
     var scenario = try K3sScenario("server master-1 server")
-    try scenario.adopt("master-1", AdoptedHost(command: "server --node-label a=1,b=2"))
+    try scenario.adopt("master-1", K3sInstallation(command: "server --node-label a=1,b=2"))
     let plan = try scenario.plan()
     #expect(
       plan.restartedHosts == [] && plan.warnings.contains { $0.summary.hasSuffix("has a comma") })

@@ -58,10 +58,10 @@ struct NodeTaintTests {
   @Test("does not restore a taint from the flags or config.yaml.d of an adopted node")
   func adopted() throws {
     let taint = "\(Self.cilium)=true:NoExecute"
-    let dropIn = ["\(AdoptedHost.config).d/a.yaml": "node-taint+: ['\(taint)']\n"]
+    let dropIn = ["\(K3sInstallation.config).d/a.yaml": "node-taint+: ['\(taint)']\n"]
     for host in [
-      AdoptedHost(command: "server --token k3s-token --node-taint \(taint)"),
-      AdoptedHost(command: "server --token k3s-token", files: dropIn),
+      K3sInstallation(command: "server --token k3s-token --node-taint \(taint)"),
+      K3sInstallation(command: "server --token k3s-token", files: dropIn),
     ] {
       var scenario = try K3sScenario("server master-1 server", "config node-taint [\(taint)]")
       try scenario.adopt("master-1", host)

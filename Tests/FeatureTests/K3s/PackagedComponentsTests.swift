@@ -94,7 +94,11 @@ struct PackagedComponentsTests {
   func waitsForManifest(isWritten: Bool) throws {
     try record(Self.available)
     let file = "\(Self.manifests)/coredns.yaml"
-    if isWritten { try host.write("new", to: file) } else { try host.date(file, "2000-01-01") }
+    if isWritten {
+      try host.write("new", to: file)
+    } else {
+      try host.setModificationTime(of: file, to: "2000-01-01")
+    }
     try report([Self.unavailable], to: "later")
     #expect(try check(Self.available).status == 1)
   }

@@ -16,7 +16,7 @@ struct QuorumLossTests {
     arguments: ["unreachable", "not-in-inventory", "reinstalled"])
   func refuses(_ state: String) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "quorum-lost-servers-\(state)" })
-    let result = try plan(fixture.cluster, fixture.observation())
+    let result = try planCluster(fixture.cluster, fixture.observation())
     let remedies = result.refusals.compactMap(\.remedy)
     #expect(result.graph.steps.map(\.id) == [])
     #expect(remedies.contains { $0.hasSuffix("helix-infra apply --lost master-2 --lost master-3") })

@@ -38,7 +38,7 @@ struct RealEtcdTests {
     let host = try ShellHost()
     try host.program("k3s", "echo 'k3s version v1.29.1+k3s2 (57482a1c)'")
     let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
-    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
     let check = try #require(steps.first { $0.id.name == "check" })
     guard case .feed(let feed)? = check.instructions.last else { throw Diagnostic("no check") }
     for (release, token, words) in [
@@ -128,7 +128,8 @@ struct RealEtcdTests {
   @Test("defragmentation shrinks the database and clears the NOSPACE alarm")
   func defragmentation() throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "defragment" })
-    let step = try #require(try plan(fixture.cluster, fixture.observation()).graph.steps.last)
+    let step = try #require(
+      try planCluster(fixture.cluster, fixture.observation()).graph.steps.last)
     guard case .run(let script)? = step.instructions.first else { throw Diagnostic("no script") }
     let ran = try three(
       """

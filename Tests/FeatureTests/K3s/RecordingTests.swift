@@ -23,7 +23,7 @@ struct Recording: Sendable, CustomTestStringConvertible {
   let text: String
 
   static let all: [Recording] = {
-    let folder = K3sCase.fixtures.appending(path: "recordings")
+    let folder = featureFixtures.appending(path: "recordings")
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
     return names.sorted().compactMap { try? Recording(folder.appending(path: $0)) }
   }()

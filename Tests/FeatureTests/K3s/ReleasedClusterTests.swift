@@ -14,7 +14,7 @@ struct ReleasedClusterTests {
   private func scenario(_ name: String, _ more: String = "") throws -> K3sScenario {
     let read = { (path: String) in
       try String(
-        contentsOf: K3sCase.fixtures.appending(path: "built-by-4621a412/\(path)"), encoding: .utf8)
+        contentsOf: featureFixtures.appending(path: "built-by-4621a412/\(path)"), encoding: .utf8)
     }
     var scenario = try K3sScenario(read("\(name)/cluster.txt"), more)
     for host in scenario.cluster.hosts {
@@ -86,7 +86,7 @@ struct ReleasedClusterTests {
         "flannel-iface",
         "config write-kubeconfig-mode 0640" + (restarts ? "\nconfig debug true" : ""))
       for host in scenario.cluster.hosts.map(\.name.rawValue) {
-        let file = K3sCase.fixtures.appending(
+        let file = featureFixtures.appending(
           path: "built-by-4621a412/flannel-iface/\(host)/config.yaml")
         try scenario.setConfigFile(
           of: host, to: String(contentsOf: file, encoding: .utf8) + "write-kubeconfig-mode: 416\n")

@@ -16,7 +16,7 @@ struct RolledBackChangeTests {
     for artifact in desired.artifacts(observation, fingerprints: PlainFingerprints()) {
       observation.checksums[artifact] = "sha256-of-\(artifact.release)"
     }
-    let restarts = try plan(fixture.cluster, observation).graph.steps
+    let restarts = try planCluster(fixture.cluster, observation).graph.steps
       .filter { $0.id.name == "restart" }
     #expect(restarts.count > 1)
     for restart in restarts {

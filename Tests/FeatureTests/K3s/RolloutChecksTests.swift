@@ -112,8 +112,8 @@ struct RolloutChecksTests {
 
   private func planned(_ name: String, checks: [HookCommand]) throws -> Plan {
     var fixture = try #require(K3sCase.all.first { $0.name == name })
-    fixture.cluster.turns.checks = checks
-    return try plan(fixture.cluster, fixture.observation())
+    fixture.cluster.rollout.checks = checks
+    return try planCluster(fixture.cluster, fixture.observation())
   }
 
   @Test("the plan shows the checks of the canary in full, and no others")

@@ -73,7 +73,7 @@ struct RolloutShellTests {
     let cluster = try K3sCaseCluster(
       "os-update concurrency=2\nserver master-1 server\nserver master-2 server\n"
         + "server master-3 server\n\(agents)")
-    let plan = try plan(
+    let plan = try planCluster(
       cluster,
       cluster.observation { _, fact in
         fact == "os-packages" ? "age 1\nupdate linux-image-amd64 2 1\nend\n" : nil

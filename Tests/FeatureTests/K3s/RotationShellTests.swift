@@ -102,7 +102,7 @@ struct RotationShellTests {
 
   private func instructions(_ name: String, of fixture: String) throws -> [Instruction] {
     let fixture = try #require(K3sCase.all.first { $0.name == fixture })
-    let steps = try plan(fixture.cluster, fixture.observation()).graph.steps
+    let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
     return try #require(steps.first { $0.id.name == name }).instructions
   }
 

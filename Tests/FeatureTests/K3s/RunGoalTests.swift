@@ -14,14 +14,14 @@ struct RunGoalTests {
   private func planned(
     _ name: String, adding line: String = "", answers: [String: String] = [:]
   ) throws -> Plan {
-    let folder = K3sCase.fixtures.appending(path: "k3s/\(name)")
+    let folder = featureFixtures.appending(path: "k3s/\(name)")
     let text = try String(contentsOf: folder.appending(path: "cluster.txt"), encoding: .utf8)
     let cluster = try K3sCaseCluster(text + "\n" + line)
     let observation = try cluster.observation { host, fact in
       let file = folder.appending(path: "facts/\(host)/\(fact).txt")
       return answers[fact.rawValue] ?? (try? String(contentsOf: file, encoding: .utf8))
     }
-    return try plan(cluster, observation)
+    return try planCluster(cluster, observation)
   }
 
   /// Returns the sentences of a run that is stopped before the first step that matches.
@@ -151,7 +151,7 @@ struct RunGoalTests {
     ])
   func controllerHop(name: String, expected: String) throws {
     let fixture = try UpgradeCase(
-      folder: K3sCase.fixtures.appending(path: "system-upgrade/\(name)"))
+      folder: featureFixtures.appending(path: "system-upgrade/\(name)"))
     let plan = try Planner.plan(
       fixture.desired(), observation: fixture.observation(), fingerprints: PlainFingerprints())
     #expect(sentences(plan) == expected)

@@ -8,26 +8,25 @@ import Testing
 @Suite("the SELinux policy of k3s")
 struct SELinuxPolicyTests {
   private static let rocky = "ID=rocky\nID_LIKE='rhel centos fedora'\nVERSION_ID=9.5\n"
-  private let root: ScratchFolder
+  private let host: ShellHost
 
-  init() throws { root = try ScratchFolder() }
+  init() throws { host = try ShellHost(directories: [], relocating: ["/etc/", "/usr/", "/var/"]) }
 
   /// Runs the fact's function on a host that has the given files and programs.
   private func lines(
     mode: String = "Enforcing", atBoot: String = "enforcing", system: String = rocky,
     files: [String] = ["usr/bin/dnf"]
   ) throws -> String {
-    try root.program("#!/bin/sh\n[ \(mode) != Disabled ]\n", "bin/selinuxenabled")
-    try root.program("#!/bin/sh\necho \(mode)\n", "bin/getenforce")
-    try root.write("# SELINUX=enforcing\nSELINUX=\(atBoot)\n", to: "etc/selinux/config")
-    try root.write(system, to: "etc/os-release")
-    for file in files { try root.program("", file) }
+    try host.stub("selinuxenabled", "[ \(mode) != Disabled ]")
+    try host.stub("getenforce", "echo \(mode)")
+    try host.write("# SELINUX=enforcing\nSELINUX=\(atBoot)\n", to: "etc/selinux/config")
+    try host.write(system, to: "etc/os-release")
+    for file in files { try host.root.program("", file) }
     return try shell("\(ScriptLibrary.selinuxState)\nhelix_selinux_state")
   }
 
   private func shell(_ script: String) throws -> String {
-    let relocated = script.replacing(/([ >])\/(etc|usr|var)\//) { "\($0.1)\(root.path)/\($0.2)/" }
-    let result = try run(script: "set -eu\nPATH=\(root.file("bin")):$PATH\n\(relocated)")
+    let result = try host.apply(script)
     #expect(result.status == 0, "\(result.all)")
     return result.output
   }
@@ -37,7 +36,7 @@ struct SELinuxPolicyTests {
       "server-config secrets-encryption true\nserver master-1 \(profile)")
     let usual = try cluster.observation { _, _ in nil }
     let machine = try #require(usual.answer("k3s-machine", on: "master-1")).output
-    return try plan(
+    return try planCluster(
       cluster, cluster.observation { $1 == "k3s-machine" ? "\(machine)\n\(selinux)" : nil })
   }
 
@@ -98,12 +97,12 @@ struct SELinuxPolicyTests {
   func command(system: String, program: String, distribution: String, call: String) throws {
     let state = SELinuxState(FactLines(try lines(system: system, files: [program])))
     let repositories = call.contains("zypper") ? "etc/zypp/repos.d" : "etc/yum.repos.d"
-    try root.folder(repositories)
+    try host.root.folder(repositories)
     let installer = String(call.prefix { $0 != " " })
-    try root.program("#!/bin/sh\necho \(installer) \"$@\"\n", "bin/\(installer)")
+    try host.stub(installer, "echo \(installer) \"$@\"")
     #expect(try shell(#require(state?.policyPackage).installCommand).hasSuffix("\(call)\n"))
     #expect(
-      root.text(of: "\(repositories)/rancher-k3s-common.repo") == """
+      host.root.text(of: "\(repositories)/rancher-k3s-common.repo") == """
         [rancher-k3s-common-stable]
         name=Rancher K3s Common (stable)
         baseurl=https://rpm.rancher.io/k3s/stable/common/\(distribution)/noarch

@@ -44,13 +44,13 @@ struct SQLitePlanTests {
     let conditions = plan.graph.steps.flatMap(\.instructions).compactMap { instruction in
       if case .wait(let wait) = instruction { wait.condition } else { nil }
     }
-    let lines = words(of: plan).split(separator: "\n").map(String.init) + conditions
+    let lines = fixtureText(of: plan).split(separator: "\n").map(String.init) + conditions
     return lines.filter { $0.contains("etcd") || $0.contains("voting") }
   }
 
   @Test("the upgrade of a stopped agent keeps k3s.prev")
   func stoppedAgent() throws {
-    let fixture = try K3sCase(folder: K3sCase.fixtures.appending(path: "k3s/sqlite-upgrade"))
+    let fixture = try K3sCase(folder: featureFixtures.appending(path: "k3s/sqlite-upgrade"))
     var observation = try fixture.observation()
     guard case .answered(var answers)? = observation.hosts["worker-1"] else {
       throw Diagnostic("worker-1 has no answers")
@@ -59,7 +59,8 @@ struct SQLitePlanTests {
     answers["k3s-state"] = FactAnswer(
       status: 0, output: state.replacing("k3s-agent active", with: "k3s-agent inactive"))
     observation.hosts["worker-1"] = .answered(answers)
-    let instructions = try plan(fixture.cluster, observation).graph.steps.flatMap(\.instructions)
+    let instructions = try planCluster(fixture.cluster, observation).graph.steps.flatMap(
+      \.instructions)
     let kept = instructions.compactMap { instruction -> String? in
       if case .install(let install) = instruction { install.keepingPreviousAt } else { nil }
     }
@@ -68,8 +69,8 @@ struct SQLitePlanTests {
 
   @Test("an upgrade follows no rule of etcd, can be rolled back, and warns about removed APIs")
   func upgrade() throws {
-    let fixture = try K3sCase(folder: K3sCase.fixtures.appending(path: "k3s/sqlite-upgrade"))
-    let plan = try plan(fixture.cluster, fixture.observation())
+    let fixture = try K3sCase(folder: featureFixtures.appending(path: "k3s/sqlite-upgrade"))
+    let plan = try planCluster(fixture.cluster, fixture.observation())
     #expect(plan.refusals.isEmpty && plan.restartedHosts == ["master-1", "worker-1"])
     #expect(etcdWording(in: plan) == [])
     #expect(plan.warnings.contains { $0.summary.contains("removes APIs") })
@@ -89,7 +90,7 @@ struct SQLitePlanTests {
 
   @Test("the controller upgrades the server only after a snapshot")
   func controller() throws {
-    let folder = K3sCase.fixtures.appending(path: "system-upgrade/sqlite")
+    let folder = featureFixtures.appending(path: "system-upgrade/sqlite")
     let fixture = try UpgradeCase(folder: folder)
     let plan = try Planner.plan(
       fixture.desired(), observation: fixture.observation(), fingerprints: PlainFingerprints())

@@ -10,13 +10,14 @@ import Testing
 
 @Suite("SQLite snapshots, upgrades and restores, in a shell")
 struct SQLiteShellTests {
-  private static let server = SQLiteHost.server
+  private static let server = ShellHost.serverDirectory
+  private static let binary = ShellHost.path(ofProgram: "k3s")
   private static let fullDisk = "echo; echo disk 100 99 1 99% /"
-  private let host: SQLiteHost
+  private let host: ShellHost
   private let cluster: K3sCluster
 
   init() throws {
-    host = try SQLiteHost()
+    host = try ShellHost.withSQLite()
     let inventory = try K3sCaseCluster("server master-1 server").inventory
     cluster = try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
   }
@@ -28,7 +29,7 @@ struct SQLiteShellTests {
   private func save(isRunning: Bool = true) throws -> ProcessResult {
     let step = SQLiteServer(node: node, isRunning: isRunning)
       .save(StepID(ClusterSnapshot.address, "save"), as: "kept")
-    return try host.shell.apply(step.instructions)
+    return try host.apply(step.instructions)
   }
 
   /// Runs the check and the restore of a file in the snapshot directory.
@@ -37,24 +38,24 @@ struct SQLiteShellTests {
       server: cluster.servers[0], path: "/\(Self.server)/db/snapshots/\(name)")
     let steps = SnapshotRestore(cluster: cluster, name: name, location: nil)
       .change(from: source).steps
-    return try host.shell.apply(steps.prefix(2).flatMap(\.instructions))
+    return try host.apply(steps.prefix(2).flatMap(\.instructions))
   }
 
   /// Stages a new k3s, unless `starts` is nil, and restarts with it.
   private func upgrade(starts: Bool?, crossesMinor: Bool = false) throws -> ProcessResult {
-    if let starts { try host.install("new", as: "k3s.next", check: "\(starts)") }
+    if let starts { try host.installK3s("new", as: "k3s.next", check: "\(starts)") }
     let restart = K3sRestart(
       node: node, service: "k3s", release: K3sVersion("v1.30.8+k3s1"),
       files: starts == nil ? [] : [StagedFile(path: K3sPaths.binary, fingerprint: "new")],
       canRollBack: true, watch: 0,
       snapshot: .init(name: starts == nil ? "during" : "before-new", crossesMinor: crossesMinor))
     let script = try #require(restart.instruction.script)
-    return try host.shell.apply([.run(script: "export SCRIPT=$$\n\(script)")])
+    return try host.apply([.run(script: "export SCRIPT=$$\n\(script)")])
   }
 
   /// Makes a program kill the script, as a power loss would, the first time that its arguments match a pattern.
   private func interrupt(_ program: String, at pattern: String) throws {
-    try host.shell.program(
+    try host.program(
       program,
       """
       case "$*" in \(pattern)) ;; *) exec /bin/\(program) "$@" ;; esac
@@ -75,10 +76,10 @@ struct SQLiteShellTests {
     #expect(ran.status == 0, "\(ran.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
     #expect(try host.rows(inSnapshot: "kept-master-1-") == "old stop")
-    #expect(try host.run("grep -ac stop \"/\(Self.server)/db/state.db\" || :") == "0\n")
-    let list = try host.shell.ask(SnapshotList.fact(of: cluster, on: "master-1"))
+    #expect(try host.output(of: "grep -ac stop \"/\(Self.server)/db/state.db\" || :") == "0\n")
+    let list = try host.ask(SnapshotList.fact(of: cluster, on: "master-1"))
     #expect(list.snapshots.map(\.token) == [.matches])
-    #expect(try host.run("stat -c %a \"/\(Self.server)/db/snapshots/\"*") == "600\n")
+    #expect(try host.output(of: "stat -c %a \"/\(Self.server)/db/snapshots/\"*") == "600\n")
   }
 
   @Test("a snapshot neither contains nor overwrites an earlier one")
@@ -86,20 +87,20 @@ struct SQLiteShellTests {
     for _ in 1...2 { #expect(try save().status == 0) }
     let names = try host.snapshots
     try #require(names.count == 2)
-    let contents = try host.run("tar -tf \"/\(Self.server)/db/snapshots/\(names[1])\"")
+    let contents = try host.output(of: "tar -tf \"/\(Self.server)/db/snapshots/\(names[1])\"")
     #expect(contents.contains("token\n") && !contents.contains("snapshots"))
   }
 
   @Test("a server that was stopped stays stopped")
   func savesWhileStopped() throws {
-    try host.run("systemctl stop")
+    try host.output(of: "systemctl stop")
     #expect(try save(isRunning: false).status == 0)
     #expect(try host.snapshots.count == 1 && !host.isRunning)
   }
 
   @Test("without free space, k3s is neither stopped nor upgraded")
   func noSpace() throws {
-    try host.shell.program("df", Self.fullDisk)
+    try host.program("df", Self.fullDisk)
     let saved = try save()
     #expect(saved.status == 1 && saved.all.contains("has 0 MiB free"))
     #expect(try upgrade(starts: true).status == 85)
@@ -108,7 +109,7 @@ struct SQLiteShellTests {
 
   @Test("after a failed copy, the old k3s runs again and no snapshot is left")
   func failedCopy() throws {
-    try host.shell.program("tar", #"echo partial >"$2"; exit 2"#)
+    try host.program("tar", #"echo partial >"$2"; exit 2"#)
     #expect(try save().status == 1)
     #expect(try upgrade(starts: true).status == 85)
     #expect(try host.rows == "old stop old stop old" && host.isRunning)
@@ -117,7 +118,7 @@ struct SQLiteShellTests {
 
   @Test("a linked state.db is refused, because its log is in another directory")
   func linkedDatabase() throws {
-    try host.run("cd \"/\(Self.server)\"; mv db/state.db* .; ln -s ../state.db db/state.db")
+    try host.output(of: "cd \"/\(Self.server)\"; mv db/state.db* .; ln -s ../state.db db/state.db")
     let ran = try save()
     #expect(ran.status == 1 && ran.all.contains("is a symbolic link"), "\(ran.all)")
     #expect(try host.rows == "old" && host.isRunning)
@@ -147,18 +148,19 @@ struct SQLiteShellTests {
     #expect(try host.rows == "old stop old" && host.isRunning)
     #expect(try host.rows(inSnapshot: "before-restore-") == "old stop new")
     let record = "var/lib/helix-infra/k3s-restore"
-    #expect(try host.shell.read("\(record).done") == host.shell.read(record))
+    #expect(try host.read("\(record).done") == host.read(record))
     #expect(!ran.output.contains("must still restart"))
   }
 
   /// Upgrades the binary and the config, after which the kubelet evicts a pod.
   private func upgradeWithEviction(crossesMinor: Bool) throws -> ProcessResult {
     for (name, file, pod) in [
-      ("old", "k3s", WorkloadHost.web), ("new", "k3s.next", WorkloadHost.evictedWeb),
+      ("old", "k3s", RestartScenario.web), ("new", "k3s.next", RestartScenario.evictedWeb),
     ] {
-      try host.install(name, as: file, check: "grep -q \(name) \"$ROOT/\(WorkloadHost.config)\"")
-      let body = try host.shell.read("usr/local/bin/\(file)")
-      try host.shell.program(
+      try host.installK3s(
+        name, as: file, check: "grep -q \(name) \"$ROOT/\(RestartScenario.config)\"")
+      let body = try host.read("usr/local/bin/\(file)")
+      try host.program(
         file,
         """
         case "$*" in
@@ -168,35 +170,35 @@ struct SQLiteShellTests {
         \(body)
         """)
     }
-    try host.shell.write("old\n", to: WorkloadHost.config)
-    try host.shell.write("new\n", to: "\(WorkloadHost.config).next")
+    try host.write("old\n", to: RestartScenario.config)
+    try host.write("new\n", to: "\(RestartScenario.config).next")
     let restart = K3sRestart(
       node: node, service: "k3s", release: K3sVersion("v1.30.8+k3s1"),
       files: [K3sPaths.binary, K3sPaths.config].map { StagedFile(path: $0, fingerprint: "new") },
       canRollBack: true, watch: 0, snapshot: .init(name: "before-new", crossesMinor: crossesMinor))
     let script = try #require(restart.instruction.script)
-    return try host.shell.apply([
+    return try host.apply([
       .run(script: script.replacingBytes("helix_pressure_delay=30", with: "helix_pressure_delay=0"))
     ])
   }
 
   @Test("keeps a minor upgrade if only workloads fail, and prints a manual rollback that works")
   func keepsMinorUpgrade() throws {
-    try host.shell.write("", to: "var/lib/helix-infra/k3s-components")
-    try host.run("touch -t 200101010000 /var/lib/helix-infra/k3s-components")
+    try host.write("", to: "var/lib/helix-infra/k3s-components")
+    try host.output(of: "touch -t 200101010000 /var/lib/helix-infra/k3s-components")
     let ran = try upgradeWithEviction(crossesMinor: true)
-    #expect(try host.shell.ask(K3sHostState.fact).hasKeptFailedUpgrade)
+    #expect(try host.ask(K3sHostState.fact).hasKeptFailedUpgrade)
     #expect(ran.status == 88 && ran.output.contains("evicted: default/web"), "\(ran.all)")
     #expect(try host.rows == "old stop new" && host.isRunning)
-    let resumed = try host.shell.apply([K3sRestart.resume(on: node, service: "k3s")])
+    let resumed = try host.apply([K3sRestart.resume(on: node, service: "k3s")])
     #expect(resumed.status == 88 && resumed.output.contains("to keep the new version"))
 
     let revert = try #require(ran.output.firstMatch(of: /master-1 -- sh \S*(\/var\/lib\/\S+)/)).1
     let snapshot = try #require(ran.output.firstMatch(of: /etcd restore (\S+)/)).1
-    for _ in 1...2 { try host.run("sh \(revert)") }
-    #expect(try !host.shell.ask(K3sHostState.fact).hasKeptFailedUpgrade)
+    for _ in 1...2 { try host.output(of: "sh \(revert)") }
+    #expect(try !host.ask(K3sHostState.fact).hasKeptFailedUpgrade)
     #expect(try restore(String(snapshot)).status == 0)
-    try host.run("systemctl --no-block start k3s.service")
+    try host.output(of: "systemctl --no-block start k3s.service")
     #expect(try host.rows == "old stop old" && host.isRunning)
   }
 
@@ -209,7 +211,7 @@ struct SQLiteShellTests {
 
   @Test("a rollback restores the data if the old version fails with the new data")
   func restoresForOldBinary() throws {
-    try host.install("old", as: "k3s", check: "! sql | grep -q new")
+    try host.installK3s("old", as: "k3s", check: "! sql | grep -q new")
     let ran = try upgrade(starts: false)
     #expect(ran.status == 81, "\(ran.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
@@ -223,19 +225,19 @@ struct SQLiteShellTests {
       ("mv", "*restore/db/state.db\\ *"), ("mv", "*restore/db/state.db-wal*"),
     ])
   func interrupted(program: String, pattern: String) throws {
-    let old = try host.shell.read(SQLiteHost.binary)
+    let old = try host.read(Self.binary)
     try interrupt(program, at: pattern)
     #expect(try upgrade(starts: false, crossesMinor: true).status != 81)
-    try host.run("systemctl --no-block start k3s.service")
+    try host.output(of: "systemctl --no-block start k3s.service")
     // The next plan stages the binary again, unless it is installed.
-    let isInstalled = try host.shell.read(SQLiteHost.binary) != old
-    let isRollingBack = (try? host.shell.read("var/lib/helix-infra/k3s-trial"))?.contains("back\n")
+    let isInstalled = try host.read(Self.binary) != old
+    let isRollingBack = (try? host.read("var/lib/helix-infra/k3s-trial"))?.contains("back\n")
     let ran = try upgrade(
       starts: isInstalled || isRollingBack == true ? nil : false, crossesMinor: true)
     #expect(ran.status == 81, "\(ran.all)")
     let rows = try host.rows
     #expect(rows.hasPrefix("old stop old") && !rows.contains("new"))
-    #expect(try host.shell.read(SQLiteHost.binary) == old && host.isRunning)
+    #expect(try host.read(Self.binary) == old && host.isRunning)
     #expect(try host.snapshots.allSatisfy { $0.hasSuffix(SQLiteServer.snapshotSuffix) })
   }
 
@@ -243,17 +245,17 @@ struct SQLiteShellTests {
 
   @Test("a restore brings back the data with its credentials, and keeps what it replaces")
   func restores() throws {
-    try host.shell.date("\(Self.server)/cred/passwd", "2001-01-01 UTC")
+    try host.setModificationTime(of: "\(Self.server)/cred/passwd", to: "2001-01-01 UTC")
     try #require(try save().status == 0)
-    try host.run("sql later")
-    try host.shell.write("second", to: "\(Self.server)/cred/passwd")
+    try host.output(of: "sql later")
+    try host.write("second", to: "\(Self.server)/cred/passwd")
     let ran = try restore(try #require(host.snapshots.first))
     #expect(ran.status == 0, "\(ran.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
     #expect(try host.rows(inSnapshot: "before-restore-") == "old stop old later stop")
-    #expect(try host.shell.read("\(Self.server)/cred/passwd") == "first")
-    #expect(try host.run("stat -c %Y \"/\(Self.server)/cred/passwd\"") == "978307200\n")
-    #expect(try host.shell.read("var/lib/helix-infra/k3s-restore").count > 10)
+    #expect(try host.read("\(Self.server)/cred/passwd") == "first")
+    #expect(try host.output(of: "stat -c %Y \"/\(Self.server)/cred/passwd\"") == "978307200\n")
+    #expect(try host.read("var/lib/helix-infra/k3s-restore").count > 10)
   }
 
   @Test(
@@ -269,7 +271,7 @@ struct SQLiteShellTests {
     ])
   func unusable(preparation: String, name: String, error: String) throws {
     try #require(try save().status == 0)
-    try host.run("SERVER=/\(Self.server); cd \"$SERVER/db/snapshots\"; \(preparation)")
+    try host.output(of: "SERVER=/\(Self.server); cd \"$SERVER/db/snapshots\"; \(preparation)")
     let ran = try restore(name)
     #expect(ran.status == 1 && ran.all.contains(error), "\(ran.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
@@ -278,27 +280,27 @@ struct SQLiteShellTests {
   @Test("a failed restore does not start a stopped k3s, which would create an empty datastore")
   func staysStopped() throws {
     try #require(try save().status == 0)
-    try host.run("systemctl stop; rm \"/\(Self.server)/db/state.db\"*")
-    try host.shell.program("df", Self.fullDisk)
+    try host.output(of: "systemctl stop; rm \"/\(Self.server)/db/state.db\"*")
+    try host.program("df", Self.fullDisk)
     #expect(try restore(try #require(host.snapshots.first)).status == 1)
-    #expect(!host.isRunning && (try? host.shell.read("\(Self.server)/db/state.db")) == nil)
+    #expect(!host.isRunning && (try? host.read("\(Self.server)/db/state.db")) == nil)
   }
 
   @Test("a restore after a migration to etcd ignores the log that the migration left")
   func afterMigration() throws {
     try #require(try save().status == 0)
-    try host.run(
-      "sql later; systemctl stop; cd \"/\(Self.server)/db\"; mv state.db state.db.migrated")
+    try host.output(
+      of: "sql later; systemctl stop; cd \"/\(Self.server)/db\"; mv state.db state.db.migrated")
     let ran = try restore(try #require(host.snapshots.first))
     #expect(ran.status == 0, "\(ran.all)")
-    try host.run("systemctl --no-block start k3s.service")
+    try host.output(of: "systemctl --no-block start k3s.service")
     #expect(try host.rows == "old stop old")
   }
 
   @Test("the data is not replaced unless it could be saved, and k3s runs again")
   func cannotKeep() throws {
     try #require(try save().status == 0)
-    try host.shell.program("tar", #"[ "$1" != -chf ] && exec /bin/tar "$@""#)
+    try host.program("tar", #"[ "$1" != -chf ] && exec /bin/tar "$@""#)
     #expect(try restore(try #require(host.snapshots.first)).status == 1)
     #expect(try host.rows == "old stop old stop old" && host.isRunning)
   }

@@ -28,19 +28,21 @@ struct ServerSettingsTests {
 
   @Test("so does one whose unit is not migrated", arguments: [nil, "# mine\ndebug: false"])
   func adoptedJoinAddress(config: String?) throws {
-    var (scenario, adopted) = (try scenario(), AdoptedHost(command: "server --node-name master-1"))
-    adopted.files[AdoptedHost.config] = config
+    var (scenario, adopted) = (
+      try scenario(), K3sInstallation(command: "server --node-name master-1")
+    )
+    adopted.files[K3sInstallation.config] = config
     adopted.files["var/lib/rancher/k3s/server/db/state.db.migrated"] = ""
     try scenario.adopt("master-1", adopted)
     let plan = try scenario.plan()
     try #require(plan.changedAddresses == ["master-1/k3s-config"])
-    let host = try adopted.shell()
+    let host = try adopted.makeHost()
     try host.program("k3s", "")
     #expect(try host.apply(plan.graph.steps.flatMap(\.instructions)).status == 0)
-    adopted.files[AdoptedHost.config] = try host.read(AdoptedHost.config)
+    adopted.files[K3sInstallation.config] = try host.read(K3sInstallation.config)
     let settings = try #require(try adopted.settings()).all
     #expect(settings["server"]?.plain == "https://192.0.2.12:6443" && settings["token-file"] != nil)
-    #expect(try host.read(AdoptedHost.config).hasPrefix(config ?? ""))
+    #expect(try host.read(K3sInstallation.config).hasPrefix(config ?? ""))
     try scenario.adopt("master-1", adopted)
     #expect(try scenario.plan().changedAddresses == [])
   }

@@ -8,13 +8,13 @@ import Testing
 
 @Suite("secrets in the settings of a host")
 struct SettingsRedactionTests {
-  private static let config = AdoptedHost.config
+  private static let config = K3sInstallation.config
   private static let own = "token-file: /etc/rancher/k3s/token\n"
 
   /// Returns what the host reports of its settings to a cluster with the given declarations.
-  private func report(of adopted: AdoptedHost, declaring lines: String = "") throws -> String {
+  private func report(of adopted: K3sInstallation, declaring lines: String = "") throws -> String {
     let facts = try SettingsFacts(K3sScenario("server master-1 server", lines).redaction)
-    let host = try adopted.shell()
+    let host = try adopted.makeHost()
     return try (facts.requests(.server) + [facts.registries]).map {
       try host.run(.run(script: "\(FactPrelude.script)\n\($0.script)")).output
     }.joined()
@@ -56,15 +56,15 @@ struct SettingsRedactionTests {
         && !report.contains("canary"), "\(report)")
   }
 
-  private func releasedHost(_ config: String, applied: String) -> AdoptedHost {
+  private func releasedHost(_ config: String, applied: String) -> K3sInstallation {
     let record = "\(shortDigest(applied))\tmaster-1/k3s-config\t\(K3sPaths.config)\n"
-    return AdoptedHost(
+    return K3sInstallation(
       command: "server", files: [Self.config: config, "var/lib/helix-infra/applied": record])
   }
 
   @Test("shows only quantities and tuning arguments of another tool's settings")
   func adopted() throws {
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       command:
         "server --kubelet-arg id=canary canary --etcd-s3-proxy=u:canary@p --tokn canary --kubelet-arg=max-pods=110",
       files: [Self.config: "kubelet-arg: [\"policy=static\", other=canary]\ntokn: canary\n"])
@@ -76,14 +76,14 @@ struct SettingsRedactionTests {
 
   @Test("hides an unmarked value of a key that has a declared secret")
   func declared() throws {
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.own)"])
     #expect(try !report(of: host, declaring: "config kubelet-arg {argument}").contains("canary"))
   }
 
   @Test("hides an unmarked secret whose argument is also declared in plain text")
   func repeated() throws {
-    let host = AdoptedHost(
+    let host = K3sInstallation(
       command: "server", files: [Self.config: "kubelet-arg: [id=canary, id=b]\n\(Self.own)"])
     let lines = "config kubelet-arg [{argument},id=b]"
     #expect(try !report(of: host, declaring: lines).contains("canary"))
@@ -93,9 +93,9 @@ struct SettingsRedactionTests {
     "compares the Node's hidden arguments by their fingerprints",
     arguments: [("x<1", true), ("x<2", false)])
   func annotation(running: String, isSame: Bool) throws {
-    let host = try AdoptedHost(
+    let host = try K3sInstallation(
       command: #"server --kubelet-arg --id=canary"\&x<1 --etcd-arg=id=canary"#
-    ).shell()
+    ).makeHost()
     let value = #"canary\"\\\u0026"# + running.replacing("<", with: #"\u003c"#)
     let row =
       "node\ta" + String(repeating: "\t", count: 13)
@@ -130,7 +130,7 @@ struct SettingsRedactionTests {
     let files = [
       "etc/rancher/k3s/registries.yaml": "mirrors:\n  a:\n    endpoint:\n      - \(url)\n"
     ]
-    let report = try report(of: AdoptedHost(command: "server", files: files))
+    let report = try report(of: K3sInstallation(command: "server", files: files))
     #expect(!report.contains("canary") && report.contains("…@host"), "\(report)")
   }
 }

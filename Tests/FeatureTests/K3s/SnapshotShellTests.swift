@@ -28,7 +28,7 @@ struct SnapshotShellTests {
     let observation = try cluster.observation { _, fact in
       fact == "k3s-snapshot-directory" ? "absent\n" : fact == "k3s-snapshots" ? "asked\n" : nil
     }
-    return try plan(cluster, observation).graph.steps
+    return try planCluster(cluster, observation).graph.steps
   }
 
   private func exists(_ path: String) -> Bool {

@@ -20,7 +20,7 @@ struct UndeclaredVirtualIPTests {
       if host == "worker-1" { return agent[fact.rawValue] }
       return fact == "k3s-address-use" && host.rawValue.hasPrefix("master") ? servers : nil
     }
-    return try FeatureTests.plan(cluster, observation)
+    return try planCluster(cluster, observation)
   }
 
   private func removals(_ plan: Plan) -> [HostName?] {
@@ -64,19 +64,19 @@ struct UndeclaredVirtualIPTests {
       return Self.running + (host == "master-1" ? "endpoint other\n" : "endpoint same\n")
     }
     expectKept(
-      try FeatureTests.plan(cluster, observation), because: "the endpoint k3s.example.org uses")
+      try planCluster(cluster, observation), because: "the endpoint k3s.example.org uses")
   }
 
   @Test(
     "a configuration that the user has extended is not reported",
     arguments: ["\(address)/24 dev eth0", "\(address) dev eth0\n    192.0.2.101 dev eth0"])
   func extended(addresses: String) throws {
-    let host = try RelocatedHost()
+    let host = try ShellHost.withSystemd()
     try host.install(
       "# Written by helix-infra: …\nvrrp_instance k3s {\n  virtual_ipaddress {\n    \(addresses)\n  }\n}\n",
       at: "/etc/keepalived/keepalived.conf")
     let fact = VirtualIPUse.fact(endpoint: nil, .standard)
-    #expect(try host.run(fact.request.command).output.isEmpty)
+    #expect(try host.apply(fact.request.command).output.isEmpty)
   }
 
   @Test("is kept while an agent may use it", arguments: [address, "old.example.org"])
@@ -99,7 +99,7 @@ struct UndeclaredVirtualIPTests {
 
   @Test("only a configuration of helix-infra is reported and removed", arguments: [true, false])
   func onHost(isOurs: Bool) throws {
-    let host = try RelocatedHost()
+    let host = try ShellHost.withSystemd()
     let config =
       (isOurs ? "# Written by helix-infra: …\n" : "")
       + "vrrp_instance k3s {\n  virtual_ipaddress {\n    \(Self.address) dev eth0\n  }\n}\n"
@@ -107,16 +107,17 @@ struct UndeclaredVirtualIPTests {
     try host.install(
       "{\n  \"ServerURL\": \"https://\(Self.address):6443\",\n  \"ServerAddresses\": []\n}",
       at: "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json")
-    try host.root.program("#!/bin/sh\necho '\(Self.address) STREAM'\n", "bin/getent")
+    try host.stub("getent", "echo '\(Self.address) STREAM'")
     let fact = VirtualIPUse.fact(endpoint: "k3s.example.org", .standard)
-    let output = try host.run(fact.request.command).output
+    let output = try host.apply(fact.request.command).output
     #expect(
       try fact.parse(FactAnswer(status: 0, output: output))
         == VirtualIPUse(
           address: isOurs ? Self.address : nil, isEnabled: isOurs, isEndpoint: isOurs ? true : nil,
           balancerURL: "https://\(Self.address):6443"))
-    #expect(try host.run("\(ScriptLibrary.removeKeepalived)\nhelix_remove_keepalived").status == 0)
-    #expect(host.calls.contains("disable --quiet --now keepalived") == isOurs)
+    #expect(
+      try host.apply("\(ScriptLibrary.removeKeepalived)\nhelix_remove_keepalived").status == 0)
+    #expect(try host.calls.contains("disable --quiet --now keepalived") == isOurs)
     #expect(host.root.text(of: "etc/keepalived/keepalived.conf").isEmpty == isOurs)
   }
 }

@@ -13,12 +13,12 @@ struct UninstallTests {
   /// The kill and uninstall scripts that are on the host.
   enum Scripts: CaseIterable { case released, current, missing }
 
-  private let host: RelocatedHost
+  private let host: ShellHost
   private static let data = "/var/lib/rancher/k3s"
   private static let uninstallScript = K3sPaths.uninstallScript(.agent)
 
   init() throws {
-    host = try RelocatedHost()
+    host = try ShellHost.withSystemd()
     try host.root.write("precious", to: "share/keep")
     try host.root.write("node", to: "var/lib/rancher/k3s/agent/state")
   }
@@ -26,7 +26,7 @@ struct UninstallTests {
   private func install(_ scripts: Scripts) throws {
     let released = { (name: String) in
       try String(
-        contentsOf: K3sCase.fixtures.appending(path: "released-scripts/\(name).txt"),
+        contentsOf: featureFixtures.appending(path: "released-scripts/\(name).txt"),
         encoding: .utf8)
     }
     switch scripts {
@@ -45,7 +45,7 @@ struct UninstallTests {
   }
 
   private func uninstall(after setup: String) throws -> ProcessResult {
-    try host.runIsolated("\(setup)\n\(try #require(NodeScripts.uninstallation(.agent).script))")
+    try host.applyIsolated("\(setup)\n\(try #require(NodeScripts.uninstallation(.agent).script))")
   }
 
   private var isShareIntact: Bool { host.root.text(of: "share/keep") == "precious" }
@@ -89,7 +89,7 @@ struct UninstallTests {
       *) exit 1 ;;
       esac
       """, "bin/docker")
-    _ = try host.runIsolated(script)
+    _ = try host.applyIsolated(script)
     return host.root.text(of: "killed")
   }
 
@@ -114,7 +114,7 @@ struct UninstallTests {
   @Test("the uninstall script refuses when it is run by hand")
   func byHand() throws {
     try install(.current)
-    let result = try host.runIsolated(
+    let result = try host.applyIsolated(
       "\(mount(at: "\(Self.data)/storage/shared"))\n\(Self.uninstallScript)")
     #expect(result.status != 0 && isShareIntact && isInstalled, "\(result.all)")
   }
@@ -249,7 +249,7 @@ struct UninstallTests {
     let mounts = ["photos", "agent/containerd/tmpmounts/a"].map {
       mount(at: "\(Self.custom)/\($0)")
     }
-    let result = try host.runIsolated((mounts + [Self.uninstallScript]).joined(separator: "\n"))
+    let result = try host.applyIsolated((mounts + [Self.uninstallScript]).joined(separator: "\n"))
     #expect(result.status == 0 && isShareIntact, "\(result.all)")
     #expect(try customEntries == ["photos"])
   }
@@ -262,7 +262,7 @@ struct UninstallTests {
       "#!/bin/sh\nprintf '%s\\n' '-A INPUT -j KUBE-FIREWALL' '-A INPUT -j own'\n",
       at: "\(tools)/iptables-save")
     try host.install("#!/bin/sh\ncat >restored\n", at: "\(tools)/iptables-restore")
-    _ = try host.runIsolated(K3sPaths.killScript)
+    _ = try host.applyIsolated(K3sPaths.killScript)
     #expect(host.root.text(of: "restored") == "-A INPUT -j own\n")
   }
 }

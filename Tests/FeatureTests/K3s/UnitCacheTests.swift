@@ -20,13 +20,13 @@ struct UnitCacheTests {
   @Test(
     "facts have the same answers with and without the cache",
     arguments: [
-      AdoptedHost(command: "server"),
-      AdoptedHost(command: "agent", files: [AdoptedHost.config: "data-dir: /srv/k3s\n"]),
-      AdoptedHost(service: "k3s-node", command: "agent --data-dir /srv/node"),
-      AdoptedHost(service: "unrelated", command: "--version"),
+      K3sInstallation(command: "server"),
+      K3sInstallation(command: "agent", files: [K3sInstallation.config: "data-dir: /srv/k3s\n"]),
+      K3sInstallation(service: "k3s-node", command: "agent --data-dir /srv/node"),
+      K3sInstallation(service: "unrelated", command: "--version"),
     ])
-  func sameAnswers(_ adopted: AdoptedHost) throws {
-    let host = try adopted.shell()
+  func sameAnswers(_ adopted: K3sInstallation) throws {
+    let host = try adopted.makeHost()
     for request in Self.requests {
       let uncached = try output(of: request.command, on: host)
       #expect(try output(of: request.script, on: host) == uncached, "\(request.id)")
@@ -35,7 +35,8 @@ struct UnitCacheTests {
 
   @Test("reads the settings of a unit that is known only through the alias k3s.service")
   func alias() throws {
-    let host = try AdoptedHost(service: "k3s-server", command: "server --data-dir /srv/k3s").shell()
+    let host = try K3sInstallation(service: "k3s-server", command: "server --data-dir /srv/k3s")
+      .makeHost()
     try host.remove("etc/systemd/system/k3s-server.service")
     try host.write(host.read("units/k3s-server.service"), to: "units/k3s.service")
     let lines = try output(of: K3sHostState.fact.request.script, on: host)
@@ -44,7 +45,7 @@ struct UnitCacheTests {
 
   @Test("facts do not ask systemd again for the data directory or the roles of units")
   func noRepeatedQueries() throws {
-    let host = try AdoptedHost(command: "server --data-dir /srv/k3s").shell()
+    let host = try K3sInstallation(command: "server --data-dir /srv/k3s").makeHost()
     let setup = K3sHostState.fact.request.setup.joined(separator: "\n")
     let commands = [K3sHostState.fact.request, CertificateExpiries.renewed.request].map(\.command)
     let script = "\(setup)\nrm \"$ROOT/calls\"\n\(commands.joined(separator: "\n"))"

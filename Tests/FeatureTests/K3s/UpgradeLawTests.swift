@@ -45,7 +45,7 @@ struct UpgradeLawTests {
         server-config secrets-encryption true
         \(servers)\(agents)
         """)
-      return try FeatureTests.plan(cluster, cluster.observation { _, _ in nil })
+      return try planCluster(cluster, cluster.observation { _, _ in nil })
     }
   }
 
@@ -140,7 +140,7 @@ struct UpgradeLawTests {
       server master-1 server
       agent worker-1 agent
       """)
-    let steps = try FeatureTests.plan(cluster, cluster.observation { _, _ in nil }).graph.steps
+    let steps = try planCluster(cluster, cluster.observation { _, _ in nil }).graph.steps
     #expect(steps.contains { $0.id.name == "restart" })
     #expect(steps.allSatisfy { $0.undo.isEmpty })
     let kinds = Set(steps.map(\.id.address.kind))
@@ -165,18 +165,5 @@ private struct Turns {
     return later.allSatisfy { step in
       earlier.allSatisfy { step.waits(for: $0.id, among: steps) }
     }
-  }
-}
-
-extension Step {
-  /// Whether another step must have succeeded before this one begins.
-  func waits(for other: StepID, among steps: [StepID: Step]) -> Bool {
-    var open = after
-    var seen: Set<StepID> = []
-    while let next = open.popLast() {
-      if next == other { return true }
-      if seen.insert(next).inserted { open += steps[next]?.after ?? [] }
-    }
-    return false
   }
 }

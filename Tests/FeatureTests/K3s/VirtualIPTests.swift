@@ -21,7 +21,7 @@ struct VirtualIPTests {
       guard "\(fact)".hasPrefix("shared-address") else { return nil }
       return "\(answers[host] ?? Self.unheld)whole\n"
     }
-    return try FeatureTests.plan(cluster, observation)
+    return try planCluster(cluster, observation)
   }
 
   @Test("is taken where nobody holds it, one server after the other in rank")
@@ -230,7 +230,7 @@ struct VirtualIPTests {
       (["curl"], nil),
     ] as [([String], String?)])
   func installation(programs: [String], call: String?) throws {
-    let host = try RelocatedHost()
+    let host = try ShellHost.withSystemd()
     for name in programs {
       // zypper(8): 106 means that a repository was skipped.
       try host.root.program(
@@ -242,14 +242,14 @@ struct VirtualIPTests {
         """, "bin/\(name)")
     }
     let isolated = "PATH=$PWD/bin\n"
-    try host.root.program("#!/bin/sh\nexit 3\n", "bin/systemctl")
+    try host.stub("systemctl", "exit 3")
     let fact = VirtualIPState.fact(Self.address)
-    let answer = try host.run("set +eu\n\(isolated)\(fact.request.command)").output
+    let answer = try host.run(script: isolated + fact.request.command).output
     #expect(try fact.parse(FactAnswer(status: 0, output: answer)).isUninstallable == (call == nil))
     let step = try #require(try plan([:]).graph.steps.first { $0.id.name == "keepalived" })
     guard case .run(let script) = step.instructions[0] else { throw Diagnostic("no script") }
-    #expect(try host.run(isolated + script).status == (call == nil ? 1 : 0))
-    #expect(host.calls.joined() == call ?? "")
+    #expect(try host.apply(isolated + script).status == (call == nil ? 1 : 0))
+    #expect(try host.calls.joined() == call ?? "")
   }
 
   /// What the plan writes for keepalived, by server.

@@ -7,11 +7,11 @@ import Testing
 
 @testable import HelixK3s
 
-private let healthy = WorkloadHost.healthy
-private let pressure = WorkloadHost.pressure
-private let web = WorkloadHost.web
-private let unreadyWeb = WorkloadHost.unreadyWeb
-private let evictedWeb = WorkloadHost.evictedWeb
+private let healthy = RestartScenario.healthy
+private let pressure = RestartScenario.pressure
+private let web = RestartScenario.web
+private let unreadyWeb = RestartScenario.unreadyWeb
+private let evictedWeb = RestartScenario.evictedWeb
 
 @Suite("the health check of workloads, in a shell")
 struct WorkloadCheckTests {
@@ -32,24 +32,24 @@ struct WorkloadCheckTests {
 
   @Test("rolls back any node whose workloads fail shortly after it is ready", arguments: failures)
   func rollsBack(state: String, evidence: String) throws {
-    let host = try WorkloadHost()
-    try host.report(healthy + web)
-    try host.report(state, from: 20)
-    try host.report(healthy + evictedWeb, afterRestart: 2)
-    let ran = try host.change()
+    let scenario = try RestartScenario()
+    try scenario.report(healthy + web)
+    try scenario.report(state, from: 20)
+    try scenario.report(healthy + evictedWeb, afterRestart: 2)
+    let ran = try scenario.change()
     #expect(ran.status == 81 && ran.output.contains(evidence), "\(ran.all)")
-    #expect(try host.activeConfig == "old\n")
-    let left = try host.shell.files(below: ["var/lib/helix-infra"]).keys
+    #expect(try scenario.activeConfig == "old\n")
+    let left = try scenario.host.files(below: ["var/lib/helix-infra"]).keys
     #expect(!left.contains { $0.contains("baseline") || $0.contains("digest") }, "\(left)")
   }
 
   @Test("finds an evicted pod that its controller has already deleted in the kubelet's log")
   func deletedAfterEviction() throws {
-    let host = try WorkloadHost()
-    try host.report(healthy)
-    try host.report(healthy, afterRestart: 2)
-    try host.shell.write(WorkloadHost.evictionLog + "\n", to: "journal")
-    let ran = try host.change()
+    let scenario = try RestartScenario()
+    try scenario.report(healthy)
+    try scenario.report(healthy, afterRestart: 2)
+    try scenario.host.write(RestartScenario.evictionLog + "\n", to: "journal")
+    let ran = try scenario.change()
     #expect(ran.status == 81 && ran.output.contains("evicted: default/web"), "\(ran.all)")
   }
 
@@ -91,46 +91,47 @@ struct WorkloadCheckTests {
   @Test("keeps the change despite what it did not cause", arguments: harmless.keys.sorted())
   func keeps(situation: String) throws {
     let states = try #require(Self.harmless[situation])
-    var host = try WorkloadHost(before: states[0])
+    var scenario = try RestartScenario(before: states[0])
     if situation == "no network plugin" {
-      host.node.cluster.serverSettings["flannel-backend"] = .text("none")
+      scenario.node.cluster.serverSettings["flannel-backend"] = .text("none")
     }
-    try host.report(states[1])
-    let ran = try host.change(watch: 10)
+    try scenario.report(states[1])
+    let ran = try scenario.change(watch: 10)
     #expect(ran.status == 0, "\(ran.all)")
-    #expect(try host.activeConfig == "new\n")
+    #expect(try scenario.activeConfig == "new\n")
   }
 
   @Test("waits for a slow pod, a restarting network plugin and an unreachable API")
   func slowNode() throws {
-    let host = try WorkloadHost()
-    try host.report(healthy + "condition|NetworkUnavailable|True\n" + unreadyWeb)
-    try host.report("", from: 5)
-    try host.report(healthy + unreadyWeb, from: 100)
-    try host.report(healthy + web, from: 300)
-    let ran = try host.change(watch: 10)
+    let scenario = try RestartScenario()
+    try scenario.report(healthy + "condition|NetworkUnavailable|True\n" + unreadyWeb)
+    try scenario.report("", from: 5)
+    try scenario.report(healthy + unreadyWeb, from: 100)
+    try scenario.report(healthy + web, from: 300)
+    let ran = try scenario.change(watch: 10)
     #expect(ran.status == 0, "\(ran.all)")
   }
 
   @Test("neither commits nor rolls back while the API stays unreachable", arguments: [0, 10])
   func unreachableAPI(watch: Int) throws {
-    let host = try WorkloadHost()
-    try host.report(healthy + web)
-    try host.report("", from: 5)
-    let ran = try host.change(watch: watch)
+    let scenario = try RestartScenario()
+    try scenario.report(healthy + web)
+    try scenario.report("", from: 5)
+    let ran = try scenario.change(watch: watch)
     #expect(ran.status == 86, "\(ran.all)")
     #expect(
-      try host.activeConfig == "new\n" && host.shell.read("\(WorkloadHost.config).old") == "old\n")
+      try scenario.activeConfig == "new\n"
+        && scenario.host.read("\(RestartScenario.config).old") == "old\n")
   }
 
   @Test("rolls back the canary when a check that passed before fails", arguments: ["old", "never"])
   func checks(passingConfig: String) throws {
-    var host = try WorkloadHost()
-    host.node.cluster.rollout.checks = [
+    var scenario = try RestartScenario()
+    scenario.node.cluster.rollout.checks = [
       HookCommand("echo connection refused; grep -q \(passingConfig) \(K3sPaths.config)")
     ]
-    for restart in 1...2 { try host.report(healthy + web, afterRestart: restart) }
-    let ran = try host.change(watch: 10)
+    for restart in 1...2 { try scenario.report(healthy + web, afterRestart: restart) }
+    let ran = try scenario.change(watch: 10)
     #expect(ran.status == (passingConfig == "old" ? 81 : 0), "\(ran.all)")
     #expect(
       ran.output.contains("in a row: exit status 1\n> connection refused")
@@ -139,26 +140,27 @@ struct WorkloadCheckTests {
 
   @Test("runs the checks only once the pods are ready again")
   func checksAwaitPods() throws {
-    var host = try WorkloadHost()
-    host.node.cluster.rollout.checks = [
+    var scenario = try RestartScenario()
+    scenario.node.cluster.rollout.checks = [
       HookCommand(
         "\(K3sPaths.binary) kubectl --kubeconfig kubelet.kubeconfig get pods --all-namespaces"
           + " --field-selector spec.nodeName=worker-1 -o jsonpath | grep -q 'Running|True'")
     ]
-    try host.report(healthy + web)
-    try host.report(healthy + unreadyWeb, from: 5)
-    try host.report(healthy + web, from: 90)
-    let ran = try host.change(watch: 10)
+    try scenario.report(healthy + web)
+    try scenario.report(healthy + unreadyWeb, from: 5)
+    try scenario.report(healthy + web, from: 90)
+    let ran = try scenario.change(watch: 10)
     #expect(ran.status == 0 && !ran.all.contains("is ignored"), "\(ran.all)")
   }
 
   @Test("stops an OS update whose canary has new pressure")
   func osUpdate() throws {
-    let host = try WorkloadHost()
-    let canary = ChangeVerification(node: host.node, watch: 10).aroundOSUpdate(service: "k3s-agent")
-    #expect(try host.run(canary.before).status == 0)
-    try host.report(pressure + web, afterRestart: 0)
-    let ran = try host.run(canary.after)
+    let scenario = try RestartScenario()
+    let canary = ChangeVerification(node: scenario.node, watch: 10).aroundOSUpdate(
+      service: "k3s-agent")
+    #expect(try scenario.run(canary.before).status == 0)
+    try scenario.report(pressure + web, afterRestart: 0)
+    let ran = try scenario.run(canary.after)
     #expect(ran.status == 1 && ran.output.hasSuffix("worker-1: DiskPressure\n"), "\(ran.all)")
   }
 }
@@ -166,12 +168,12 @@ struct WorkloadCheckTests {
 // MARK: - Servers
 
 extension WorkloadCheckTests {
-  private func serverUnderPressure() throws -> WorkloadHost {
-    let host = try WorkloadHost(.server, before: healthy)
-    try host.report(healthy)
-    try host.report(pressure, from: 20)
-    try host.report(healthy, afterRestart: 2)
-    return host
+  private func serverUnderPressure() throws -> RestartScenario {
+    let scenario = try RestartScenario(.server, before: healthy)
+    try scenario.report(healthy)
+    try scenario.report(pressure, from: 20)
+    try scenario.report(healthy, afterRestart: 2)
+    return scenario
   }
 
   @Test(
@@ -181,73 +183,75 @@ extension WorkloadCheckTests {
       (5, 3, true), (5, 2, false),
     ])
   func quorum(voters: Int, connected: Int, isAllowed: Bool) throws {
-    let host = try serverUnderPressure()
-    try host.runEtcd(voters: voters, connected: connected)
-    let ran = try host.change(watch: 5)
+    let scenario = try serverUnderPressure()
+    try scenario.runEtcd(voters: voters, connected: connected)
+    let ran = try scenario.change(watch: 5)
     #expect(ran.status == (isAllowed ? 81 : 83), "\(ran.all)")
     #expect(ran.output.contains("new condition on master-1: DiskPressure"), "\(ran.all)")
     #expect(ran.output.contains("etcd has \(voters) voting members") == !isAllowed, "\(ran.all)")
-    #expect(try host.activeConfig == (isAllowed ? "old\n" : "new\n"))
+    #expect(try scenario.activeConfig == (isAllowed ? "old\n" : "new\n"))
   }
 
   @Test("does not restart a server if another one fails while the baseline is recorded")
   func peerFailsBeforeRestart() throws {
-    let host = try WorkloadHost(.server)
-    try host.report(healthy + web)
-    try host.runEtcd(voters: 3, connected: 1, fromRestart: 0)
-    let refused = try host.change()
+    let scenario = try RestartScenario(.server)
+    try scenario.report(healthy + web)
+    try scenario.runEtcd(voters: 3, connected: 1, fromRestart: 0)
+    let refused = try scenario.change()
     #expect(refused.status == 87 && refused.output.contains("a restart needs 2"), "\(refused.all)")
-    #expect(try host.activeConfig == "old\n")
-    #expect(try !host.shell.calls.contains { $0.contains("block restart") })
-    try host.runEtcd(voters: 3, connected: 2)
-    #expect(try host.change().status == 0)
-    #expect(try host.activeConfig == "new\n")
+    #expect(try scenario.activeConfig == "old\n")
+    #expect(try !scenario.host.calls.contains { $0.contains("block restart") })
+    try scenario.runEtcd(voters: 3, connected: 2)
+    #expect(try scenario.change().status == 0)
+    #expect(try scenario.activeConfig == "new\n")
   }
 
   @Test("keeps a needed voter running after a single crash, and during an election")
   func neededVoter() throws {
-    let host = try serverUnderPressure()
-    try host.runEtcd(voters: 3, connected: 1)
-    let (systemctl, curl) = (try host.shell.read("bin/systemctl"), try host.shell.read("bin/curl"))
-    try host.shell.program("systemctl", systemctl.replacing("NRestarts=0", with: "NRestarts=1"))
-    let afterCrash = try host.change(watch: 5)
+    let scenario = try serverUnderPressure()
+    try scenario.runEtcd(voters: 3, connected: 1)
+    let (systemctl, curl) = (
+      try scenario.host.read("bin/systemctl"), try scenario.host.read("bin/curl")
+    )
+    try scenario.host.program("systemctl", systemctl.replacing("NRestarts=0", with: "NRestarts=1"))
+    let afterCrash = try scenario.change(watch: 5)
     #expect(afterCrash.status == 83, "\(afterCrash.all)")
     // Both loopback addresses fail once.
-    try host.shell.program(
+    try scenario.host.program(
       "curl",
       curl.replacing(
         "*:2381/health)",
         with:
           #"*:2381/health) echo >>"$ROOT/probes"; [ "$(wc -l <"$ROOT/probes")" -gt 2 ] || exit 22;"#
       ))
-    let inElection = try host.resume()
+    let inElection = try scenario.resume()
     #expect(inElection.status == 83, "\(inElection.all)")
   }
 
   @Test("does not resume the rollback of an upgrade once etcd has converted its data")
   func convertedData() throws {
-    let host = try serverUnderPressure()
-    try host.runEtcd(voters: 3, connected: 1)
-    var upgrade = try host.restart(watch: 5)
+    let scenario = try serverUnderPressure()
+    try scenario.runEtcd(voters: 3, connected: 1)
+    var upgrade = try scenario.restart(watch: 5)
     upgrade.etcdSnapshot = "before-v1.35.10-k3s1"
-    #expect(try host.run(upgrade.instruction).status == 83)
-    try host.runEtcd(voters: 3, connected: 2, version: "3.6")
-    let ran = try host.resume()
+    #expect(try scenario.run(upgrade.instruction).status == 83)
+    try scenario.runEtcd(voters: 3, connected: 2, version: "3.6")
+    let ran = try scenario.resume()
     #expect(ran.status == 84 && ran.output.contains("converted its data to 3.6"), "\(ran.all)")
-    #expect(try host.activeConfig == "new\n")
+    #expect(try scenario.activeConfig == "new\n")
   }
 
   @Test("finishes a refused rollback once quorum allows, after transferring the leadership")
   func deferredRollback() throws {
-    let host = try serverUnderPressure()
-    try host.runEtcd(voters: 3, connected: 1)
-    #expect(try host.change(watch: 5).status == 83)
-    #expect(try host.resume().status == 83)
-    try host.runEtcd(voters: 3, connected: 2, leads: true)
-    let ran = try host.resume()
+    let scenario = try serverUnderPressure()
+    try scenario.runEtcd(voters: 3, connected: 1)
+    #expect(try scenario.change(watch: 5).status == 83)
+    #expect(try scenario.resume().status == 83)
+    try scenario.runEtcd(voters: 3, connected: 2, leads: true)
+    let ran = try scenario.resume()
     #expect(ran.status == 81 && ran.output.contains("master-1: DiskPressure"), "\(ran.all)")
-    #expect(try host.activeConfig == "old\n")
-    let calls = try host.shell.calls.compactMap {
+    #expect(try scenario.activeConfig == "old\n")
+    let calls = try scenario.host.calls.compactMap {
       $0.firstMatch(of: /transfer-leadership|block restart/).map { String($0.output) }
     }
     #expect(calls == ["block restart", "transfer-leadership", "block restart"])
@@ -259,88 +263,88 @@ extension WorkloadCheckTests {
 extension WorkloadCheckTests {
   @Test("judges an interrupted change by the baseline from before it")
   func resumed() throws {
-    let host = try WorkloadHost()
-    try host.interruptChange()
-    try host.report(pressure + evictedWeb)
-    try host.report(healthy + evictedWeb, afterRestart: 2)
-    let ran = try host.resume()
+    let scenario = try RestartScenario()
+    try scenario.interruptChange()
+    try scenario.report(pressure + evictedWeb)
+    try scenario.report(healthy + evictedWeb, afterRestart: 2)
+    let ran = try scenario.resume()
     #expect(ran.status == 81 && ran.output.contains("DiskPressure"), "\(ran.all)")
-    let digest = RolledBackChange.digest(of: try host.restart().files)
-    #expect(try host.shell.read("var/lib/helix-infra/k3s-taken-back").hasPrefix(digest))
+    let digest = RolledBackChange.digest(of: try scenario.restart().files)
+    #expect(try scenario.host.read("var/lib/helix-infra/k3s-taken-back").hasPrefix(digest))
   }
 
   @Test("stops the rollout if the script of an interrupted run has rolled back since the plan")
   func rolledBackSincePlan() throws {
-    let host = try WorkloadHost()
-    try host.report(pressure + web)
-    try host.report(healthy + web, afterRestart: 2)
-    #expect(try host.change().status == 81)
-    let ran = try host.resume()
+    let scenario = try RestartScenario()
+    try scenario.report(pressure + web)
+    try scenario.report(healthy + web, afterRestart: 2)
+    #expect(try scenario.change().status == 81)
+    let ran = try scenario.resume()
     #expect(ran.status == 81 && ran.output.contains("worker-1: DiskPressure"), "\(ran.all)")
-    let record = try host.shell.read("var/lib/helix-infra/k3s-taken-back")
-    let files = try host.restart().files
-    let warning = RolledBackChange(record)?.confirmationReason(for: files, on: host.node)
+    let record = try scenario.host.read("var/lib/helix-infra/k3s-taken-back")
+    let files = try scenario.restart().files
+    let warning = RolledBackChange(record)?.confirmationReason(for: files, on: scenario.node)
     #expect(warning?.reason?.contains("worker-1: DiskPressure") == true)
   }
 
   @Test("ignores a baseline that is older than an hour")
   func staleBaseline() throws {
-    let host = try WorkloadHost()
-    try host.interruptChange()
-    let baseline = try host.shell.read(WorkloadHost.baseline)
-    try host.shell.write(
-      baseline.replacing(/saved\|\d+/, with: "saved|1000000000"), to: WorkloadHost.baseline)
-    try host.report(pressure + evictedWeb)
-    #expect(try host.resume().status == 0)
-    #expect(try host.activeConfig == "new\n")
+    let scenario = try RestartScenario()
+    try scenario.interruptChange()
+    let baseline = try scenario.host.read(RestartScenario.baseline)
+    try scenario.host.write(
+      baseline.replacing(/saved\|\d+/, with: "saved|1000000000"), to: RestartScenario.baseline)
+    try scenario.report(pressure + evictedWeb)
+    #expect(try scenario.resume().status == 0)
+    #expect(try scenario.activeConfig == "new\n")
   }
 
   @Test(
     "a change after an interrupted one must remove its pressure, but is not blamed for its evictions",
     arguments: [true, false])
   func correction(removesPressure: Bool) throws {
-    let host = try WorkloadHost()
-    try host.interruptChange()
-    try host.report(pressure + evictedWeb)
-    try host.report(pressure + evictedWeb, afterRestart: 2)
-    if removesPressure { try host.report(healthy + evictedWeb, afterRestart: 2, from: 10) }
-    try host.report(healthy + evictedWeb, afterRestart: 3)
-    let ran = try host.change(to: "corrected\n")
+    let scenario = try RestartScenario()
+    try scenario.interruptChange()
+    try scenario.report(pressure + evictedWeb)
+    try scenario.report(pressure + evictedWeb, afterRestart: 2)
+    if removesPressure { try scenario.report(healthy + evictedWeb, afterRestart: 2, from: 10) }
+    try scenario.report(healthy + evictedWeb, afterRestart: 3)
+    let ran = try scenario.change(to: "corrected\n")
     #expect(ran.status == (removesPressure ? 0 : 81), "\(ran.all)")
-    #expect(try host.activeConfig == (removesPressure ? "corrected\n" : "old\n"))
+    #expect(try scenario.activeConfig == (removesPressure ? "corrected\n" : "old\n"))
   }
 
   @Test("reports a rollback as failed if the pressure returns")
   func pressureReturns() throws {
-    let host = try WorkloadHost()
-    try host.report(pressure + web)
-    try host.report(healthy + web, afterRestart: 2)
-    try host.report(pressure + web, afterRestart: 2, from: 20)
-    let ran = try host.change()
+    let scenario = try RestartScenario()
+    try scenario.report(pressure + web)
+    try scenario.report(healthy + web, afterRestart: 2)
+    try scenario.report(pressure + web, afterRestart: 2, from: 20)
+    let ran = try scenario.change()
     #expect(ran.status == 82, "\(ran.all)")
     #expect(ran.output.hasSuffix("after the rollback:\nnew condition on worker-1: DiskPressure\n"))
-    #expect(try host.resume().status == 82)
+    #expect(try scenario.resume().status == 82)
   }
 
   @Test("a failed rollback quotes both failures, claims no cause, and names the snapshot")
   func failedRollback() throws {
-    let host = try WorkloadHost(.server)
+    let scenario = try RestartScenario(.server)
     let snapshot = "before-v1.35.10-k3s1-master-1-1798369708"
-    try host.shell.write("", to: "var/lib/rancher/k3s/server/db/snapshots/\(snapshot)")
-    try host.shell.program(
+    try scenario.host.write("", to: "var/lib/rancher/k3s/server/db/snapshots/\(snapshot)")
+    try scenario.host.program(
       "systemctl",
       #"case "$*" in *LoadState*k3s.service) echo LoadState=loaded ;; is-active*) exit 3 ;; esac"#)
-    try host.shell.program(
+    try scenario.host.program(
       "journalctl",
       """
       seq 40
-      if grep -q new "$ROOT/\(WorkloadHost.config)"
+      if grep -q new "$ROOT/\(RestartScenario.config)"
       then echo 'kubelet exited: failed to parse kubelet flag: unknown flag: --fail-cgroupv1'
       else echo 'invalid downgrade; server version is lower than determined cluster version'; fi
       """)
-    var restart = try host.restart()
+    var restart = try scenario.restart()
     restart.etcdSnapshot = "before-v1.35.10-k3s1"
-    let ran = try host.run(restart.instruction)
+    let ran = try scenario.run(restart.instruction)
     let shown = ran.output.split(separator: "\n").suffix(20).joined(separator: "\n")
     let evidence =
       /(?s)with the change:.*--fail-cgroupv1.*after the rollback:.*invalid downgrade/

@@ -9,9 +9,9 @@ import Testing
 
 @Suite("the user data of pool machines")
 struct JoinScriptTests {
-  private let folder: ScratchFolder
+  private let host: ShellHost
 
-  init() throws { folder = try ScratchFolder() }
+  init() throws { host = try ShellHost(directories: [], environment: ["PATH": "/usr/bin:/bin"]) }
 
   private func join(_ setting: String = "", installs: [ArtifactInstall] = []) throws -> JoinScript {
     let declared = try K3sCaseCluster("server master-1 server\npool burst 1 1\n\(setting)")
@@ -37,15 +37,10 @@ struct JoinScriptTests {
       "cloud-init": #"case $2 in *label) echo burst-1 ;; *) echo 7 ;; esac"#,
       "curl": #"[ "$4" != -o ] || printf abc >"$5""#, "getent": "echo 192.0.2.11 STREAM",
       "ip": "echo 192.0.2.11 dev wg0 src 100.64.0.7 uid 0", "hostname": "", "chown": "",
-      "systemctl": "echo \"$*\" >>\(folder.file("systemctl.log"))",
+      "systemctl": "echo \"$*\" >>\(host.path("systemctl.log"))",
     ]
-    for (name, body) in stubs { _ = try folder.program("#!/bin/sh\n\(body)\n", name) }
-    var script = join.script.shown
-    for directory in ["/etc/", "/usr/local/", "/run/"] {
-      script = script.replacing(directory, with: folder.file("root") + directory)
-    }
-    _ = try folder.folder("root/etc")
-    return try run(script: script, environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
+    for (name, body) in stubs { try host.stub(name, body) }
+    return try host.run(script: join.script.shown)
   }
 
   @Test(
@@ -55,14 +50,14 @@ struct JoinScriptTests {
     let booted = try boot(join(setting, installs: [install("k3s"), install("images")]))
     try #require(booted.status == 0, "\(booted.all)")
     #expect(booted.output.hasPrefix("helix-infra: burst-1 is joining "))
-    #expect(folder.text(of: "root/etc/rancher/k3s/token") == "t0ken\n")
+    #expect(host.root.text(of: "etc/rancher/k3s/token") == "t0ken\n")
     #expect(
-      folder.text(of: "root/etc/rancher/k3s/config.yaml.d/machine.yaml")
+      host.root.text(of: "etc/rancher/k3s/config.yaml.d/machine.yaml")
         == "node-name: burst-1\n\(nodeIP)kubelet-arg+:\n  - provider-id=linode://7\n")
-    #expect(folder.text(of: "root/usr/local/bin/images") == "abc")
-    #expect(try folder.mode(of: "root/usr/local/bin/k3s") == 0o755)
-    #expect(folder.text(of: "root/etc/systemd/system/k3s-agent.service").contains("ExecStart="))
-    #expect(folder.text(of: "systemctl.log").hasSuffix("--no-block start k3s-agent.service\n"))
+    #expect(host.root.text(of: "usr/local/bin/images") == "abc")
+    #expect(try host.root.mode(of: "usr/local/bin/k3s") == 0o755)
+    #expect(host.root.text(of: "etc/systemd/system/k3s-agent.service").contains("ExecStart="))
+    #expect(host.root.text(of: "systemctl.log").hasSuffix("--no-block start k3s-agent.service\n"))
   }
 
   @Test("does not install a download with another checksum")
@@ -70,7 +65,7 @@ struct JoinScriptTests {
     let booted = try boot(
       join(installs: [install("k3s", sha256: String(repeating: "0", count: 64))]))
     #expect(booted.status == 1 && booted.output.contains("/v1/k3s has another checksum"))
-    #expect(folder.files(below: "root/usr/local/bin").allSatisfy { $0.hasSuffix("k3s.new") })
+    #expect(host.root.files(below: "usr/local/bin").allSatisfy { $0.hasSuffix("k3s.new") })
   }
 
   @Test(

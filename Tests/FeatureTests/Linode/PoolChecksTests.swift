@@ -11,7 +11,8 @@ struct PoolChecksTests {
   func disabledFirewall() throws {
     let plan = try PoolPlanCase(machine, "pool-firewall disabled").planned()
     #expect(PoolPlanCase.steps(of: plan) == ["write"])
-    #expect(words(of: plan).contains("firewall is disabled\n    status: disabled → enabled\n"))
+    #expect(
+      fixtureText(of: plan).contains("firewall is disabled\n    status: disabled → enabled\n"))
   }
 
   @Test(

@@ -97,6 +97,6 @@ struct PoolFailoverTests {
   func runningNodes() throws {
     let plan = try PoolPlanCase(readyNode).planned(uptime: 3600)
     #expect(plan.graph.steps.isEmpty)
-    #expect(words(of: plan).contains("Linode lists no instances for these nodes: burst-1"))
+    #expect(fixtureText(of: plan).contains("Linode lists no instances for these nodes: burst-1"))
   }
 }

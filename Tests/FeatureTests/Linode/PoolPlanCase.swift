@@ -13,13 +13,13 @@ struct PoolPlanCase {
 
   /// Returns the plan; `uptime` is the number of seconds since k3s started on the server.
   func planned(uptime: Int? = nil) throws -> Plan {
-    let file = K3sCase.fixtures.appending(path: "k3s-hosts/server/k3s-state.txt")
+    let file = featureFixtures.appending(path: "k3s-hosts/server/k3s-state.txt")
     let state = try String(contentsOf: file, encoding: .utf8)
     let observation = try cluster.observation { _, fact in
       guard let uptime, fact.rawValue == "k3s-state" else { return nil }
       return "started \(1_700_000_000 - uptime)\n" + state
     }
-    return try plan(cluster, observation)
+    return try planCluster(cluster, observation)
   }
 
   /// Returns the names of a plan's steps, sorted.

@@ -102,7 +102,7 @@ struct AgeSecretTests {
   }
 
   private func install(_ text: String) throws {
-    let file = try api.server.root.write(text, to: "keys")
+    let file = try api.server.host.root.write(text, to: "keys")
     try api.kubectl("create secret generic age --from-file=age.agekey=\(file)")
   }
 

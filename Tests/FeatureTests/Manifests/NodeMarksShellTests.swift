@@ -13,7 +13,7 @@ struct NodeMarksShellTests {
 
   private func marks(_ name: String) throws -> [String] {
     let fixture = try #require(K3sCase.all.first { $0.name == name })
-    let plan = try plan(fixture.cluster, fixture.observation())
+    let plan = try planCluster(fixture.cluster, fixture.observation())
     return plan.graph.steps.filter { $0.id.address.kind == K3sLabelsAndTaints.kind }
       .flatMap(\.instructions).compactMap { instruction in
         if case .run(let script) = instruction { script } else { nil }

@@ -44,7 +44,7 @@ struct OthersObjectsTests {
       }
     }
     return Dictionary(
-      try plan(cluster, observation).changes.map { ("\($0.address)", $0.reason) },
+      try planCluster(cluster, observation).changes.map { ("\($0.address)", $0.reason) },
       uniquingKeysWith: { first, _ in first })
   }
 

@@ -131,7 +131,7 @@ struct PruningShellTests {
 
 extension ObjectRemoval {
   /// Deletes, waits, forgets.
-  var scripts: [String] {
+  fileprivate var scripts: [String] {
     steps.flatMap(\.instructions).compactMap { instruction in
       switch instruction {
       case .run(let script): script

@@ -32,7 +32,7 @@ struct ReadyCheckTests {
     cluster.objects = []
     cluster.checks = [.answer(path: "/readyz", text: "ok")]
     let observation = try cluster.observation { _, _ in nil }
-    let instructions = try plan(cluster, observation).graph.steps.flatMap(\.instructions)
+    let instructions = try planCluster(cluster, observation).graph.steps.flatMap(\.instructions)
     let wait = try #require(
       instructions.lazy.compactMap { if case .wait(let wait) = $0 { wait } else { nil } }
         .first { $0.script.contains("/readyz") })

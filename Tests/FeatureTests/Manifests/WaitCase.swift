@@ -81,7 +81,7 @@ struct WaitCase {
       default: nil
       }
     }
-    return try plan(cluster, observation).graph.steps.filter {
+    return try planCluster(cluster, observation).graph.steps.filter {
       [ClusterObject.kind, PhaseGate.kind].contains($0.id.address.kind)
     }
   }

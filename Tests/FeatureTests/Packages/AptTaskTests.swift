@@ -1,5 +1,6 @@
 import HelixModel
 import HelixPlan
+import HelixSpec
 import TestSupport
 import Testing
 
@@ -11,7 +12,7 @@ struct AptTaskTests {
 
   @Test("latest upgrades every named package after a refresh, without prompts or needrestart")
   func latest() throws {
-    let host = try AptHost(
+    let host = try ShellHost.withApt(
       """
       publish aa 1; publish bb 1; publish aa 2; \(Self.refresh); apt-get -qq install aa=1 bb
       publish bb 2; : >dpkg-calls
@@ -21,14 +22,14 @@ struct AptTaskTests {
     ])
     #expect(plan.changes.flatMap(\.fields) == [FieldChange("aa", before: "1", after: "2")])
     #expect(try host.packages() == ["aa=2", "bb=2"])
-    let calls = host.files.root.text(of: "dpkg-calls").split(separator: "\n")
+    let calls = host.root.text(of: "dpkg-calls").split(separator: "\n")
     let unpack = try #require(calls.first { $0.contains("--unpack") })
     #expect(unpack.hasPrefix("noninteractive 1 --force-confdef --force-confold "))
   }
 
   @Test("a provider satisfies a virtual name but not a real package, and latest upgrades it")
   func provided() throws {
-    let host = try AptHost(
+    let host = try ShellHost.withApt(
       """
       publish aa 1 'Provides: virtual, real'; publish aa 2 'Provides: virtual, real'; publish real 1
       \(Self.refresh); apt-get -qq install aa=1
@@ -41,10 +42,10 @@ struct AptTaskTests {
 
   @Test("an installation removes a conflicting package only if the plan names it")
   func conflict() throws {
-    let host = try AptHost("publish aa 1; publish bb 1 'Conflicts: aa'; \(Self.refresh)")
-    let earlier = try host.plan([["name": .text("bb")]])
-    try host.shell("apt-get -qq install aa")
-    let refused = try host.run(AptHost.script(of: earlier.graph.steps))
+    let host = try ShellHost.withApt("publish aa 1; publish bb 1 'Conflicts: aa'; \(Self.refresh)")
+    let earlier = try host.plan(apt: [["name": .text("bb")]])
+    try host.output(of: "apt-get -qq install aa")
+    let refused = try host.apply(combinedScript(of: earlier.graph.steps))
     #expect(refused.status == 1 && refused.all.contains("would also remove these packages: aa\n"))
     let plan = try host.converge(["name": .text("bb")])
     #expect(plan.changes.flatMap(\.fields).contains(FieldChange("aa", before: "installed")))
@@ -53,7 +54,7 @@ struct AptTaskTests {
 
   @Test("absent with a version removes only that version, and purge removes what is left")
   func removal() throws {
-    let host = try AptHost(
+    let host = try ShellHost.withApt(
       "publish aa 1.5; publish bb 1.5; \(Self.refresh); apt-get -qq install aa bb")
     try host.converge(["name": .text("aa=1.*,bb=2"), "state": .text("absent")])
     #expect(try host.packages() == ["aa=1.5 config-files", "bb=1.5"])
@@ -63,28 +64,28 @@ struct AptTaskTests {
 
   @Test("a removal fails without a change if a dependent package was installed since the plan")
   func dependent() throws {
-    let host = try AptHost(
+    let host = try ShellHost.withApt(
       "publish aa 1; publish bb 1 'Depends: aa'; \(Self.refresh); apt-get -qq install aa")
     let task: [String: Value] = ["name": .text("aa"), "state": .text("absent")]
-    let earlier = try host.plan([task])
-    try host.shell("apt-get -qq install bb")
-    let refused = try host.run(AptHost.script(of: earlier.graph.steps))
+    let earlier = try host.plan(apt: [task])
+    try host.output(of: "apt-get -qq install bb")
+    let refused = try host.apply(combinedScript(of: earlier.graph.steps))
     #expect(refused.status == 1 && refused.all.contains("would also remove these packages: bb\n"))
     #expect(try host.packages() == ["aa=1", "bb=1"])
-    #expect(try host.plan([task]).leftOut.count == 1)
+    #expect(try host.plan(apt: [task]).leftOut.count == 1)
   }
 
   @Test("a held package is present, is marked as manual, and is not upgraded")
   func held() throws {
-    let host = try AptHost(
+    let host = try ShellHost.withApt(
       """
       publish aa 1; publish aa 2; \(Self.refresh); apt-get -qq install aa=1
       apt-mark auto aa; apt-mark hold aa
       """)
     try host.converge(["name": .text("aa")])
-    #expect(try host.shell("apt-mark showmanual") == "aa\n")
-    let upgrade = try host.plan([["name": .text("aa"), "state": .text("latest")]])
-    #expect(try host.run(AptHost.script(of: upgrade.graph.steps)).status == 100)
+    #expect(try host.output(of: "apt-mark showmanual") == "aa\n")
+    let upgrade = try host.plan(apt: [["name": .text("aa"), "state": .text("latest")]])
+    #expect(try host.apply(combinedScript(of: upgrade.graph.steps)).status == 100)
     #expect(try host.packages() == ["aa=1"])
   }
 
@@ -97,14 +98,15 @@ struct AptTaskTests {
       ("rm var/lib/apt/lists/*Packages*", 3600, "aa=2"),
     ])
   func cacheValidTime(change: String, seconds: Int, installed: String) throws {
-    let host = try AptHost("publish aa 1; \(Self.refresh); publish aa 2; \(change)")
+    let host = try ShellHost.withApt("publish aa 1; \(Self.refresh); publish aa 2; \(change)")
     try host.converge(["cache_valid_time": .integer(seconds)], ["name": .text("aa")])
     #expect(try host.packages() == [installed])
   }
 
   @Test("the update_cache of a task without changes applies to later installations")
   func inheritedRefresh() throws {
-    let host = try AptHost("publish aa 1; \(Self.refresh); apt-get -qq install aa; publish bb 1")
+    let host = try ShellHost.withApt(
+      "publish aa 1; \(Self.refresh); apt-get -qq install aa; publish bb 1")
     try host.converge(
       ["name": .text("aa"), "update_cache": .bool(true)],
       ["name": .text("bb"), "update_cache": .bool(false)])
@@ -127,7 +129,7 @@ struct AptTaskTests {
 
   private func expectDelegated(_ arguments: [String: Value]) throws {
     let error = try #require(throws: Diagnostics.self) {
-      _ = try PackageResource(AptHost.task(arguments))
+      _ = try PackageResource(TaskCall("apt", values: arguments))
     }
     #expect(error.all.map(\.delegation) == [.always])
   }

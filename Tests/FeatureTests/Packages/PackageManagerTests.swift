@@ -13,15 +13,15 @@ struct PackageManagerTests {
     "publish aa 1; publish aa 2; apt-get -qq update; apt-get -qq install aa=1"
 
   /// Plans the OS update of one server, whose answer about its packages comes from the host.
-  private func osUpdate(_ host: AptHost) throws -> Plan {
+  private func osUpdate(_ host: ShellHost) throws -> Plan {
     let cluster = try K3sCaseCluster("os-update\nserver master-1 server")
-    let answer = try host.answer(PendingPackages.fact.request).output
-    return try plan(
+    let answer = try host.answer(to: PendingPackages.fact.request).output
+    return try planCluster(
       cluster, cluster.observation { _, fact in fact == "os-packages" ? answer : nil })
   }
 
-  private func lists(_ host: AptHost) throws -> PendingPackages.Lists? {
-    try PendingPackages.fact.parse(host.answer(PendingPackages.fact.request))?.lists
+  private func lists(_ host: ShellHost) throws -> PendingPackages.Lists? {
+    try PendingPackages.fact.parse(host.answer(to: PendingPackages.fact.request))?.lists
   }
 
   private func step(_ name: String, of plan: Plan) throws -> Step {
@@ -38,8 +38,8 @@ struct PackageManagerTests {
     return update
   }
 
-  private func refresh(_ host: AptHost) throws -> ProcessResult {
-    try host.run(AptHost.script(of: [step("refresh", of: osUpdate(host))]))
+  private func refresh(_ host: ShellHost) throws -> ProcessResult {
+    try host.apply(combinedScript(of: [step("refresh", of: osUpdate(host))]))
   }
 
   @Test(
@@ -49,11 +49,11 @@ struct PackageManagerTests {
       "var/cache/apt/archives/lock",
     ])
   func waits(lock: String) throws {
-    let host = try AptHost("publish aa 1")
-    try host.files.root.program("#!/bin/sh\n: >release\nexec /bin/sleep 0.1\n", "bin/sleep")
-    let plan = try host.plan([["name": .text("aa"), "update_cache": .bool(true)]])
+    let host = try ShellHost.withApt("publish aa 1")
+    try host.stub("sleep", ": >release\nexec /bin/sleep 0.1")
+    let plan = try host.plan(apt: [["name": .text("aa"), "update_cache": .bool(true)]])
     let holder = try host.lock(lock)
-    let output = try host.shell(AptHost.script(of: plan.graph.steps))
+    let output = try host.output(of: combinedScript(of: plan.graph.steps))
     #expect(output.contains("waiting for process \(holder.pid) (") && output.contains(lock))
     #expect(holder.finish().status == 0)
     #expect(try host.packages() == ["aa=1"])
@@ -61,61 +61,61 @@ struct PackageManagerTests {
 
   @Test("a command runs again if another process took a lock first")
   func race() throws {
-    let host = try AptHost("true")
+    let host = try ShellHost.withApt("true")
     let holder = try host.lock("var/lib/apt/lists/lock")
-    try host.files.root.program("#!/bin/sh\n: >release\nexec /bin/sleep 0.1\n", "bin/sleep")
+    try host.stub("sleep", ": >release\nexec /bin/sleep 0.1")
     // The lock is hidden from the first check.
-    let output = try host.shell(
-      """
-      \(ScriptLibrary.packageChange)
-      mv var/lib/apt/lists/lock hidden
-      attempt() { if [ -e hidden ]; then mv hidden var/lib/apt/lists/lock; return 100; fi; echo done; }
-      helix_apt_run attempt
-      """)
+    let output = try host.output(
+      of: """
+        \(ScriptLibrary.packageChange)
+        mv var/lib/apt/lists/lock hidden
+        attempt() { if [ -e hidden ]; then mv hidden var/lib/apt/lists/lock; return 100; fi; echo done; }
+        helix_apt_run attempt
+        """)
     #expect(output.hasPrefix("waiting for process") && output.hasSuffix("done\n"))
     #expect(holder.finish().status == 0)
   }
 
   @Test("an OS update waits for the locks before the drain, and names the holder at the limit")
   func beforeDrain() throws {
-    let host = try AptHost(Self.oneUpdate)
+    let host = try ShellHost.withApt(Self.oneUpdate)
     let plan = try osUpdate(host)
     let locks = try step("locks", of: plan)
     #expect(try step("drain", of: plan).after.contains(locks.id))
     #expect(try step("uncordon", of: plan).after.map(\.name) == ["drain"])
-    try host.files.root.program("#!/bin/sh\n", "bin/sleep")
+    try host.stub("sleep", "")
     let holder = try host.lock("var/lib/dpkg/lock-frontend")
-    let result = try host.run(
-      AptHost.script(of: [locks]).replacingOccurrences(
+    let result = try host.apply(
+      combinedScript(of: [locks]).replacingOccurrences(
         of: "helix_lock_waited=0", with: "helix_lock_waited=\(PackageManager.lockTimeout - 1)"))
     #expect(result.status == 75)
     #expect(result.errors.hasPrefix("process \(holder.pid) (python"), "\(result.all)")
     #expect(result.errors.contains("/var/lib/dpkg/lock-frontend after 600 s"))
-    try host.shell(": >release")
+    try host.output(of: ": >release")
     #expect(holder.finish().status == 0)
   }
 
   @Test("an OS update uses the proxy of /etc/environment, which never becomes an argument")
   func proxy() throws {
-    let host = try AptHost(Self.oneUpdate)
+    let host = try ShellHost.withApt(Self.oneUpdate)
     let plan = try osUpdate(host)
-    try host.files.root.write(
+    try host.root.write(
       """
       PATH=/nowhere
       #http_proxy=old
         export http_proxy="http://user:p$a`s s@proxy.invalid:3128" # the proxy
       no_proxy='.example.org'
       """, to: "etc/environment")
-    try host.files.root.program(
+    try host.root.program(
       "#!/bin/sh\necho \"$http_proxy ${no_proxy-}\" >seen\necho \"$*\" >>arguments\n", "bin/apt-get"
     )
     let update = try upgrade(in: plan)
-    let output = try host.shell(AptHost.script(of: [update]))
+    let output = try host.output(of: combinedScript(of: [update]))
     #expect(
-      host.files.root.text(of: "seen") == "http://user:p$a`s s@proxy.invalid:3128 .example.org\n")
-    #expect(!(output + host.files.root.text(of: "arguments")).contains("proxy.invalid"))
-    try host.shell("export http_proxy=session\n\(AptHost.script(of: [update]))")
-    #expect(host.files.root.text(of: "seen") == "session \n")
+      host.root.text(of: "seen") == "http://user:p$a`s s@proxy.invalid:3128 .example.org\n")
+    #expect(!(output + host.root.text(of: "arguments")).contains("proxy.invalid"))
+    try host.output(of: "export http_proxy=session\n\(combinedScript(of: [update]))")
+    #expect(host.root.text(of: "seen") == "session \n")
   }
 
   @Test(
@@ -128,11 +128,11 @@ struct PackageManagerTests {
       #"cp -r repository other; echo "deb [trusted=yes] copy:$PWD/other ./" >>etc/apt/sources.list"#,
     ])
   func evidence(change: String) throws {
-    let host = try AptHost("publish aa 1")
+    let host = try ShellHost.withApt("publish aa 1")
     #expect(try lists(host) == .stale)
     #expect(try refresh(host).status == 0)
     #expect(try osUpdate(host).changes.last?.reason == "up to date")
-    try host.shell(change)
+    try host.output(of: change)
     let plan = try osUpdate(host)
     #expect(plan.graph.steps.map(\.id.name) == ["refresh"] && plan.deferred.count == 1)
     #expect(try refresh(host).status == 0)
@@ -141,7 +141,7 @@ struct PackageManagerTests {
 
   @Test("a refresh in which one source fails is no evidence, whichever program ran it")
   func partial() throws {
-    let host = try AptHost(
+    let host = try ShellHost.withApt(
       """
       publish aa 1; cp -r repository security
       echo "deb [trusted=yes] copy:$PWD/security ./" >>etc/apt/sources.list
@@ -152,20 +152,20 @@ struct PackageManagerTests {
     let failed = try refresh(host)
     #expect(failed.status == 100 && failed.errors.contains("correct or remove it in"))
     #expect(try osUpdate(host).deferred.count == 1)
-    try host.shell("sed -i '$d' etc/apt/sources.list")
+    try host.output(of: "sed -i '$d' etc/apt/sources.list")
     #expect(try refresh(host).status == 0)
     #expect(try osUpdate(host).changes.last?.reason == "up to date")
   }
 
   @Test("updates in lists that another program refreshed are installed by one apply")
   func unverified() throws {
-    let host = try AptHost(Self.oneUpdate)
+    let host = try ShellHost.withApt(Self.oneUpdate)
     let plan = try osUpdate(host)
     let refresh = try step("refresh", of: plan)
     #expect(try plan.deferred.isEmpty && step("locks", of: plan).after.contains(refresh.id))
     #expect(plan.warnings.contains { $0.summary.contains("more packages than the plan shows") })
     let update = try upgrade(in: plan)
-    try host.shell(AptHost.script(of: [refresh, update]))
+    try host.output(of: combinedScript(of: [refresh, update]))
     #expect(try host.packages() == ["aa=2"])
     #expect(try osUpdate(host).graph.steps.isEmpty)
   }

@@ -81,7 +81,7 @@ struct RealStatusTests {
     try define("HelmRelease", "helmreleases", "helm.toolkit.fluxcd.io", ["v2"], on: api)
     try define("HelmChart", "helmcharts", "helm.cattle.io", on: api)
     try define("Plan", "plans", "upgrade.cattle.io", on: api)
-    let file = K3sCase.fixtures.appending(path: "status/objects.yaml")
+    let file = featureFixtures.appending(path: "status/objects.yaml")
     let objects = try String(contentsOf: file, encoding: .utf8)
       .replacing("NAMESPACE", with: api.namespace)
       .replacing("PLAN", with: UpgradePlanObject.agentsName)

@@ -12,14 +12,14 @@ import Testing
 /// and programs ahead of the path that say what the host's would.
 @Suite("facts of a cluster's state in a shell")
 struct StatusFactsTests {
-  private let root: ScratchFolder
+  private let host: ShellHost
   static let shells = ["sh", "bash", "busybox sh"]
 
-  init() throws { root = try ScratchFolder() }
+  init() throws { host = try ShellHost(directories: []) }
 
   @Test("a host without k3s answers every fact", arguments: shells)
   func bareHost(shell: String) throws {
-    try program("systemctl", "exit 1")
+    try host.program("systemctl", "exit 1")
     #expect(try ask(EtcdMetrics.fact, in: shell) == nil)
     let certificates = try ask(CertificateExpiries.fact, in: shell)
     #expect(certificates.ends.isEmpty && certificates.unreadable.isEmpty)
@@ -30,10 +30,10 @@ struct StatusFactsTests {
 
   @Test("etcd's metrics give its role, its size and its fsync latency", arguments: shells)
   func etcdMetrics(shell: String) throws {
-    try root.folder("var/lib/rancher/k3s/server/db/etcd/member")
-    try root.write(StatusPages.etcd, to: "page")
-    try program(
-      "curl", #"case "$*" in *:2381/metrics) cat \#(root.path)/page ;; *) exit 7 ;; esac"#)
+    try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
+    try host.write(StatusPages.etcd, to: "page")
+    try host.program(
+      "curl", #"case "$*" in *:2381/metrics) cat \#(host.root.path)/page ;; *) exit 7 ;; esac"#)
     let metrics = try #require(try ask(EtcdMetrics.fact, in: shell))
     #expect(metrics.hasLeader == true && !metrics.isLeader && metrics.isLearner)
     #expect(metrics.leaderChanges == 3)
@@ -44,8 +44,8 @@ struct StatusFactsTests {
 
   @Test("an etcd that does not answer is no etcd, and no fault")
   func silentEtcd() throws {
-    try root.folder("var/lib/rancher/k3s/server/db/etcd/member")
-    try program("curl", "exit 7")
+    try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
+    try host.program("curl", "exit 7")
     #expect(try ask(EtcdMetrics.fact) == nil)
   }
 
@@ -53,21 +53,21 @@ struct StatusFactsTests {
     "certificates tell their end without openssl, the first of a file for the file",
     arguments: shells)
   func certificates(shell: String) throws {
-    try root.folder("var/lib/rancher/k3s/server/tls/etcd")
-    try root.folder("var/lib/rancher/k3s/agent")
+    try host.root.folder("var/lib/rancher/k3s/server/tls/etcd")
+    try host.root.folder("var/lib/rancher/k3s/agent")
     let pem = { (text: String) in
       "-----BEGIN CERTIFICATE-----\n\(text)\n-----END CERTIFICATE-----\n"
     }
     let tls = "var/lib/rancher/k3s/server/tls"
-    try root.write(pem(StatusPages.year) + pem(StatusPages.decades), to: "\(tls)/client-admin.crt")
-    try root.write(pem(StatusPages.decades), to: "\(tls)/server-ca.crt")
-    try root.write(pem(StatusPages.ended), to: "\(tls)/client-cloud-controller.crt")
-    try root.write(pem(StatusPages.ended), to: "\(tls)/client-kube-proxy.crt")
-    try root.write(pem(StatusPages.ended), to: "\(tls)/client-k3s-controller.crt")
-    try root.write(pem(StatusPages.year), to: "\(tls)/client-k3s-cloud-controller.crt")
-    try root.write("subject=x\r\n" + pem(StatusPages.ended.folded), to: "\(tls)/etcd/client.crt")
-    try root.write("nothing of the sort\n", to: "var/lib/rancher/k3s/agent/serving-kubelet.crt")
-    try root.write(pem("MIIB"), to: "var/lib/rancher/k3s/agent/client-kubelet.crt")
+    try host.write(pem(StatusPages.year) + pem(StatusPages.decades), to: "\(tls)/client-admin.crt")
+    try host.write(pem(StatusPages.decades), to: "\(tls)/server-ca.crt")
+    try host.write(pem(StatusPages.ended), to: "\(tls)/client-cloud-controller.crt")
+    try host.write(pem(StatusPages.ended), to: "\(tls)/client-kube-proxy.crt")
+    try host.write(pem(StatusPages.ended), to: "\(tls)/client-k3s-controller.crt")
+    try host.write(pem(StatusPages.year), to: "\(tls)/client-k3s-cloud-controller.crt")
+    try host.write("subject=x\r\n" + pem(StatusPages.ended.folded), to: "\(tls)/etcd/client.crt")
+    try host.write("nothing of the sort\n", to: "var/lib/rancher/k3s/agent/serving-kubelet.crt")
+    try host.write(pem("MIIB"), to: "var/lib/rancher/k3s/agent/client-kubelet.crt")
     let read = try ask(CertificateExpiries.fact, in: shell)
     #expect(
       Dictionary(uniqueKeysWithValues: read.ends.map { ($0.file, $0.ends) }) == [
@@ -95,7 +95,7 @@ struct StatusFactsTests {
 
   @Test("restarts are those of the unit, in whatever order systemd says it", arguments: shells)
   func restarts(shell: String) throws {
-    try program(
+    try host.program(
       "systemctl", #"printf '%s\n' NRestarts=41 Id=k3s.service '' Id=k3s-agent.service NRestarts=0"#
     )
     #expect(try ask(HostVitals.fact, in: shell).restarts == ["k3s": 41, "k3s-agent": 0])
@@ -146,9 +146,9 @@ extension StatusFactsTests {
 
   @Test("Velero's objects are requested only if its CRDs exist", arguments: shells)
   func backups(shell: String) throws {
-    try k3s("*velero*) : > \(root.path)/asked-velero ;;")
+    try k3s("*velero*) : > \(host.root.path)/asked-velero ;;")
     #expect(try ask(ClusterMessages.fact, in: shell).backupSchedules == [])
-    #expect(!FileManager.default.fileExists(atPath: root.file("asked-velero")))
+    #expect(!FileManager.default.fileExists(atPath: host.path("asked-velero")))
 
     let discovery = "*api-resources*) printf '%s\\n' nodes backups.velero.io schedules.velero.io ;;"
     let time = "2023-11-14T22:13:20Z"
@@ -253,12 +253,12 @@ extension StatusFactsTests {
       *readyz*) echo 'Error from server (InternalError): an error on the server ("[+]ping ok' >&2
         echo '[-]etcd failed: reason withheld' >&2
         echo '[-]poststarthook/rbac/bootstrap-roles failed: reason withheld' >&2; exit 1 ;;
-      *) : > \(root.path)/asked-more ;;
+      *) : > \(host.root.path)/asked-more ;;
       """)
     let failing = try ask(fact, in: shell)
     #expect(!failing.apiIsReady)
     #expect(failing.failingChecks == ["etcd", "poststarthook/rbac/bootstrap-roles"])
-    #expect(!FileManager.default.fileExists(atPath: root.file("asked-more")))
+    #expect(!FileManager.default.fileExists(atPath: host.path("asked-more")))
     try k3s("*) echo 'connection refused' >&2; exit 1 ;;")
     let silent = try ask(fact, in: shell)
     #expect(!silent.apiIsReady && silent.failingChecks.isEmpty)
@@ -269,13 +269,13 @@ extension StatusFactsTests {
   @Test("facts that share the list of nodes each get their own rows", arguments: shells)
   func sharedNodes(shell: String) throws {
     let requests = ["a", "b", "c"].map {
-      FactRequest(id: FactID($0), command: "{.\($0)}", together: relocated(NodeQuery.program))
+      FactRequest(id: FactID($0), command: "{.\($0)}", together: NodeQuery.program)
     }
     let script = ObservationScript(requests, nonce: "nonce")
     let text = String(
       decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
     let outputs = { () throws -> [String?] in
-      let ran = try run(script: "PATH=\(root.path)/bin:$PATH\n\(text)", in: shell)
+      let ran = try host.run(script: text, in: shell)
       let answers = try script.answers(in: ran.output)
       return requests.map { answers[$0.id]?.output }
     }
@@ -302,29 +302,15 @@ extension StatusFactsTests {
 
 extension StatusFactsTests {
   private func ask<Value>(_ fact: Fact<Value>, in shell: String = "sh") throws -> Value {
-    let moved = relocated(fact.request.command)
-    let script = "PATH=\(root.path)/bin:$PATH\n(eval \(shellQuoted(moved))) </dev/null\n"
-    let ran = try run(script: script, in: shell)
-    let text = ran.output.replacingOccurrences(of: root.path, with: "")
-    return try fact.parse(FactAnswer(status: Int(ran.status), output: text))
-  }
-
-  private func relocated(_ script: String) -> String {
-    ["/var/lib/rancher", "/usr/local/bin"].reduce(script) {
-      $0.replacingBytes($1, with: root.path + $1)
-    }
+    try fact.parse(host.answer(to: fact.request, in: shell))
   }
 
   /// A k3s that answers by its arguments, on a server that runs.
   private func k3s(_ cases: String) throws {
-    try program("systemctl", #"printf '%s\n' Id=k3s.service ActiveState=active ''"#)
-    try program("k3s", "case \"$*\" in\n\(cases)\nesac")
+    try host.program("systemctl", #"printf '%s\n' Id=k3s.service ActiveState=active ''"#)
+    try host.program("k3s", "case \"$*\" in\n\(cases)\nesac")
   }
 
-  private func program(_ name: String, _ script: String) throws {
-    let folder = name == "k3s" ? "usr/local/bin" : "bin"
-    try root.program("#!/bin/sh\n\(script)\n", "\(folder)/\(name)")
-  }
 }
 
 extension String {

@@ -75,16 +75,16 @@ struct UpgradeCanaryTests {
 
   @Test("a failed check stays pending on the host until it passes")
   func pendingOnHost() throws {
-    var host = try WorkloadHost()
-    host.node.cluster.rollout.checks = [HookCommand("grep -q old \(K3sPaths.config)")]
-    let canary = UpgradeVerification(node: host.node, version: K3sVersion(Self.old), watch: 5)
-    #expect(try host.run(canary.instruction(.record)).status == 0)
-    try host.shell.write("new\n", to: WorkloadHost.config)
-    #expect(try host.run(canary.instruction(.verify)).status == 1)
-    #expect(try host.run(canary.instruction(.repeatCheck)).status == 1)
-    #expect(try host.shell.ask(UpgradeVerification.fact) == Self.old)
-    try host.shell.write("old\n", to: WorkloadHost.config)
-    #expect(try host.run(canary.instruction(.repeatCheck)).status == 0)
-    #expect(try host.shell.ask(UpgradeVerification.fact) == nil)
+    var scenario = try RestartScenario()
+    scenario.node.cluster.rollout.checks = [HookCommand("grep -q old \(K3sPaths.config)")]
+    let canary = UpgradeVerification(node: scenario.node, version: K3sVersion(Self.old), watch: 5)
+    #expect(try scenario.run(canary.instruction(.record)).status == 0)
+    try scenario.host.write("new\n", to: RestartScenario.config)
+    #expect(try scenario.run(canary.instruction(.verify)).status == 1)
+    #expect(try scenario.run(canary.instruction(.repeatCheck)).status == 1)
+    #expect(try scenario.host.ask(UpgradeVerification.fact) == Self.old)
+    try scenario.host.write("old\n", to: RestartScenario.config)
+    #expect(try scenario.run(canary.instruction(.repeatCheck)).status == 0)
+    #expect(try scenario.host.ask(UpgradeVerification.fact) == nil)
   }
 }

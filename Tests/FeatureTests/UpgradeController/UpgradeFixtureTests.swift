@@ -36,13 +36,13 @@ struct UpgradeFixtureTests {
       changes: plan.changes.filter { $0.address.kind != "object" || $0.action != .none },
       graph: plan.graph, warnings: plan.warnings)
     try expectRecorded(
-      words(of: told) + (quiet ? "no changes\n" : ""),
+      fixtureText(of: told) + (quiet ? "no changes\n" : ""),
       at: fixture.folder.appending(path: "plan.txt"))
     let refused = fixture.folder.appending(path: "refused.txt")
     if plan.refusals.isEmpty {
       #expect(!FileManager.default.fileExists(atPath: refused.path), "nothing was refused")
     } else {
-      try expectRecorded(words(of: plan.refusals), at: refused)
+      try expectRecorded(fixtureText(of: plan.refusals), at: refused)
     }
     let steps = fixture.folder.appending(path: "steps.json")
     if FileManager.default.fileExists(atPath: steps.path) {
@@ -62,7 +62,7 @@ struct UpgradeFixtureTests {
         row.cordoned ?? "-", row.mark, row.job ?? "-", row.reason ?? "-",
       ].joined(separator: " | ")
     }
-    let problems = status.problems.map { "\($0.severity.rawValue): " + words(of: [$0]) }
+    let problems = status.problems.map { "\($0.severity.rawValue): " + fixtureText(of: [$0]) }
     try expectRecorded(
       (["\(status.state.rawValue), \(status.hop) of \(status.wanted)"] + rows + problems)
         .joined(separator: "\n") + "\n", at: file)

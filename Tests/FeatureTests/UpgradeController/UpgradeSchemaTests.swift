@@ -12,7 +12,7 @@ private enum Schemas {
   static let python = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map {
     "\($0)/bin/python"
   }
-  static let folder = K3sCase.fixtures.appending(path: "upgrade-schemas")
+  static let folder = featureFixtures.appending(path: "upgrade-schemas")
 
   static let canValidate: Bool = {
     guard let python else { return false }

@@ -91,7 +91,7 @@ struct UpgradeStatusTests {
   func halfAnAnswer() throws {
     let fixture = UpgradeCase(name: "half", text: Self.one)
     let broken = try UpgradeStatus.read(
-      fixture.silence(saying: "node master-1"), inventory: fixture.inventory)
+      fixture.observation(answering: "node master-1"), inventory: fixture.inventory)
     guard case .unavailable(let why) = broken else {
       Issue.record("\(broken)")
       return

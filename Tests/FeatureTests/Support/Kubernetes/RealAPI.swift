@@ -95,7 +95,7 @@ struct RealAPI {
     return try Planner.plan(desired, observation: observation, fingerprints: PlainFingerprints())
   }
 
-  /// Reads the facts that the cluster has no recording of from the API.
+  /// Returns the recorded facts of the cluster, and reads the remaining facts from the API.
   func observe(_ facts: [FactRequest], in cluster: K3sCaseCluster) throws -> Observation {
     var observation = try cluster.observation { _, _ in nil }
     guard case .answered(let recorded)? = observation.hosts["master-1"] else {
@@ -137,7 +137,7 @@ struct RealAPI {
     switch instruction {
     case .run(let script): try perform(script)
     case .feed(let feed):
-      let input = try server.root.write(feed.input.shown, to: "input")
+      let input = try server.host.root.write(feed.input.shown, to: "input")
       try perform("exec <\(input)\n\(feed.script)")
     default: throw Diagnostic("unexpected instruction: \(instruction)")
     }
@@ -179,7 +179,7 @@ private struct ControlPlane: Sendable {
 
   private init(_ version: String) throws {
     let path = try Self.directories(of: Self.components([version])).joined(separator: ":")
-    let program = repository.appending(path: "Tests/FeatureTests/Fixtures/control-plane").path
+    let program = featureFixtures.appending(path: "control-plane").path
     let result = try run(program, [path, "\(getpid())"])
     guard result.status == 0 else {
       throw Diagnostic("Kubernetes \(version) did not start", reason: result.all)

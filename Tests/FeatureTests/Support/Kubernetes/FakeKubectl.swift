@@ -1,23 +1,24 @@
-import Foundation
 import HelixModel
 import HelixPlan
 import HelixRun
 import TestSupport
 import Testing
 
-/// A folder that stands for a server's root, with a program `k3s` that writes down how it is called
-/// and answers what a test has laid for its verb.
+/// A `k3s kubectl` on a `ShellHost` that records its calls and prints a prepared response for each verb.
 struct FakeKubectl {
-  let root: ScratchFolder
+  let host: ShellHost
 
-  /// `program` makes the text of `k3s`, given the folder.
+  /// Installs the `k3s` whose source `program` returns for the host's root path.
   init(program: (String) -> String = Self.program) throws {
-    root = try ScratchFolder()
-    try root.program(program(root.path), "usr/local/bin/k3s")
+    // Scripts contain manifests, whose mount paths in /etc must reach the API unchanged.
+    host = try ShellHost(relocating: ShellHost.systemDirectories.filter { $0 != "/etc/" })
+    try host.root.program(program(host.root.path), ShellHost.path(ofProgram: "k3s"))
   }
 
-  /// Answers stand in files called after the verb; `dry-run` is the apply that changes nothing,
-  /// `forced-` stands before one that takes fields over, and `states` are those of rollouts.
+  /// Returns a program that reads its responses from files named after the verb.
+  ///
+  /// The verb of a server-side dry run is `dry-run`, and that of a rollout query is `states`. `--force-conflicts` adds
+  /// the prefix `forced-`.
   private static func program(_ root: String) -> String {
     """
     #!/bin/sh
@@ -34,16 +35,18 @@ struct FakeKubectl {
     """
   }
 
+  /// Sets the stdout of a verb; with `errors`, the verb also prints them to stderr and exits with status 1.
   func answer(_ verb: String, _ text: String, failing errors: String? = nil) throws {
-    try root.write(text, to: "answer-\(verb)")
-    if let errors { try root.write(errors, to: "errors-\(verb)") }
+    try host.write(text, to: "answer-\(verb)")
+    if let errors { try host.write(errors, to: "errors-\(verb)") }
   }
 
-  /// How kubectl was called, without the limits that every call has.
-  var calls: [String] { root.text(of: "calls").split(separator: "\n").map(String.init) }
+  /// The arguments of each call; the default program omits the request timeout.
+  var calls: [String] { host.root.text(of: "calls").split(separator: "\n").map(String.init) }
 
+  /// Returns the stdin of the last call with a verb.
   func input(of verb: String) throws -> String {
-    try String(contentsOfFile: root.file("stdin-\(verb)"), encoding: .utf8)
+    try host.read("stdin-\(verb)")
   }
 
   func ask<Value>(_ fact: Fact<Value>, in shell: String = "sh", served: Bool = true) throws -> Value
@@ -51,31 +54,27 @@ struct FakeKubectl {
     try #require(try ask([fact], in: shell, served: served).first)
   }
 
-  /// Asks as the observer does.
+  /// Reads facts with the observer's script; `served` is whether k3s.service is active.
   func ask<Value>(
     _ facts: [Fact<Value>], in shell: String = "sh", served: Bool = true
   ) throws -> [Value] {
     let observation = ObservationScript(facts.map(\.request), nonce: randomNonce())
     let script = observation.text(key: SecretValue("key"), now: 0).reveal()
-    let result = try run(inRoot(String(decoding: script, as: UTF8.self)), in: shell, served: served)
+    let result = try run(String(decoding: script, as: UTF8.self), in: shell, served: served)
     let answers = try observation.answers(in: result.output)
     return try facts.map { try $0.parse(try #require(answers[$0.request.id])) }
   }
 
-  /// Runs a step's script as the executor does.
+  /// Runs a script with `set -eu`, or without it if `stopping` is false.
   func perform(_ script: String, in shell: String = "sh", stopping: Bool = true) throws
     -> ProcessResult
   {
-    try run((stopping ? "set -eu\n" : "") + inRoot(script), in: shell)
-  }
-
-  private func inRoot(_ script: String) -> String {
-    script.replacingBytes("/usr/local/bin", with: root.path + "/usr/local/bin")
+    try run((stopping ? "set -eu\n" : "") + script, in: shell)
   }
 
   private func run(_ script: String, in shell: String, served: Bool = true) throws -> ProcessResult
   {
-    try TestSupport.run(
+    try host.run(
       script: "systemctl() { return \(served ? 0 : 3); }\n\(script)", in: shell)
   }
 }

@@ -10,8 +10,8 @@ import HelixSpec
 @testable import HelixManifests
 
 extension K3sCaseCluster {
-  /// Every question answered, from `special` if it has something, else from the host's profile.
-  func observation(special: (HostName, FactID) -> String?) throws -> Observation {
+  /// Returns an answer to every required fact, from `override` or else from the host's profile.
+  func observation(override: (HostName, FactID) -> String?) throws -> Observation {
     let requiredFacts = try desired(hosts: hosts.map(\.name)).requiredFacts
     var observation = Observation(identities: identities)
     for (host, requests) in requiredFacts {
@@ -25,14 +25,14 @@ extension K3sCaseCluster {
         continue
       }
       let answers = try requests.map { request in
-        (request.id, try answer(request.id, on: host, special))
+        (request.id, try answer(request.id, on: host, override))
       }
       observation.hosts[host] = .answered(Dictionary(uniqueKeysWithValues: answers))
     }
     return observation
   }
 
-  /// The roles that the cluster's parts ask for, in order, given to some hosts.
+  /// Returns the cluster's operation, or else the roles that its declarations need, applied to `hosts`.
   func desired(hosts: [HostName]) throws -> DesiredState {
     if let operation {
       return DesiredState(stages: [try Catalogue.core.stage("k3s", of: operation, inventory)])
@@ -53,9 +53,9 @@ extension K3sCaseCluster {
     return DesiredState(stages: [Stage(title: "k3s", items: items)])
   }
 
-  /// What Linode says; the digest of the pools' template as it is now is filled in.
+  /// Returns the responses of Linode's API; instances have the current template digest by default.
   private func answers(ofLinode requests: [FactRequest]) throws -> Observation.HostAnswers {
-    guard !linodeIsSilent else {
+    guard !isLinodeUnreachable else {
       return .unreachable(Diagnostic("Linode's API does not answer", reason: "timed out"))
     }
     let answers = try requests.map { request -> (FactID, FactAnswer) in
@@ -94,17 +94,17 @@ extension K3sCaseCluster {
   private static let template = "763d618a309fb04e"
 
   private func answer(
-    _ fact: FactID, on host: HostName, _ special: (HostName, FactID) -> String?
+    _ fact: FactID, on host: HostName, _ override: (HostName, FactID) -> String?
   ) throws -> FactAnswer {
     let profile = hosts.first { $0.name == host }?.profile ?? "controller"
     let name = fact.rawValue.split(separator: ":").first.map(String.init) ?? ""
     let full = String(fact.rawValue.map { ":/".contains($0) ? "-" : $0 })
-    let own = K3sCase.fixtures.appending(path: "k3s-hosts/\(profile)/\(name).txt")
-    let every = K3sCase.fixtures.appending(path: "k3s-hosts/every/\(name).txt")
+    let own = featureFixtures.appending(path: "k3s-hosts/\(profile)/\(name).txt")
+    let shared = featureFixtures.appending(path: "k3s-hosts/every/\(name).txt")
     let text =
-      try special(host, FactID(full)) ?? special(host, FactID(name))
+      try override(host, FactID(full)) ?? override(host, FactID(name))
       ?? (try? String(contentsOf: own, encoding: .utf8))
-      ?? String(contentsOf: every, encoding: .utf8)
+      ?? String(contentsOf: shared, encoding: .utf8)
     return FactAnswer(status: 0, output: filled(text, for: host))
   }
 
@@ -117,11 +117,11 @@ extension K3sCaseCluster {
       "machine-id": Self.machineID(name),
       "version": runs ?? version, "ca": Self.ca, "registries": registriesFingerprint,
       "service": role.service, "role": role.rawValue,
-      "served": served, "endpoint": endpoint ?? "",
+      "served": endpointRows, "endpoint": endpoint ?? "",
       "server": hosts.first(where: \.isServer)?.inventoryAddress ?? "",
       "addresses": host.map { [$0.address] + $0.otherAddresses }?.joined(separator: " ") ?? "",
     ]
-    // These have a row for every host.
+    // These values have a row for every host, so they are computed only when needed.
     if text.contains("{nodes}") { values["nodes"] = nodeRows }
     if text.contains("{marks}") { values["marks"] = markRows }
     let text = values.reduce(text) { $0.replacingBytes("{\($1.key)}", with: $1.value) }
@@ -146,19 +146,22 @@ extension K3sCaseCluster {
     return String((digits + digits).prefix(32))
   }
 
-  private var living: [CaseHost] { hosts.filter { ["server", "installed"].contains($0.profile) } }
-
-  private var served: String {
-    let own = hosts.filter(\.isServer).map { host in
-      let isLiving = living.contains { $0.name == host.name }
-      return "\(host.inventoryAddress):6443 \(isLiving ? Self.ca : "nothing")"
-    }
-    let front = endpoint.map { "\($0):6443 \(living.isEmpty ? "nothing" : Self.ca)" }
-    return (own + [front].compactMap(\.self)).joined(separator: "\n")
+  private var runningServers: [CaseHost] {
+    hosts.filter { ["server", "installed"].contains($0.profile) }
   }
 
-  /// Hosts that are part of the cluster by their profile are ready, unless a `node` line says more:
-  /// `waiting` is heard by the cluster and not ready.
+  private var endpointRows: String {
+    let own = hosts.filter(\.isServer).map { host in
+      let isRunning = runningServers.contains { $0.name == host.name }
+      return "\(host.inventoryAddress):6443 \(isRunning ? Self.ca : "nothing")"
+    }
+    let endpointRow = endpoint.map { "\($0):6443 \(runningServers.isEmpty ? "nothing" : Self.ca)" }
+    return (own + [endpointRow].compactMap(\.self)).joined(separator: "\n")
+  }
+
+  /// The state keywords of each node, by name.
+  ///
+  /// Members are ready unless a `node` line overrides that; `waiting` means that the kubelet reports NotReady.
   private var knownNodes: [String: [String]] {
     var rows: [String: [String]] = [:]
     for host in hosts where ["server", "agent", "installed"].contains(host.profile) {
@@ -168,13 +171,13 @@ extension K3sCaseCluster {
     return rows
   }
 
-  /// What the nodes bear beside what k3s itself gives them: nothing, unless a `marks` line says more.
+  /// The labels and taints of each node from the `marks` lines, without those that k3s sets.
   private var markRows: String {
     knownNodes.keys.sorted().map { name in
-      let bears = marks[name] ?? ["-", "{}", "[]"]
-      let known = bears[0] == "-" ? "" : bears[0]
-      let taints = bears[2] == "[]" ? "" : bears[2]
-      return ["node", name, known, bears[1], taints].joined(separator: "\t")
+      let fields = marks[name] ?? ["-", "{}", "[]"]
+      let known = fields[0] == "-" ? "" : fields[0]
+      let taints = fields[2] == "[]" ? "" : fields[2]
+      return ["node", name, known, fields[1], taints].joined(separator: "\t")
     }.joined(separator: "\n")
   }
 

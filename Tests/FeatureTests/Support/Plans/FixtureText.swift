@@ -2,10 +2,10 @@ import Foundation
 import HelixModel
 import HelixPlan
 
-/// A plan as the fixtures write it: what changes and why, then the steps in order and their waits.
-func words(of plan: Plan) -> String {
-  let changes = plan.changes.map(words)
-  let steps = plan.graph.steps.map(words)
+/// Formats a plan as in plan.txt: the changes with their reasons, then the steps with their dependencies.
+func fixtureText(of plan: Plan) -> String {
+  let changes = plan.changes.map(fixtureText)
+  let steps = plan.graph.steps.map(fixtureText)
   let warnings =
     plan.warnings.isEmpty ? [] : ["warnings:"] + plan.warnings.map { "  \($0.summary)" }
   return
@@ -13,7 +13,7 @@ func words(of plan: Plan) -> String {
     .joined(separator: "\n")
 }
 
-private func words(of change: Change) -> String {
+private func fixtureText(of change: Change) -> String {
   var lines: [String] = []
   switch change.status {
   case .planned:
@@ -43,18 +43,18 @@ private func words(of change: Change) -> String {
   return lines.joined(separator: "\n")
 }
 
-private func words(of step: Step) -> String {
+private func fixtureText(of step: Step) -> String {
   let after = step.after.map(\.description).sorted()
-  let waits = after.isEmpty ? "" : "\n      after \(after.joined(separator: ", "))"
+  let dependencies = after.isEmpty ? "" : "\n      after \(after.joined(separator: ", "))"
   let follows = step.follows.map(\.description).sorted()
-  let ends = follows.isEmpty ? "" : "\n      once ended \(follows.joined(separator: ", "))"
+  let ordering = follows.isEmpty ? "" : "\n      once ended \(follows.joined(separator: ", "))"
   let undo = step.undo.isEmpty ? "" : "\n      undone when it fails"
   let budget = step.spends.map { " (\($0))" } ?? ""
-  return "  \(step.id): \(step.title)\(budget)\(waits)\(ends)\(undo)"
+  return "  \(step.id): \(step.title)\(budget)\(dependencies)\(ordering)\(undo)"
 }
 
-/// Refusals as people read them.
-func words(of refusals: [Diagnostic]) -> String {
+/// Formats diagnostics as in refused.txt.
+func fixtureText(of refusals: [Diagnostic]) -> String {
   refusals.map { diagnostic in
     var lines = [diagnostic.summary]
     lines += [diagnostic.reason].compactMap(\.self).map { "why: \($0)" }

@@ -7,7 +7,7 @@ import HelixSpec
 @testable import HelixK3sOps
 @testable import HelixLinode
 
-/// A cluster in the short form of the fixtures, one word and its rest per line.
+/// A cluster in the format of cluster.txt, which has one keyword and its arguments per line.
 ///
 ///     version v1.29.1+k3s2
 ///     runs v1.28.5+k3s1
@@ -49,17 +49,13 @@ import HelixSpec
 ///     place pilot-light
 ///     node burst-1 ready pool=burst provider=linode://101
 ///
-/// Words of `pool`: its minimum and maximum; the case is then one of `helix.infra.linode_pool`. Words of
-/// `machine`: how old it is in seconds, and what is unusual of it: `old` for an earlier template, `other`
-/// for another cluster.
-///
-/// Words of `marks`: what the node remembers of helix-infra (`-` for nothing), its labels, its taints.
-/// A case with a `manifests.json` beside it declares its list of objects; words of `phase`: its name, how
-/// many of the next objects are in it, and `once`.
-/// The word after a host is its profile: a folder of k3s-hosts, or `silent`. `runs` is the release
-/// that members have, where it is not the declared one. After the profile, `at=ADDRESS` is the inventory's
-/// address where it is not the host's first one, and `also=ADDRESS` is a second address of the host.
-/// `as=NAME` is the name under which the host is registered, where it is not the host's name.
+/// - `server`, `agent`: the name and the profile: a directory in k3s-hosts, or `silent` for an unreachable host.
+///   `at=ADDRESS` overrides the inventory address, `also=ADDRESS` adds an address, and `as=NAME` sets the node name.
+/// - `runs`: the installed version, if it differs from the declared version.
+/// - `pool`: the name, minimum and maximum size. The case then plans `helix.infra.linode_pool`.
+/// - `machine`: the ID, name and age in seconds, then `old` for an earlier template or `other` for another cluster.
+/// - `marks`: the node, its `helix.infra/marks` annotation (`-` for none), its labels and its taints.
+/// - `phase`: the name, the number of consecutive objects from the case's `manifests.json`, and optionally `once`.
 struct K3sCaseCluster: Sendable {
   struct CaseHost: Sendable {
     var name: HostName
@@ -74,59 +70,58 @@ struct K3sCaseCluster: Sendable {
 
   var version = "v1.29.1+k3s2"
   var runs: String?
-  /// Roles that the run gives beside those of the case.
+  /// Roles in the run in addition to those of the case.
   var given: Set<String> = []
   var upgrade: UpgradeSpec?
   var registries: Mapping?
   var environment: Mapping?
   var images: [String]?
-  /// With it the case is one of `helix.infra.rollout_update`.
+  /// If set, the case plans `helix.infra.rollout_update`.
   var osUpdate: OSUpdateSpec?
-  var turns = RolloutSpec()
+  var rollout = RolloutSpec()
   var endpoint: String?
-  /// Whether the servers hold it themselves.
+  /// Whether the servers provide the endpoint as a virtual IP.
   var holdsEndpoint = false
   var hosts: [CaseHost] = []
   var limit: [HostName]?
   var settings: [String: [Mapping.Entry]] = [:]
   /// The variable `k3s_config` of hosts.
   var hostSettings: [HostName: [Mapping.Entry]] = [:]
-  /// With it the case is one of a command.
+  /// If set, the case plans this operation instead of roles.
   var operation: (any ClusterOperation)?
   private var lost: [String] = []
   var kubeconfig: KubeconfigSpec?
   var bootstrap: BootstrapSpec?
   var identities: IdentityCheck?
-  /// The rows that `kubectl get nodes` has beside or instead of those of living hosts.
+  /// Rows of `kubectl get nodes` that extend or replace the rows derived from host profiles.
   var nodes: [(name: String, words: [String])] = []
   var marks: [String: [String]] = [:]
   /// Kubernetes objects to apply.
   var objects: [ManifestObject]?
   var prunes = true
   var phases: [[String]] = []
-  /// What the last phase waits for besides its objects.
+  /// The readiness checks of the last phase.
   var checks: [ReadyCheck] = []
   var pools: [LinodeSpec.Pool] = []
-  /// What Linode lists, each with its words.
+  /// The instances that Linode lists, as the arguments of the `machine` lines.
   var machines: [[String]] = []
-  /// Where Linode does not answer.
-  var linodeIsSilent = false
+  var isLinodeUnreachable = false
   /// The raw value of the `LinodeImageSupport` of the pools' image.
   var imageSupport = "cloud-init"
   var firewallIsDisabled = false
   /// The variable `helix_place` of all hosts: a failover target, or `home` in a drill.
-  var place: String?
+  var site: String?
 
   let here = SourceLocation(file: "playbooks/k3s.yaml", line: 3, column: 5)
 
   init(_ text: String) throws {
     for line in text.split(separator: "\n") where !line.hasPrefix("#") {
       let words = line.split(separator: " ").map(String.init)
-      try take(words[0], Array(words.dropFirst()))
+      try parse(words[0], Array(words.dropFirst()))
     }
   }
 
-  private mutating func take(_ word: String, _ rest: [String]) throws {
+  private mutating func parse(_ word: String, _ rest: [String]) throws {
     switch word {
     case "version": version = rest[0]
     case "endpoint": endpoint = rest[0]
@@ -146,7 +141,7 @@ struct K3sCaseCluster: Sendable {
         "certificates": RotateCertificates(), "ca": RotateAuthorities(),
       ]
       operation = rotations[rest[0]]
-    case "turns": takeTurns(rest.joined(separator: " "))
+    case "turns": parseHooks(rest.joined(separator: " "))
     case "defragment": operation = DefragmentEtcd()
     case "reset":
       operation = ResetCluster(snapshotDirectory: rest.first, pools: LinodePoolCleanup())
@@ -161,11 +156,11 @@ struct K3sCaseCluster: Sendable {
     case "manifest":
       let manifest = manifest(rest)
       bootstrap?.manifests.append(manifest)
-    case "identities": identities = proof(rest)
+    case "identities": identities = identityCheck(rest)
     case "runs": runs = rest[0]
     case "gives": given.formUnion(rest)
-    case "upgrade", "through", "upgrade-servers", "upgrade-agents": try takeUpgrade(word, rest)
-    case "os-update": osUpdate = update(rest)
+    case "upgrade", "through", "upgrade-servers", "upgrade-agents": try parseUpgrade(word, rest)
+    case "os-update": osUpdate = osUpdateSpec(rest)
     case "registries":
       registries = try JSONReader.read(rest.joined(separator: " ")).mapping
     case "environment":
@@ -181,14 +176,14 @@ struct K3sCaseCluster: Sendable {
     case "pool-image": imageSupport = rest[0]
     case "pool-firewall": firewallIsDisabled = rest == ["disabled"]
     case "delete-pool-machines": operation = DeletePoolMachines()
-    case "place": place = rest[0]
-    case "linode": linodeIsSilent = rest == ["silent"]
-    default: throw Diagnostic("no word \"\(word)\" in cluster.txt")
+    case "place": site = rest[0]
+    case "linode": isLinodeUnreachable = rest == ["silent"]
+    default: throw Diagnostic("unknown keyword \"\(word)\" in cluster.txt")
     }
   }
 
-  /// Words behind `@`: where a command runs, or whose turns it is for.
-  private mutating func takeTurns(_ text: String) {
+  /// Parses hooks; the suffix `@node` runs a hook on the node, and `@HOST` limits it to that host.
+  private mutating func parseHooks(_ text: String) {
     for part in text.components(separatedBy: " | ") {
       let halves = part.components(separatedBy: ": ")
       let words = halves[0].split(separator: "@").map(String.init)
@@ -197,10 +192,10 @@ struct K3sCaseCluster: Sendable {
         if word == "node" { command.place = .node } else { command.hosts = [HostName(word)] }
       }
       switch words[0] {
-      case "before": turns.before.append(command)
-      case "after": turns.after.append(command)
-      case "before-all": turns.beforeAll.append(command)
-      default: turns.afterAll.append(command)
+      case "before": rollout.before.append(command)
+      case "after": rollout.after.append(command)
+      case "before-all": rollout.beforeAll.append(command)
+      default: rollout.afterAll.append(command)
       }
     }
   }
@@ -241,14 +236,14 @@ struct K3sCaseCluster: Sendable {
     return manifest
   }
 
-  private func proof(_ words: [String]) -> IdentityCheck {
-    var proof = IdentityCheck(recipients: [words[0]])
-    proof.files = words.count > 2 ? Int(words[2]) ?? 0 : 0
-    proof.fingerprints = ["fp-\(words[0])"]
-    proof.closedFiles = words.filter { $0.hasPrefix("closed=") }.map { String($0.dropFirst(7)) }
-    proof.problems =
+  private func identityCheck(_ words: [String]) -> IdentityCheck {
+    var check = IdentityCheck(recipients: [words[0]])
+    check.files = words.count > 2 ? Int(words[2]) ?? 0 : 0
+    check.fingerprints = ["fp-\(words[0])"]
+    check.closedFiles = words.filter { $0.hasPrefix("closed=") }.map { String($0.dropFirst(7)) }
+    check.problems =
       words[1] == "fails" ? [Diagnostic(words.dropFirst(2).joined(separator: " "))] : []
-    return proof
+    return check
   }
 
   private func entry(_ key: String, _ text: String) -> Mapping.Entry {
@@ -269,7 +264,7 @@ struct K3sCaseCluster: Sendable {
   }
 
   var inventory: Inventory {
-    let variables = Mapping(place.map { [entry("helix_place", $0)] } ?? [])
+    let variables = Mapping(site.map { [entry("helix_place", $0)] } ?? [])
     let hosts = hosts.map { host in
       Host(
         name: host.name, connection: Connection(address: host.inventoryAddress), groups: [],
@@ -305,7 +300,7 @@ struct K3sCaseCluster: Sendable {
     cluster.kubeconfig = kubeconfig
     cluster.upgrade = upgrade
     cluster.osUpdate = osUpdate
-    cluster.rollout = turns
+    cluster.rollout = rollout
     cluster.secrets = bootstrap.map { SecretsSpec(bootstrap: $0) }
     cluster.manifests = objects.map {
       ManifestsSpec(phases: phases(of: $0), prune: prunes, location: here)

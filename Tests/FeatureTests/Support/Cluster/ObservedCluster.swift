@@ -7,7 +7,7 @@ import Testing
 
 @testable import HelixK3s
 
-/// A host on which another tool has installed k3s, as the answers to the facts of `init`.
+/// The facts that `init` reads from a host on which another tool has installed k3s.
 struct ObservedHost {
   var name: HostName
   var hostname: String
@@ -70,7 +70,7 @@ struct ObservedHost {
   }
 }
 
-/// The result of describing observed hosts, after the files have been read back as a valid cluster.
+/// The cluster that `init` generates from observed hosts, validated by parsing the generated files.
 struct ObservedCluster {
   let description: ClusterDescription
   let clusterFile: String

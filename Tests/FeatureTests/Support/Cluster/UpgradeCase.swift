@@ -9,7 +9,7 @@ import Testing
 @testable import HelixKubernetes
 @testable import HelixUpgradeController
 
-/// A fixture folder of an upgrade: a declared cluster, what it says of itself, the plan and the status.
+/// A fixture directory for the upgrade controller: a declared cluster, its state, and the expected plan and status.
 ///
 ///     version v1.29.15+k3s1          through v1.28.15+k3s1     channel https://…
 ///     servers concurrency=1 drain=300 cordon=false window=02:00-05:00 toleration=KEY:EFFECT
@@ -20,8 +20,8 @@ import Testing
 ///     job apply-1 agent-plan worker-1 failed DeadlineExceeded
 ///     job apply-1 server-plan master-1 running failures=70
 ///     pod apply-1 worker-1 Pending prepare Completed|drain ImagePullBackOff
-///     pod apply-1 master-1 Failed upgrade Error WHAT IT SAID
-///     log apply-1 WHAT IT WROTE
+///     pod apply-1 master-1 Failed upgrade Error MESSAGE
+///     log apply-1 TEXT
 ///     budget shop/web
 ///     blocks shop/db worker-1
 ///     foreign k3s-server v1.29.9+k3s1 prepare=no selector=LABEL|none namespace=other hash=HASH
@@ -34,7 +34,7 @@ import Testing
 ///     components-unchecked master-1
 ///     fresh
 ///
-/// What a host answers otherwise than it would when all is well stands in `facts/HOST/FACT.txt`.
+/// `facts/HOST/FACT.txt` overrides the answer of a healthy host.
 struct UpgradeCase: CustomTestStringConvertible, Sendable {
   let name: String
   let folder: URL
@@ -43,7 +43,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
   var testDescription: String { name }
 
   static let all: [UpgradeCase] = {
-    let root = K3sCase.fixtures.appending(path: "system-upgrade")
+    let root = featureFixtures.appending(path: "system-upgrade")
     let names = (try? FileManager.default.contentsOfDirectory(atPath: root.path)) ?? []
     return names.sorted().compactMap { try? UpgradeCase(folder: root.appending(path: $0)) }
   }()
@@ -54,7 +54,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       text: try String(contentsOf: folder.appending(path: "cluster.txt"), encoding: .utf8))
   }
 
-  init(name: String, folder: URL = K3sCase.fixtures, text: String) {
+  init(name: String, folder: URL = featureFixtures, text: String) {
     self.folder = folder
     self.name = name
     lines = text.split(separator: "\n").filter { !$0.hasPrefix("#") }.map { words(of: $0) }
@@ -68,7 +68,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
   private var isFresh: Bool { first("fresh") != nil }
   private let here = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
 
-  // MARK: - Declared
+  // MARK: - Desired state
 
   private func nodes(_ isServer: Bool) -> [[String]] {
     rows("node").filter { $0.contains("server") == isServer }
@@ -148,7 +148,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
         + [Stage(title: title, items: [.init(resources: upgrade)])])
   }
 
-  // MARK: - Answered
+  // MARK: - Facts
 
   func observation() throws -> Observation {
     let cluster = try cluster
@@ -174,24 +174,24 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     return observation
   }
 
-  /// Servers that all give one answer to whatever they are asked.
-  func silence(saying text: String) -> Observation {
+  /// Returns an observation in which all servers answer every status request with `text`.
+  func observation(answering text: String) -> Observation {
     let answers = UpgradeStatus.requests.map { ($0.id, FactAnswer(status: 0, output: text)) }
     let answered = Observation.HostAnswers.answered(Dictionary(uniqueKeysWithValues: answers))
     return Observation(
       hosts: Dictionary(uniqueKeysWithValues: nodes(true).map { (HostName($0[0]), answered) }))
   }
 
-  /// What comes of asking for the status alone.
-  func status(without silent: [HostName] = []) throws -> UpgradeStatus.Answer {
+  /// Returns the upgrade status, with the given servers unreachable.
+  func status(without unreachable: [HostName] = []) throws -> UpgradeStatus.Answer {
     let answers = try UpgradeStatus.requests.map { request in
       (request.id, FactAnswer(status: 0, output: try answer(request.id, "master-1")))
     }
     let answered = Observation.HostAnswers.answered(Dictionary(uniqueKeysWithValues: answers))
     let servers = nodes(true).map { node in
       let host = HostName(node[0])
-      let silence = Diagnostic("cannot connect", at: .host(host, address: nil))
-      return (host, silent.contains(host) ? .unreachable(silence) : answered)
+      let error = Diagnostic("cannot connect", at: .host(host, address: nil))
+      return (host, unreachable.contains(host) ? .unreachable(error) : answered)
     }
     return try UpgradeStatus.read(
       Observation(hosts: Dictionary(uniqueKeysWithValues: servers)), inventory: inventory)
@@ -203,11 +203,13 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     if id == UpgradeVerification.fact.request.id {
       return rows("unverified").filter { $0[0] == host.rawValue }.map { "from \($0[1])\n" }.joined()
     }
-    if name == UpgradeObjects.fact.request.id.rawValue { return isFresh ? "silent" : try view() }
+    if name == UpgradeObjects.fact.request.id.rawValue {
+      return isFresh ? "silent" : try objectRows()
+    }
     if id == K3sHostState.fact.request.id { return try K3sScenario.profile("server", name) }
-    if name == UpgradeBlockers.fact.request.id.rawValue { return trouble }
+    if name == UpgradeBlockers.fact.request.id.rawValue { return blockerRows }
     if name == DisruptionBudgets.fact.request.id.rawValue { return isFresh ? "silent" : evictions }
-    guard name.hasPrefix("object:") else { throw Diagnostic("nobody asked for \(name)") }
+    guard name.hasPrefix("object:") else { throw Diagnostic("unexpected fact \(name)") }
     return first("controller")?[0] == "absent" ? "absent\nwhole\n" : "same\nwhole\n"
   }
 
@@ -215,8 +217,8 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     let unit = nodes(true).contains { $0[0] == host } ? "k3s" : "k3s-agent"
     let own = rows("process").filter { $0[0] == host }.map { Array($0.dropFirst()) }
     let usual = ["812", "host", "there", "/usr/local/bin/k3s", unit + ".service"]
-    let told = (own.isEmpty ? [usual] : own).filter { $0 != ["none"] }
-    let lines = told.map { "k3s " + $0.joined(separator: " ") }
+    let listed = (own.isEmpty ? [usual] : own).filter { $0 != ["none"] }
+    let lines = listed.map { "k3s " + $0.joined(separator: " ") }
     return (lines + ["searched"]).joined(separator: "\n")
   }
 
@@ -233,7 +235,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     return (rows + ["answered"]).joined(separator: "\n") + "\n"
   }
 
-  private func view() throws -> String {
+  private func objectRows() throws -> String {
     let nodes = try rows("node").map(nodeRow)
     let plans = try rows("plan").map(planRow) + rows("foreign").map(foreignRow)
     let jobs = rows("job").map(jobRow)
@@ -244,8 +246,8 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
   }
 
   private static func json(_ draft: ManifestValue) -> String {
-    let place = SourceLocation(file: "case", line: 1, column: 1)
-    return JSONText.write(draft.node(at: place)).split(separator: "\n")
+    let location = SourceLocation(file: "case", line: 1, column: 1)
+    return JSONText.write(draft.node(at: location)).split(separator: "\n")
       .map { $0.drop { $0 == " " } }.joined()
   }
 
@@ -275,7 +277,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     ].joined(separator: "\t")
   }
 
-  /// An UpgradePlan of ours, as it would have been applied for another release.
+  /// Returns the row of a Plan that helix-infra applied for the given version.
   private func planRow(_ words: [String]) throws -> String {
     let role: K3sNodeRole = words[0] == "server-plan" ? .server : .agent
     let inventory = try inventory
@@ -352,7 +354,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     ].joined(separator: "\t")
   }
 
-  /// A container as a pod's status has it: `drain ImagePullBackOff`, `upgrade Error WHAT IT SAID`.
+  /// Returns a container status for text such as `drain ImagePullBackOff` or `upgrade Error MESSAGE`.
   private func container(_ text: Substring) -> String {
     let words = words(of: text)
     let image =
@@ -374,7 +376,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     return [words[0], image, Self.json(state), ""].joined(separator: "\t")
   }
 
-  private var trouble: String {
+  private var blockerRows: String {
     let pods = rows("pod").map { words in
       let containers = words.dropFirst(3).joined(separator: " ").split(separator: "|")
       return ["pod \(words[0])-x", words[0], words[1], words[2], "2026-03-01T10:00:00Z\t"]

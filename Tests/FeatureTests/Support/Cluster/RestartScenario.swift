@@ -7,10 +7,11 @@ import Testing
 
 @testable import HelixK3s
 
-/// A host whose API reports a sequence of states after each restart of k3s, with a clock that only `sleep` advances.
+/// A node on a `ShellHost` whose API reports a sequence of states after each restart of k3s.
 ///
-/// The lines of conditions, pods and logs were recorded from Kubernetes 1.29.4, with shortened UIDs.
-struct WorkloadHost {
+/// Only `sleep` advances the clock. The conditions, pods and logs were recorded from Kubernetes 1.29.4, with
+/// shortened UIDs.
+struct RestartScenario {
   static let config = "etc/rancher/k3s/config.yaml"
   static let baseline = "var/lib/helix-infra/k3s-trial.baseline"
 
@@ -29,11 +30,11 @@ struct WorkloadHost {
   static let evictionLog =
     #"I1227 11:10:19.276546    2995 eviction_manager.go:616] "Eviction manager: pod is evicted successfully" pod="default/web""#
 
-  let shell: ShellHost
+  let host: ShellHost
   var node: K3sNode
 
   init(_ role: K3sNodeRole = .agent, before: String = healthy + web) throws {
-    shell = try ShellHost()
+    host = try ShellHost()
     let inventory = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
     let cluster = try K3sCluster(
       try #require(inventory.inventory.cluster), inventory: inventory.inventory, managed: [])
@@ -42,15 +43,15 @@ struct WorkloadHost {
       Self.config: "old\n", "var/lib/rancher/k3s/agent/kubelet.kubeconfig": "kubeconfig",
       "uptime": "1000.00 0\n", "restarts": "0 1000\n", "journal": "",
     ] {
-      try shell.write(text, to: path)
+      try host.write(text, to: path)
     }
     try report(before, afterRestart: 0)
     // One call takes at least five seconds, so that long waits need few processes.
-    try shell.program(
+    try host.program(
       "sleep",
       #"read -r now _ <"$ROOT/uptime"; echo "$((${now%.*} + ${1%.*} + 5)).00 0" >"$ROOT/uptime""#)
-    try shell.program("journalctl", #"cat "$ROOT/journal""#)
-    try shell.program(
+    try host.program("journalctl", #"cat "$ROOT/journal""#)
+    try host.program(
       "systemctl",
       """
       case "$*" in
@@ -61,10 +62,10 @@ struct WorkloadHost {
         echo "$((count + 1)) ${now%.*}" >"$ROOT/restarts" ;;
       esac
       """)
-    try shell.program("k3s", kubectl)
+    try host.program("k3s", kubectl)
   }
 
-  /// Refuses what the Node authorizer refuses.
+  /// The body of the k3s stub, which denies the same requests as the Node authorizer.
   private var kubectl: String {
     """
     read -r count started <"$ROOT/restarts"; read -r now _ <"$ROOT/uptime"
@@ -83,15 +84,15 @@ struct WorkloadHost {
     """
   }
 
-  /// Sets what the API reports from some seconds after the nth restart; an empty state means that it is unreachable.
+  /// Sets the state that the API reports from `seconds` after the nth restart; an empty state makes it unreachable.
   func report(_ state: String, afterRestart restart: Int = 1, from seconds: Int = 0) throws {
-    try shell.write(state, to: "api/\(restart)-\(String(10000 + seconds).dropFirst())")
+    try host.write(state, to: "api/\(restart)-\(String(10000 + seconds).dropFirst())")
   }
 
-  /// Runs shell before a program, with the number of restarts in `$count` and the seconds since the last in `$age`.
+  /// Prepends a script to a stub; `$count` is the number of restarts, and `$age` the seconds since the last restart.
   func intercept(_ program: String, _ script: String) throws {
-    let body = try shell.read(program == "k3s" ? "usr/local/bin/k3s" : "bin/\(program)")
-    try shell.program(
+    let body = try host.read(ShellHost.path(ofProgram: program))
+    try host.program(
       program,
       """
       read -r count started <"$ROOT/restarts"; read -r now _ <"$ROOT/uptime"; age=$((${now%.*} - started))
@@ -100,15 +101,15 @@ struct WorkloadHost {
       """)
   }
 
-  /// Gives the server an etcd member among `voters`.
+  /// Makes the server a member of an etcd cluster with `voters` voting members.
   ///
-  /// All others are active peers until k3s has restarted `fromRestart` times, and then only `connected` of them.
+  /// All peers are active until k3s has restarted `fromRestart` times; after that, only `connected` peers are.
   func runEtcd(
     voters: Int, connected: Int, fromRestart: Int = 1, leads: Bool = false, version: String = "3.5"
   ) throws {
-    try shell.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/wal")
+    try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/wal")
     let members = (1...voters).map { #"{"ID":"1\#($0)","name":"master-\#($0)-3a5f17c2"}"# }
-    try shell.write(
+    try host.write(
       #"{"header":{"member_id":"11"},"members":[\#(members.joined(separator: ","))]}"#,
       to: "members")
     let peers = (1...voters).dropFirst().map { number in
@@ -120,8 +121,8 @@ struct WorkloadHost {
       etcd_server_is_leader \(leads ? 1 : 0)
 
       """
-    try shell.write(peers.joined() + state, to: "metrics")
-    try shell.program(
+    try host.write(peers.joined() + state, to: "metrics")
+    try host.program(
       "curl",
       """
       case "$*" in
@@ -139,7 +140,7 @@ struct WorkloadHost {
 
   /// Stages a config, and returns the restart that activates it.
   func restart(to text: String = "new\n", watch: Int = 0) throws -> K3sRestart {
-    try shell.write(text, to: "\(Self.config).next")
+    try host.write(text, to: "\(Self.config).next")
     return K3sRestart(
       node: node, service: node.role.service, release: nil,
       files: [StagedFile(path: K3sPaths.config, fingerprint: text)], canRollBack: true, watch: watch
@@ -148,9 +149,7 @@ struct WorkloadHost {
 
   func run(_ instruction: Instruction) throws -> ProcessResult {
     let script = try #require(instruction.script)
-    return try shell.apply([
-      .run(script: script.replacing("/proc/uptime", with: shell.path("uptime")))
-    ])
+    return try host.apply(script.replacing("/proc/uptime", with: host.path("uptime")))
   }
 
   func change(to text: String = "new\n", watch: Int = 0) throws -> ProcessResult {
@@ -159,16 +158,16 @@ struct WorkloadHost {
 
   /// Runs a change until k3s has restarted, and then kills the script, as a power loss would.
   func interruptChange() throws {
-    let sleep = try shell.read("bin/sleep")
-    try shell.program("sleep", #"kill -9 "$PPID""#)
+    let sleep = try host.read("bin/sleep")
+    try host.program("sleep", #"kill -9 "$PPID""#)
     try report("")
     _ = try change()
-    try shell.program("sleep", sleep)
+    try host.program("sleep", sleep)
   }
 
   func resume() throws -> ProcessResult {
     try run(K3sRestart.resume(on: node, service: node.role.service))
   }
 
-  var activeConfig: String { get throws { try shell.read(Self.config) } }
+  var activeConfig: String { get throws { try host.read(Self.config) } }
 }

@@ -4,10 +4,10 @@ import HelixSpec
 
 @testable import HelixK3s
 
-/// What the fixtures say of upgrades and of registries.
+/// Parsing of the upgrade, OS update and registry declarations.
 extension K3sCaseCluster {
-  mutating func takeUpgrade(_ word: String, _ rest: [String]) throws {
-    var spec = upgrade ?? blank
+  mutating func parseUpgrade(_ word: String, _ rest: [String]) throws {
+    var spec = upgrade ?? defaultUpgrade
     switch word {
     case "upgrade": spec.strategy = UpgradeSpec.Strategy(rawValue: rest[0]) ?? .ssh
     case "through":
@@ -21,7 +21,7 @@ extension K3sCaseCluster {
     upgrade = spec
   }
 
-  private var blank: UpgradeSpec {
+  private var defaultUpgrade: UpgradeSpec {
     UpgradeSpec(
       strategy: .ssh,
       controller: UpgradeSpec.Controller(version: Located("v0.13.4", at: here)),
@@ -36,7 +36,7 @@ extension K3sCaseCluster {
       switch (halves[0], halves.last) {
       case ("concurrency", let number?): plan.concurrency = Int(number) ?? 1
       case ("drain", let seconds?): plan.drain = UpgradeSpec.Drain(timeout: Int(seconds) ?? 300)
-      case ("cordon", let truth?): plan.cordon = truth == "true"
+      case ("cordon", let value?): plan.cordon = value == "true"
       case ("disable-eviction", _): plan.drain?.disableEviction = true
       default: break
       }
@@ -44,7 +44,7 @@ extension K3sCaseCluster {
     return plan
   }
 
-  func update(_ words: [String]) -> OSUpdateSpec {
+  func osUpdateSpec(_ words: [String]) -> OSUpdateSpec {
     let plan = plan(words)
     let reboot = words.first { $0.hasPrefix("reboot=") }?.dropFirst(7)
     var update = OSUpdateSpec()
@@ -54,7 +54,7 @@ extension K3sCaseCluster {
     return update
   }
 
-  /// What a host says of a registries.yaml that is as it is declared.
+  /// The fingerprint that a host reports if its registries.yaml matches the declaration.
   var registriesFingerprint: String {
     var problems: [Diagnostic] = []
     guard let registries,

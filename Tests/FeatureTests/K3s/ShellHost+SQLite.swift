@@ -2,13 +2,8 @@ import HelixModel
 import HelixPlan
 import TestSupport
 
-/// A server with a real SQLite database in WAL mode, whose rows exist only in state.db-wal.
-///
-/// Each start of k3s adds a row with its name, and each stop adds `stop`. The file `running` is the unit's state.
-struct SQLiteHost {
-  static let server = "var/lib/rancher/k3s/server"
-  static let binary = "usr/local/bin/k3s"
-  let shell: ShellHost
+extension ShellHost {
+  static let serverDirectory = "var/lib/rancher/k3s/server"
 
   /// A program that adds a row to the database in a directory, or prints all rows.
   ///
@@ -25,12 +20,15 @@ struct SQLiteHost {
     os._exit(0)
     """
 
-  init() throws {
-    shell = try ShellHost()
-    try shell.write(Self.sql, to: "sql.py")
-    try shell.program(
-      "sql", #"exec python3 -S "$ROOT/sql.py" "${DB:-$ROOT/\#(Self.server)/db}" "$@""#)
-    try shell.program(
+  /// Returns a server with a real SQLite database in WAL mode, whose rows exist only in state.db-wal.
+  ///
+  /// Each start of k3s adds a row with its name, and each stop adds `stop`. The file `running` is the unit's state.
+  static func withSQLite() throws -> ShellHost {
+    let host = try ShellHost()
+    try host.write(Self.sql, to: "sql.py")
+    try host.program(
+      "sql", #"exec python3 -S "$ROOT/sql.py" "${DB:-$ROOT/\#(Self.serverDirectory)/db}" "$@""#)
+    try host.program(
       "systemctl",
       """
       case "$*" in
@@ -40,30 +38,31 @@ struct SQLiteHost {
       is-active*) [ -e "$ROOT/running" ] ;;
       stop*) [ ! -e "$ROOT/running" ] || { sql stop; rm "$ROOT/running"; } ;;
       *' restart '*) systemctl stop; systemctl --no-block start k3s.service ;;
-      *' start '*) [ -e "$ROOT/running" ] || ! "$ROOT/\(Self.binary)" server || : >"$ROOT/running" ;;
+      *' start '*) [ -e "$ROOT/running" ] || ! "$ROOT/usr/local/bin/k3s" server || : >"$ROOT/running" ;;
       esac
       """)
-    try shell.program(
+    try host.program(
       "journalctl", "echo 'kubelet exited: failed to parse kubelet flag: unknown flag: --bad'")
-    try shell.program("sleep", "true")
-    try install("old", as: "k3s")
+    try host.program("sleep", "true")
+    try host.installK3s("old", as: "k3s")
     for (path, text) in [
       "token": "K10ca::server:k3s-token-value\n", "db/etcd/name": "master-1",
       "cred/passwd": "first",
       "tls/server-ca.crt": "first",
     ] {
-      try shell.write(text, to: "\(Self.server)/\(path)")
+      try host.write(text, to: "\(Self.serverDirectory)/\(path)")
     }
-    try run(
-      """
-      sql "/bootstrap/$(printf k3s-token-value | sha256sum | cut -c1-12)"
-      systemctl --no-block start k3s.service
-      """)
+    try host.output(
+      of: """
+        sql "/bootstrap/$(printf k3s-token-value | sha256sum | cut -c1-12)"
+        systemctl --no-block start k3s.service
+        """)
+    return host
   }
 
   /// Writes a k3s that adds its name to the database at each start, and then runs `check`.
-  func install(_ name: String, as file: String, check: String = "true") throws {
-    try shell.program(
+  func installK3s(_ name: String, as file: String, check: String = "true") throws {
+    try program(
       file,
       """
       case "$*" in
@@ -77,34 +76,27 @@ struct SQLiteHost {
       """)
   }
 
-  /// Runs a script, in which the paths of k3s are moved below the root as in any other.
-  @discardableResult
-  func run(_ script: String) throws -> String {
-    let ran = try shell.apply([.run(script: script)])
-    guard ran.status == 0 else { throw Diagnostic(ran.all) }
-    return ran.output
-  }
-
-  var isRunning: Bool { (try? shell.read("running")) != nil }
+  var isRunning: Bool { (try? read("running")) != nil }
 
   /// The rows of the database, separated by spaces.
-  var rows: String { get throws { try run("sql") } }
+  var rows: String { get throws { try output(of: "sql") } }
 
   /// The names of all files in the snapshot directory, sorted.
   var snapshots: [String] {
     get throws {
-      try run("ls -A \"/\(Self.server)/db/snapshots\"").split(separator: "\n").map(String.init)
+      try output(of: "ls -A \"/\(Self.serverDirectory)/db/snapshots\"").split(separator: "\n").map(
+        String.init)
     }
   }
 
   /// Returns the rows in the first snapshot whose name starts with a prefix.
   func rows(inSnapshot prefix: String) throws -> String {
-    try run(
-      """
-      unpacked=$(mktemp -d "$ROOT/unpacked.XXXXXX") && cd "$unpacked" || exit
-      set -- "/\(Self.server)/db/snapshots/\(prefix)"*
-      tar -xf "$1"
-      DB=db sql
-      """)
+    try output(
+      of: """
+        unpacked=$(mktemp -d "$ROOT/unpacked.XXXXXX") && cd "$unpacked" || exit
+        set -- "/\(Self.serverDirectory)/db/snapshots/\(prefix)"*
+        tar -xf "$1"
+        DB=db sql
+        """)
   }
 }

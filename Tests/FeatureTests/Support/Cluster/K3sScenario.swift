@@ -17,7 +17,7 @@ struct K3sScenario {
     cluster = try K3sCaseCluster(lines.joined(separator: "\n"))
   }
 
-  /// The config that helix-infra writes on every node, plus some lines.
+  /// Sets a host's config to the one that helix-infra writes on every node, followed by `lines`.
   mutating func setConfig(of name: String, adding lines: String...) throws {
     let isAgent = cluster.hosts.contains { $0.name.rawValue == name && !$0.isServer }
     let base = [
@@ -35,7 +35,7 @@ struct K3sScenario {
     try answer(TokenFile.fact, of: name, file: "etc/rancher/k3s/token", text)
   }
 
-  /// Adds what the state fact reports about a host's files and about what `systemctl show` prints for its unit.
+  /// Runs the state fact against `files` and the unit's `properties`, and appends its output to the host's answer.
   mutating func setHostFiles(
     of name: String, _ files: [String: String], properties: String = "",
     prepare: (ShellHost) throws -> Void = { _ in }
@@ -73,7 +73,7 @@ struct K3sScenario {
 
   static func profile(_ name: String, _ fact: String) throws -> String {
     try String(
-      contentsOf: K3sCase.fixtures.appending(path: "k3s-hosts/\(name)/\(fact).txt"), encoding: .utf8
+      contentsOf: featureFixtures.appending(path: "k3s-hosts/\(name)/\(fact).txt"), encoding: .utf8
     )
   }
 
@@ -87,7 +87,7 @@ struct K3sScenario {
     return try Planner.plan(desired, observation: observation, fingerprints: fingerprints)
   }
 
-  /// The content that the plan writes to a path or stages for the next restart; nil if it writes none.
+  /// Returns the content that the plan writes to a path or stages for the next restart; nil if it writes none.
   func written(_ path: String, on host: HostName) throws -> String? {
     try write(to: path, on: host).map { ValueFingerprints(values: secrets).filled($0.content) }
   }
@@ -142,17 +142,5 @@ private struct ValueFingerprints: Fingerprinter {
   private func value(of name: SecretName) -> String {
     guard let (inner, coding) = name.uncoded else { return values[name.rawValue] ?? name.rawValue }
     return coding.applied(to: value(of: inner)) ?? ""
-  }
-}
-
-extension Plan {
-  /// The hosts on which k3s is restarted.
-  var restartedHosts: [String] {
-    graph.steps.filter { $0.id.name == "restart" }.compactMap { $0.host?.rawValue }.sorted()
-  }
-
-  /// The addresses of all changes that are planned, deferred or refused.
-  var changedAddresses: [String] {
-    changes.filter { $0.action != .none || $0.status != .planned }.map { "\($0.address)" }
   }
 }

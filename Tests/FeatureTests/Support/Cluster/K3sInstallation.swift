@@ -4,8 +4,8 @@ import HelixSpec
 
 @testable import HelixK3s
 
-/// A host on which another tool has installed k3s; the real fact scripts read its files.
-struct AdoptedHost {
+/// The unit and files of a k3s that another tool has installed.
+struct K3sInstallation {
   var service = "k3s"
   /// The arguments of k3s, as `systemctl show` prints them.
   var command: String
@@ -18,7 +18,8 @@ struct AdoptedHost {
 
   static let config = "etc/rancher/k3s/config.yaml"
 
-  func shell() throws -> ShellHost {
+  /// Returns a new host with this installation.
+  func makeHost() throws -> ShellHost {
     let host = try ShellHost()
     for (path, text) in files { try host.write(text, to: path) }
     let dropIns = files.keys.filter { $0.hasPrefix("etc/drop-ins/") }.sorted().map(host.path)
@@ -50,7 +51,7 @@ struct AdoptedHost {
 
   /// Returns the settings with their secrets, as `init` reads them.
   func settings(_ role: K3sNodeRole = .server) throws -> EffectiveSettings? {
-    let host = try shell()
+    let host = try makeHost()
     return EffectiveSettings(
       try host.ask(InstalledConfig.withSecrets), try host.ask(InstalledUnit.withSecrets(role)), role
     )
@@ -59,9 +60,9 @@ struct AdoptedHost {
 
 extension K3sScenario {
   /// Replaces the unit, the config and the token file of a member with those of another tool.
-  mutating func adopt(_ name: String, _ adopted: AdoptedHost) throws {
+  mutating func adopt(_ name: String, _ adopted: K3sInstallation) throws {
     let role: K3sNodeRole = name.hasPrefix("master") ? .server : .agent
-    let host = try adopted.shell()
+    let host = try adopted.makeHost()
     answers["\(name)/k3s-unit"] = try output(of: InstalledUnit.fact(role, redaction), on: host)
       .replacing(host.path("usr/local/bin"), with: "/usr/local/bin")
     answers["\(name)/k3s-config"] = try output(of: InstalledConfig.fact(redaction), on: host)

@@ -1,0 +1,29 @@
+import HelixModel
+import HelixPlan
+
+extension Instruction {
+  /// The script that the instruction runs on the host, if it has one.
+  var script: String? {
+    switch self {
+    case .run(let script), .learn(_, let script): script
+    case .launch(let launch): launch.script
+    case .wait(let wait): wait.script
+    case .feed(let feed): feed.script
+    case .fetch(let fetch): fetch.script
+    case .download(let download): download.script
+    case .reboot, .write, .install, .upload, .provider: nil
+    }
+  }
+}
+
+extension FactRequest {
+  /// A script that prints the answer to this request alone.
+  var script: String {
+    guard let together else { return (setup + [command]).joined(separator: "\n") }
+    return """
+      helix_begin() { :; }
+      helix_end() { :; }
+      printf '0\\t%s\\n' \(shellQuoted(command)) | (eval \(shellQuoted(together)))
+      """
+  }
+}
