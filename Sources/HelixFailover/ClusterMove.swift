@@ -8,48 +8,48 @@ package protocol ClusterSites {
   var restoresVolumes: Bool { get }
 
   /// Returns false for an EKS target, which gets namespaces from a backup instead of an etcd snapshot.
-  func hasEtcd(_ site: String) -> Bool
+  func hasEtcd(_ site: SiteName) -> Bool
   /// Starts the site's machines if necessary, and logs in to its servers.
-  func prepare(_ site: String) async throws
+  func prepare(_ site: SiteName) async throws
   /// Installs k3s on the server that restores a snapshot, without starting it; or Velero at EKS.
-  func install(at site: String) async throws
+  func install(at site: SiteName) async throws
   /// Throws unless the current token can decrypt the snapshot.
-  func verify(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws
-  func saveLastSnapshot(at site: String) async throws -> ClusterRecord.Snapshot
+  func verify(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
+  func saveLastSnapshot(at site: SiteName) async throws -> ClusterRecord.Snapshot
   /// Copies a snapshot to a directory that k3s does not prune.
   func keep(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot
   /// Stops the cluster on the site's reachable hosts, and keeps its data.
-  func stop(_ site: String, movedTo destination: String) async throws
+  func stop(_ site: SiteName, movedTo destination: SiteName) async throws
   /// Replaces the site's data with a snapshot, and starts nothing.
   ///
   /// If volumes move too, it first marks the site as awaiting their restore, and disables the scheduler until `join`.
-  func restore(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws
+  func restore(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
   /// Starts the cluster on one server.
-  func start(_ site: String) async throws
+  func start(_ site: SiteName) async throws
   /// Joins the other nodes.
-  func join(_ site: String) async throws
+  func join(_ site: SiteName) async throws
   /// Returns whether the site is marked as awaiting the restore of its volumes.
-  func awaitsRestore(at site: String) async throws -> Bool
+  func awaitsRestore(at site: SiteName) async throws -> Bool
   /// Marks a site that keeps its own etcd as awaiting the restore of its volumes.
-  func markOwnData(at site: String) async throws
+  func markOwnData(at site: SiteName) async throws
   /// Takes a backup of all volumes to restore, and returns its name.
-  func backUpVolumes(at site: String) async throws -> String
+  func backUpVolumes(at site: SiteName) async throws -> String
   /// Pauses everything that could use, recreate or back up an empty volume.
-  func pauseWorkloads(at site: String) async throws
+  func pauseWorkloads(at site: SiteName) async throws
   /// Returns the backup to restore, and throws unless it covers all volumes to restore.
-  func selectBackup(at site: String, recorded: String?) async throws -> String
+  func selectBackup(at site: SiteName, recorded: String?) async throws -> String
   /// Replaces the claims, restores and verifies their data, and removes the site's mark.
-  func restoreVolumes(from backup: String, at site: String) async throws
-  func resumeWorkloads(at site: String) async throws
+  func restoreVolumes(from backup: String, at site: SiteName) async throws
+  func resumeWorkloads(at site: SiteName) async throws
   /// Starts the site's elastic group or Linode pools, and deletes the pool machines that cannot join it.
-  func moveAutoscaling(to site: String) async throws
+  func moveAutoscaling(to site: SiteName) async throws
   /// Waits until the site passes its checks, and switches traffic to it.
-  func switchTraffic(to site: String) async throws
-  func terminateMachines(of target: String) async throws
+  func switchTraffic(to site: SiteName) async throws
+  func terminateMachines(of target: SiteName) async throws
   /// Terminates the machines of all failover targets but one.
-  func terminateMachines(except site: String) async throws
+  func terminateMachines(except site: SiteName) async throws
   /// Starts an isolated copy of the cluster for a drill.
-  func drill(_ snapshot: ClusterRecord.Snapshot, at site: String) async throws
+  func drill(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
 }
 
 /// Moves a cluster to a site, or resumes an interrupted move; `run(to:from:)` lists the phases in order.
@@ -74,13 +74,13 @@ package struct ClusterMove<Sites: ClusterSites> {
   ///
   /// `backup` is the existing backup of volumes that the operator has approved; nil for the recorded or the newest one.
   package func run(
-    to destination: String, from origin: ClusterRecord.Origin, backup: String? = nil
+    to destination: SiteName, from origin: ClusterRecord.Origin, backup: String? = nil
   ) async throws {
     if let backup, await held.record.restore != nil {
       try await held.change { $0.restore?.backup = backup }
     }
     let record = await held.record
-    // A drill's copy has diverged from its snapshot.
+    // A drill's copy cannot be reused, because it has diverged from its snapshot.
     if let copy = record.drill, copy == destination {
       try await sites.terminateMachines(of: copy)
       try await held.change { $0.drill = nil }
@@ -116,12 +116,13 @@ package struct ClusterMove<Sites: ClusterSites> {
     if sites.hasEtcd(destination) { try await startCluster(at: destination) }
     try await restorePendingVolumes(at: destination)
     try await sites.resumeWorkloads(at: destination)
-    // Until now, a pool machine may have the only copy of a volume, and must not get a restored one.
+    // Autoscaling moves after the restore: a pool machine may hold the only copy of a volume, and must not
+    // receive a restored volume.
     try await sites.moveAutoscaling(to: destination)
     try await settle(at: destination)
   }
 
-  private func returnToOwnData(at destination: String) async throws {
+  private func returnToOwnData(at destination: SiteName) async throws {
     let record = await held.record
     if record.place != destination {
       // A server with restored data at the active site may be about to start.
@@ -149,33 +150,33 @@ package struct ClusterMove<Sites: ClusterSites> {
       remedy: "run the command again, and review its steps")
   }
 
-  private func finalBackup(at site: String) async throws -> String? {
+  private func finalBackup(at site: SiteName) async throws -> String? {
     guard sites.restoresVolumes else { return nil }
     // An earlier run may have been interrupted right after its restore.
     try await sites.resumeWorkloads(at: site)
     return try await sites.backUpVolumes(at: site)
   }
 
-  private func startCluster(at destination: String) async throws {
+  private func startCluster(at destination: SiteName) async throws {
     try await sites.start(destination)
     if await held.record.former != nil { try await held.change { $0.former = nil } }
     if await held.record.isRestorePending { try await sites.pauseWorkloads(at: destination) }
     try await sites.join(destination)
   }
 
-  private func restorePendingVolumes(at destination: String) async throws {
+  private func restorePendingVolumes(at destination: SiteName) async throws {
     guard let restore = await held.record.restore else { return }
     let backup = try await sites.selectBackup(at: destination, recorded: restore.backup)
     if backup != restore.backup { try await held.change { $0.restore?.backup = backup } }
     try await sites.restoreVolumes(from: backup, at: destination)
-    // Before any workload resumes, or the next run would replace volumes that have new data.
+    // Record this before any workload resumes, or the next run would replace volumes that have new data.
     try await held.change {
       $0.restore = nil
       $0.former = nil
     }
   }
 
-  private func settle(at destination: String) async throws {
+  private func settle(at destination: SiteName) async throws {
     try await sites.switchTraffic(to: destination)
     try await sites.terminateMachines(except: destination)
     try await held.change {
@@ -189,7 +190,7 @@ package struct ClusterMove<Sites: ClusterSites> {
 
   /// Records the new active site, which must happen before k3s starts there.
   private func recordActiveSite(
-    _ destination: String, from former: String?,
+    _ destination: SiteName, from former: SiteName?,
     _ edit: @Sendable (inout ClusterRecord.Restore?) -> Void
   ) async throws {
     let record = await held.record
@@ -204,7 +205,7 @@ package struct ClusterMove<Sites: ClusterSites> {
 
   /// Moves the data; without a snapshot, the destination keeps its own etcd.
   private func transferData(
-    to destination: String, _ snapshot: ClusterRecord.Snapshot?, _ backup: String?
+    to destination: SiteName, _ snapshot: ClusterRecord.Snapshot?, _ backup: String?
   ) async throws {
     let record = await held.record
     let former = record.place
@@ -239,20 +240,20 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
   }
 
-  /// Stops sites that run although the record names another one.
-  package func fence(_ names: [String]) async throws {
+  /// Stops sites that are running but are not the active site.
+  package func fence(_ names: [SiteName]) async throws {
     let active = await held.record.place
     for site in names { try await sites.stop(site, movedTo: active) }
   }
 
   /// Stops the sites that a repaired record does not name, and releases the record.
-  package func completeRepair(stopping names: [String], target: String) async throws {
+  package func completeRepair(stopping names: [SiteName], target: SiteName) async throws {
     // If the operator has named the wrong site, these snapshots have the current data. A site that
-    // cannot save one must be stopped all the same.
+    // cannot save a snapshot must still be stopped.
     for site in names { _ = try? await sites.saveLastSnapshot(at: site) }
     try await fence(names)
     // Without a move in progress, no command would restore the volumes at the primary site.
-    let home = ClusterRecord.home
+    let home = SiteName.home
     if await held.record.place == home, try await sites.awaitsRestore(at: home) {
       try await held.change {
         $0.restore = ClusterRecord.Restore()
@@ -264,7 +265,7 @@ package struct ClusterMove<Sites: ClusterSites> {
   }
 
   /// Runs a drill next to the running cluster, and terminates its machines even if it fails.
-  package func drill(_ snapshot: ClusterRecord.Snapshot, at target: String) async throws {
+  package func drill(_ snapshot: ClusterRecord.Snapshot, at target: SiteName) async throws {
     let active = await held.record.place
     do {
       try await sites.drill(snapshot, at: target)

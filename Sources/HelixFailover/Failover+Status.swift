@@ -7,10 +7,10 @@ extension Failover {
   ///
   /// - Throws: a `Failure` if a target is not ready.
   package static func status(
-    of name: String?, _ settings: RunSettings, _ ui: any FailoverInterface
+    of name: SiteName?, _ settings: RunSettings, _ ui: any FailoverInterface
   ) async throws {
     let home = try Site(settings.request.inventory, settings)
-    let targets = try (name.map { [$0] } ?? (home.inventory.aws?.targets ?? []).map(\.name.value))
+    let targets = try (name.map { [$0] } ?? (home.inventory.aws?.targets ?? []).map(\.site))
       .map { try FailoverTarget($0, in: home.inventory) }
     // If there are no targets, this throws the error that explains what is missing.
     if targets.isEmpty { _ = try FailoverTarget("", in: home.inventory) }
@@ -44,7 +44,7 @@ extension Failover {
           ?? objects?.obstacleToNamespaces(of: target.target, in: volumes?.backup?.name)
         status.problems += shared + [obstacle].compactMap(\.self) + (volumes?.warnings ?? [])
       }
-      let lastDrill = record?.passedDrills?[target.target.name.value] ?? status.lastServiceDrill
+      let lastDrill = record?.passedDrills?[target.name] ?? status.lastServiceDrill
       ui.show(.targetStatus(status, volumes: volumes, lastDrill: lastDrill))
       problems += status.problems.filter { !problems.contains($0) }
     }

@@ -12,13 +12,14 @@ package struct Failover: TargetFailover {
   let choices: FailoverChoices
   let ui: any FailoverInterface
 
-  var name: String { target.target.name.value }
+  var name: SiteName { target.name }
   var cluster: String { file.cluster }
   private var settings: RunSettings { home.settings }
 
   /// Returns the commands for a target, which depend on its platform.
   package static func of(
-    _ name: String, _ choices: FailoverChoices, _ settings: RunSettings, _ ui: any FailoverInterface
+    _ name: SiteName, _ choices: FailoverChoices, _ settings: RunSettings,
+    _ ui: any FailoverInterface
   ) throws -> any TargetFailover {
     let home = try Site(settings.request.inventory, settings)
     if let site = home.inventory.target {
@@ -83,32 +84,33 @@ package struct Failover: TargetFailover {
   /// Moves the cluster, or resumes an interrupted move.
   ///
   /// Failing over from a healthy primary site requires `isPlanned`.
-  package func move(to destination: String, isPlanned: Bool) async throws {
+  package func move(to destination: SiteName, isPlanned: Bool) async throws {
     let (situation, isRepaired) = try await repairedSituation()
     let isSettled = situation.record.place == destination && situation.record.destination == nil
     // At a target, the move also writes the hosts file and the kubeconfig.
-    if isRepaired, isSettled, destination == ClusterRecord.home { return }
+    if isRepaired, isSettled, destination == .home { return }
     let outline = try await outline(to: destination, situation, isPlanned: isPlanned)
     ui.show(.moveOutline(outline))
     ui.report(outline.coverage?.warnings ?? [])
     let name = self.name
-    let way =
-      destination == ClusterRecord.home ? "from \(name) back to the primary site" : "to \(name)"
-    let phases = try await holding(situation.stored, "Move cluster \(cluster) \(way)?") {
+    let direction =
+      destination == .home ? "from \(name) back to the primary site" : "to \(name)"
+    let phases = try await withHeldRecord(situation.stored, "Move cluster \(cluster) \(direction)?")
+    {
       $0.destination = destination
       $0.target = name
       $0.isPlanned = isPlanned ? true : nil
     } _: { move, sites in
       try await move.fence(situation.straySites(except: destination))
       try await move.run(to: destination, from: outline.origin, backup: outline.backup)
-      if destination == ClusterRecord.home, outline.origin != .neverLeft {
+      if destination == .home, outline.origin != .neverLeft {
         try await sites.completeFailback()
       }
     }
     ui.show(
-      destination == ClusterRecord.home
+      destination == .home
         ? .failedBack(cluster: cluster, phases)
-        : .moved(cluster: cluster, to: name, through: home.access(to: target), phases))
+        : .moved(cluster: cluster, to: name, through: home.platform(of: name).access, phases))
   }
 
   /// Starts a copy of the cluster next to the running one, then deletes it.
@@ -117,7 +119,7 @@ package struct Failover: TargetFailover {
     guard situation.record.allowsDrill else {
       throw Failure(.refused, inUseRefusal(situation.record))
     }
-    let named = try choices.snapshot.map { try snapshots.named($0, of: [ClusterRecord.home]) }
+    let named = try choices.snapshot.map { try snapshots.named($0, of: [.home]) }
     guard let snapshot = named ?? situation.newest else {
       throw noSnapshot(situation.record.place)
     }
@@ -138,7 +140,7 @@ package struct Failover: TargetFailover {
     ui.show(.volumes(coverage))
     ui.report(coverage?.warnings ?? [])
     let name = self.name
-    let phases = try await holding(
+    let phases = try await withHeldRecord(
       situation.stored,
       "Start a temporary copy of cluster \(cluster) at \(name), and delete it after the drill?"
     ) {
@@ -156,10 +158,10 @@ package struct Failover: TargetFailover {
     guard let repair = try repair(survey) else { return (try situation(survey), false) }
     let site = repair.replacement.record.place
     ui.show(.repairOutline(repair))
-    for target in repair.sitesToStop where target != ClusterRecord.home {
+    for target in repair.sitesToStop where target != .home {
       try survey.writeHostsFile(of: target, home)
     }
-    _ = try await holding(
+    _ = try await withHeldRecord(
       repair.replacement, "Make \(site) the active site of cluster \(cluster)?",
       repairing: repair
     ) { _ in
@@ -187,7 +189,8 @@ package struct Failover: TargetFailover {
     }
     ui.report(reasons)
     if !settings.autoApprove || !reasons.isEmpty {
-      try await ui.awaitApproval(of: question, typing: name, otherwise: "use --auto-approve")
+      try await ui.awaitApproval(
+        of: question, typing: name.rawValue, otherwise: "use --auto-approve")
       // A conditional write does not notice a later record that was deleted or rolled back in the meantime.
       if repair == nil, case .failure(let problem) = try await SiteSurvey(home, file).record {
         throw Failure(.refused, problem)
@@ -199,7 +202,7 @@ package struct Failover: TargetFailover {
   }
 
   /// Asks for approval, acquires the record in the version that the operator has seen, and runs `work`.
-  private func holding(
+  private func withHeldRecord(
     _ stored: StoredRecord, _ question: String, repairing repair: RecordRepair? = nil,
     _ edit: @Sendable (inout ClusterRecord) -> Void,
     _ work: (ClusterMove<FailoverSites>, FailoverSites) async throws -> Void
@@ -237,7 +240,7 @@ package protocol TargetFailover {
   /// Shows what a failover would do.
   func plan(isPlanned: Bool) async throws
   /// Moves to the target or to the primary site, or resumes an interrupted move.
-  func move(to destination: String, isPlanned: Bool) async throws
+  func move(to destination: SiteName, isPlanned: Bool) async throws
   func drill() async throws
 }
 
@@ -253,11 +256,5 @@ extension Site {
     let plan = try await context.plan().plan
     await context.close()
     return plan
-  }
-
-  /// Returns the file with which the operator manages a target.
-  func access(to target: FailoverTarget) -> FailoverNotice.Access {
-    target.target.platform == .eks
-      ? .kubeconfig(target.kubeconfig) : .hostsFile(hostsFile(of: target.target.name.value).path)
   }
 }

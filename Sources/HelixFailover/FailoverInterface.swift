@@ -19,36 +19,36 @@ package enum FailoverNotice {
     case kubeconfig(String)
   }
 
-  /// What a command for an ECS target does.
+  /// A command for an ECS target.
   package enum ServiceCommand: String, Sendable {
     case failover, failback, drill
   }
 
   case activeSite(ClusterRecord)
   /// The steps of a command for an ECS target; `site` gets the traffic in a failback.
-  case serviceOutline(FailoverTarget, ServiceCommand, site: String)
-  case servicesMoved(target: String, ServiceCommand, addresses: [String], Phases)
-  case connectedToEKS(cluster: String, site: String, kubeconfig: String)
+  case serviceOutline(FailoverTarget, ServiceCommand, site: SiteName)
+  case servicesMoved(target: SiteName, ServiceCommand, addresses: [String], Phases)
+  case connectedToEKS(cluster: String, site: SiteName, kubeconfig: String)
   case targetStatus(TargetStatus, volumes: VolumeCoverage?, lastDrill: Int?)
   case repairOutline(RecordRepair)
-  case repaired(cluster: String, site: String)
+  case repaired(cluster: String, site: SiteName)
   /// The plan that starts the target's machines.
   case machinesPlan(Plan)
   case moveOutline(MoveOutline)
   /// The node-bound volumes; nil if they cannot be listed.
   case volumes(VolumeCoverage?)
-  /// The old data of replaced claims.
+  /// The locations of the old data of replaced claims.
   case keptVolumes([(claim: String, place: String)])
   /// Another run holds the cluster record.
   case recordHeld(by: RunIdentity)
-  case moved(cluster: String, to: String, through: Access, Phases)
+  case moved(cluster: String, to: SiteName, through: Access, Phases)
   case failedBack(cluster: String, Phases)
   case moveStopped(resume: String)
   case drillSnapshot(ClusterRecord.Snapshot)
-  case drilled(target: String, ClusterRecord.Snapshot, Phases)
-  case drillStopped(target: String, ExitStatus, isCleanedUp: Bool)
+  case drilled(target: SiteName, ClusterRecord.Snapshot, Phases)
+  case drillStopped(target: SiteName, ExitStatus, isCleanedUp: Bool)
   /// This machine can manage the active site; the hosts file is nil for the primary site.
-  case connected(cluster: String, site: String, hostsFile: String?, kubeconfig: String?)
+  case connected(cluster: String, site: SiteName, hostsFile: String?, kubeconfig: String?)
 }
 
 /// The options of a move other than its destination.
@@ -58,11 +58,11 @@ package struct FailoverChoices: Sendable {
   /// The backup of volumes to restore instead of the newest.
   let backup: String?
   /// The site with the current data, with which the cluster record is repaired.
-  let activeSite: String?
+  let activeSite: SiteName?
   /// Whether an unattended run may take the record from a run that may still be running.
   let takeOver: Bool
 
-  package init(snapshot: String?, backup: String?, activeSite: String?, takeOver: Bool) {
+  package init(snapshot: String?, backup: String?, activeSite: SiteName?, takeOver: Bool) {
     self.snapshot = snapshot
     self.backup = backup
     self.activeSite = activeSite

@@ -3,9 +3,8 @@ import HelixModel
 import TestSupport
 import Testing
 
-/// The stacks of failover targets: against moto by the real aws CLI, and against answers of AWS that moto
-/// does not give.
-@Suite("stacks at AWS")
+/// Tests stacks with the real aws CLI against moto, and with a stub CLI for responses that moto cannot produce.
+@Suite("CloudFormation stacks of failover targets")
 struct AWSStacksTests {
   private static let oracles = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
   private let folder: URL
@@ -52,7 +51,7 @@ struct AWSStacksTests {
       helixInfra, arguments, in: folder, environment: Moto.environment(home: folder.path, moto))
   }
 
-  @Test("refuses another API port than the one that a target's firewall opens")
+  @Test("rejects an API port that the target's firewall does not open")
   func apiPort() throws {
     #expect(try helix("failover", "template", "pilot-light").output.contains("ToPort: 6443"))
     try write(
@@ -71,13 +70,13 @@ struct AWSStacksTests {
   // MARK: - With moto
 
   @Test(
-    "they are created, changed and deleted; a run that is killed leaves one of each, and buckets stay",
+    "creates, updates and deletes stacks, resumes a killed run, and keeps the buckets",
     .long,
     .enabled(if: oracles != nil, "moto is installed with the other $HELIX_ORACLES"))
-  func whole() throws {
+  func lifecycle() throws {
     let moto = try Moto()
     let environment = Moto.environment(home: folder.path, moto)
-    // In the default network: moto cannot delete one that a stack has made.
+    // Uses the default VPC, because moto cannot delete a VPC that a stack has created.
     let subnet = try run(
       "/usr/bin/env",
       [
@@ -125,9 +124,9 @@ struct AWSStacksTests {
     #expect(try stacks() == ["helix-home-buckets"])
   }
 
-  // MARK: - Answers that moto does not give
+  // MARK: - With a stub CLI
 
-  /// A CLI that says these lines of shell, in the form of botocore's messages and AWS's documents.
+  /// Runs `plan` with a stub CLI made of these `case` branches, whose output follows botocore and the AWS docs.
   private func plan(_ cases: String) throws -> ProcessResult {
     try write("#!/bin/sh\ncase \"$*\" in\n\(cases)\nesac", "bin/aws")
     try FileManager.default.setAttributes(
@@ -138,7 +137,7 @@ struct AWSStacksTests {
   }
 
   @Test(
-    "what keeps AWS from answering is told once, with what to do",
+    "reports a credential, permission or throttling error once",
     arguments: [
       (
         "Unable to locate credentials. You can configure credentials by running \"aws configure\".",
@@ -158,22 +157,22 @@ struct AWSStacksTests {
           + "retries: 4): Rate exceeded", "the aws CLI reported an error for GetCallerIdentity"
       ),
     ])
-  func unanswered(_ message: String, _ summary: String) throws {
-    let ran = try plan("*) echo \(shellQuoted(message)) >&2; exit 254 ;;")
-    #expect(ran.status == 4, "\(ran.all)")
-    #expect(ran.output.components(separatedBy: summary).count == 2, "\(ran.all)")
+  func requestErrors(_ message: String, _ summary: String) throws {
+    let result = try plan("*) echo \(shellQuoted(message)) >&2; exit 254 ;;")
+    #expect(result.status == 4, "\(result.all)")
+    #expect(result.output.components(separatedBy: summary).count == 2, "\(result.all)")
   }
 
-  private static let known = """
+  private static let commonResponses = """
     *get-caller-identity*) echo '"123456789012"' ;;
     *describe-stacks*--query*Tags* | *describe-auto-scaling-groups*) echo '[]' ;;
     """
 
-  @Test("a change set's replacements are shown, and the change set is deleted")
+  @Test("shows the replacements in a change set, and deletes the change set")
   func replaced() throws {
-    let ran = try plan(
+    let result = try plan(
       """
-      \(Self.known)
+      \(Self.commonResponses)
       *describe-stacks*) echo '"UPDATE_COMPLETE"' ;;
       *get-template*) echo another ;;
       *create-change-set*) echo '{"Id": "arn:aws:cloudformation:eu-central-1:1:changeSet/a"}' ;;
@@ -187,27 +186,29 @@ struct AWSStacksTests {
       end
       ;;
       """)
-    #expect(ran.output.contains("Machine: EC2 LaunchTemplate -> updated"), "\(ran.all)")
-    #expect(ran.output.contains("replaces Servers"), "\(ran.all)")
+    #expect(result.output.contains("Machine: EC2 LaunchTemplate -> updated"), "\(result.all)")
+    #expect(result.output.contains("replaces Servers"), "\(result.all)")
     #expect(FileManager.default.fileExists(atPath: folder.appending(path: "deleted").path))
   }
 
-  @Test("a stack that CloudFormation works on, or gave up on, is left alone")
+  @Test("refuses to update a stack whose update is in progress or whose rollback failed")
   func busy() throws {
     for status in ["UPDATE_IN_PROGRESS", "UPDATE_ROLLBACK_FAILED"] {
-      let ran = try plan("\(Self.known)\n*describe-stacks*) echo '\"\(status)\"' ;;")
-      #expect(ran.status == 4 && ran.output.contains("the stack status is \(status)"), "\(ran.all)")
+      let result = try plan("\(Self.commonResponses)\n*describe-stacks*) echo '\"\(status)\"' ;;")
+      #expect(
+        result.status == 4 && result.output.contains("the stack status is \(status)"),
+        "\(result.all)")
     }
   }
 
-  @Test("a target whose machines or tasks run is not deleted, though aws.yaml names it no more")
-  func busyFormer() throws {
+  @Test("refuses to delete the stack of a removed target that has running instances or tasks")
+  func removedTargetInUse() throws {
     try declare("")
     let groups = """
       [{"name": "eks-Nodes-1", "size": 2, "tags": [{"Key": "eks:cluster-name", "Value": "helix-home-old"}]}]
       """
     for (groups, tasks) in [(groups, 0), ("[]", 3)] {
-      let ran = try plan(
+      let result = try plan(
         """
         *get-caller-identity*) echo '"123456789012"' ;;
         *describe-stacks*--query*Tags*)
@@ -218,7 +219,7 @@ struct AWSStacksTests {
         *describe-clusters*) echo '[{"name": "helix-home-old", "size": \(tasks)}]' ;;
         """)
       let refusal = "cannot delete stack helix-home-old: its target was removed from aws.yaml"
-      #expect(ran.status == 4 && ran.output.contains(refusal), "\(ran.all)")
+      #expect(result.status == 4 && result.output.contains(refusal), "\(result.all)")
     }
   }
 
@@ -232,7 +233,7 @@ struct AWSStacksTests {
     ])
   func uncountedTasks(call: String, code: String, isDeleted: Bool) throws {
     try declare("")
-    let ran = try plan(
+    let result = try plan(
       """
       *get-caller-identity*) echo '"123456789012"' ;;
       *describe-stacks*--query*Tags*)
@@ -242,32 +243,33 @@ struct AWSStacksTests {
       *\(call)*) echo 'An error occurred (\(code))' >&2; exit 254 ;;
       *list-clusters*) echo arn ;;
       """)
-    #expect(ran.output.contains("deletes all resources in these stacks") == isDeleted, "\(ran.all)")
-    #expect(ran.output.contains(code) != isDeleted, "\(ran.all)")
+    #expect(
+      result.output.contains("deletes all resources in these stacks") == isDeleted, "\(result.all)")
+    #expect(result.output.contains(code) != isDeleted, "\(result.all)")
   }
 
-  @Test("a change that CloudFormation would refuse is told with its reason, and not taken for none")
-  func impossible() throws {
-    let ran = try plan(
+  @Test("reports the reason for a failed change set")
+  func failedChangeSet() throws {
+    let result = try plan(
       """
-      \(Self.known)
+      \(Self.commonResponses)
       *describe-stacks*) echo '"UPDATE_COMPLETE"' ;;
       *get-template*) echo another ;;
       *create-change-set*) echo '{"Id": "a"}' ;;
       *describe-change-set*StatusReason*) echo '"Resource of type X with identifier y already exists"' ;;
       *describe-change-set*--query*Status*) echo '"FAILED"' ;;
       """)
-    #expect(ran.status == 4 && ran.output.contains("already exists"), "\(ran.all)")
+    #expect(result.status == 4 && result.output.contains("already exists"), "\(result.all)")
   }
 
-  @Test("credentials of another account change nothing")
+  @Test("refuses credentials for another account")
   func otherAccount() throws {
-    let ran = try plan(
+    let result = try plan(
       "*get-caller-identity*) echo '\"999999999999\"' ;;\n*) echo 'does not exist' >&2; exit 254 ;;"
     )
-    #expect(ran.status == 4, "\(ran.all)")
+    #expect(result.status == 4, "\(result.all)")
     #expect(
-      ran.output.contains(
+      result.output.contains(
         "are for account 999999999999, but aws.yaml specifies account 123456789012"))
   }
 
@@ -295,9 +297,9 @@ struct AWSStacksTests {
       try write(template.output, "template-\(number).yaml")
       return "template-\(number).yaml"
     }
-    let ran = try run(
+    let result = try run(
       "/usr/bin/env", ["cfn-lint", "--regions", "eu-central-1", "--"] + files, in: folder,
       environment: Moto.environment(home: folder.path))
-    #expect(ran.status == 0, "\(ran.all)")
+    #expect(result.status == 0, "\(result.all)")
   }
 }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixFailover
 
-/// A project with two failover targets and a bucket in moto, whose hosts at home refuse connections.
+/// A project with two failover targets, a bucket in moto, and a primary site that refuses connections.
 ///
 /// helix-infra runs with the IAM policy that it prints for the project; see Tests/AWS/policy.py.
 struct FailoverProject {
@@ -71,10 +71,10 @@ struct FailoverProject {
   func aws(_ words: String...) throws -> String {
     var environment = self.environment
     environment[Self.policyVariable] = nil
-    let ran = try run(
+    let result = try run(
       "/usr/bin/env", ["aws"] + words, in: URL(filePath: folder.path), environment: environment)
-    try #require(ran.status == 0, "\(ran.all)")
-    return ran.output
+    try #require(result.status == 0, "\(result.all)")
+    return result.output
   }
 
   func helix(_ words: String..., path: String? = nil) throws -> ProcessResult {
@@ -84,13 +84,14 @@ struct FailoverProject {
   func helix(_ words: [String], path: String? = nil) throws -> ProcessResult {
     var environment = self.environment
     environment["PATH"] = path ?? environment["PATH"]
-    let ran = try run(helixInfra, words, in: URL(filePath: folder.path), environment: environment)
+    let result = try run(
+      helixInfra, words, in: URL(filePath: folder.path), environment: environment)
     let denied = folder.text(of: "policy.json.denied")
     #expect(denied.isEmpty, "the policy does not allow: \(denied)")
-    return ran
+    return result
   }
 
-  /// Saves a snapshot as k3s names it, so many hours old; the default hash is that of the project's token.
+  /// Uploads a snapshot with a k3s-style name and the given age; the default hash matches the project's token.
   @discardableResult
   func save(_ folder: String, hoursAgo: Int, tokenHash: String? = "1f6076e3a47b") throws -> String {
     let name = "etcd-snapshot-x-\(now - hoursAgo * 3600)"

@@ -21,11 +21,12 @@ struct FailoverReadinessTests {
     try project.folder.write(
       policy.replacing("autoscaling:Describe*", with: "autoscaling:DescribePolicies"),
       to: "policy.json")
-    let ran = try run(
+    let result = try run(
       helixInfra, ["failover", "status", "dublin"], in: URL(filePath: project.folder.path),
       environment: project.environment)
-    #expect(ran.status == 1 && ran.errors.contains("AWS denied DescribeTags"), "\(ran.all)")
-    #expect(ran.errors.contains("helix-infra failover policy"), "\(ran.all)")
+    #expect(
+      result.status == 1 && result.errors.contains("AWS denied DescribeTags"), "\(result.all)")
+    #expect(result.errors.contains("helix-infra failover policy"), "\(result.all)")
   }
 
   @Test("grants access to the snapshot bucket only if cluster.yaml names no S3 keys")
@@ -55,11 +56,11 @@ struct FailoverReadinessTests {
             docker.io: { endpoint: ["https://registry.lan:5000"] }
             quay.io: { endpoint: ["https://mirror.example.org"] }
       """)
-    let ran = try project.helix("failover", "status")
+    let result = try project.helix("failover", "status")
     for service in ["the snapshot bucket", "the k3s mirror", "a mirror of registry docker.io"] {
       let warning = "warning: \(service) appears to be at the primary site"
-      #expect(ran.errors.components(separatedBy: warning).count == 2, "\(ran.all)")
+      #expect(result.errors.components(separatedBy: warning).count == 2, "\(result.all)")
     }
-    #expect(!ran.errors.contains("registry quay.io"), "\(ran.all)")
+    #expect(!result.errors.contains("registry quay.io"), "\(result.all)")
   }
 }

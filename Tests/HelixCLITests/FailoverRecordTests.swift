@@ -8,19 +8,19 @@ import Testing
 @testable import HelixCLI
 @testable import HelixFailover
 
-/// What commands make of the record of where the cluster lives: against moto, by the real aws CLI.
+/// Tests how commands use the cluster record, with the real aws CLI against moto.
 ///
-/// The hosts at home are dead: nothing listens where they are said to be.
-@Suite("where the cluster lives", .needsMoto)
+/// The primary site is down: its host refuses connections.
+@Suite("commands that read the cluster record", .needsMoto)
 struct FailoverRecordTests {
   private let project: FailoverProject
 
   init() throws { project = try FailoverProject() }
 
-  private static let stranger = RunIdentity(
+  private static let otherRun = RunIdentity(
     id: "1", user: "bob", host: "laptop", pid: 1, command: "failover", started: "today")
 
-  @Test("a second failover begins with what the target has saved, and not with home's past")
+  @Test("a second failover restores the active target's snapshot, not the primary site's")
   func secondTarget() throws {
     _ = try project.save("home", hoursAgo: 50)
     let saved = try project.save("helix-frankfurt", hoursAgo: 2)
@@ -30,13 +30,13 @@ struct FailoverRecordTests {
     #expect(
       planned.output.contains(
         "discard data written after snapshot \(saved), saved at frankfurt 2 h ago"))
-    // Someone who wants the past has to say so, and is told what is younger.
+    // An older snapshot requires --snapshot, and the outline mentions the newer snapshot.
     let old = try project.save("home", hoursAgo: 30)
     let typed = try project.helix("failover", "plan", "dublin", "--snapshot", old)
     #expect(typed.output.contains("frankfurt has a newer snapshot, \(saved)"), "\(typed.all)")
   }
 
-  @Test("the outline does not promise to stop a site without a reachable host", .long)
+  @Test("the outline reports that no host of the site to stop is reachable", .long)
   func unreachableSite() throws {
     _ = try project.save("home", hoursAgo: 1)
     try project.write { _ in }
@@ -44,8 +44,8 @@ struct FailoverRecordTests {
     #expect(planned.output.contains("where no host is reachable"), "\(planned.all)")
   }
 
-  @Test("nothing is applied at home, and no drill begins, while the cluster lives elsewhere")
-  func elsewhere() throws {
+  @Test("refuses plans at the primary site and drills while a target is active")
+  func inactivePrimarySite() throws {
     _ = try project.save("home", hoursAgo: 1)
     try project.write { $0.place = "frankfurt" }
     let planned = try project.helix("plan")
@@ -57,7 +57,7 @@ struct FailoverRecordTests {
       drilled.status == 4 && drilled.errors.contains("is at site frankfurt"), "\(drilled.all)")
   }
 
-  @Test("a pending restore refuses apply, names its backup, and needs its settings")
+  @Test("a pending restore blocks plans, requires restore settings, and shows its backup")
   func pendingRestore() throws {
     let name = try project.save("home", hoursAgo: 1)
     try project.write {
@@ -89,24 +89,24 @@ struct FailoverRecordTests {
     }
   }
 
-  @Test("home goes on working where S3 cannot be reached, and failovers do not")
+  @Test("an unreachable bucket is a warning for a plan, and an error for a failover")
   func unreachable() throws {
     _ = try project.aws("s3", "rb", "s3://backups")
     let planned = try project.helix("plan")
     #expect(planned.errors.contains("warning: cannot access the cluster record of home"))
-    #expect(planned.errors.contains("master-1"), "the hosts are asked all the same")
+    #expect(planned.errors.contains("master-1"), "the plan must still contact the hosts")
     let moved = try project.helix("failover", "apply", "--auto-approve", "dublin")
     #expect(
       moved.status == 1 && moved.errors.contains("cannot access the cluster record"), "\(moved.all)"
     )
   }
 
-  @Test("a run that may be at work is only taken over by who says so")
-  func held() throws {
+  @Test("refuses an unattended failover while another run holds the lock")
+  func heldLock() throws {
     _ = try project.save("home", hoursAgo: 1)
     try project.write {
       $0.destination = "dublin"
-      $0.run = Self.stranger
+      $0.run = Self.otherRun
     }
     let moved = try project.helix("failover", "apply", "--auto-approve", "dublin")
     #expect(moved.status == 5, "\(moved.all)")
@@ -118,8 +118,8 @@ struct FailoverRecordTests {
       status.output.contains("The active site of home is home; a move to dublin is incomplete"))
   }
 
-  @Test("a move that was cut off is gone on with by the command that began it")
-  func repeated() throws {
+  @Test("resumes an interrupted move with the original command line")
+  func resumedMove() throws {
     let old = try project.save("home", hoursAgo: 30)
     _ = try project.save("home", hoursAgo: 1)
     try project.aws("s3", "cp", "s3://backups/home/\(old)", "s3://backups/helix-infra/home/")
@@ -135,7 +135,7 @@ struct FailoverRecordTests {
         again.output.contains("discard data written after snapshot \(old), saved at home 30 h ago"),
         "\(again.all)")
     }
-    // It has arrived: what was written there since is not overwritten.
+    // Once the destination is active, its new data must not be overwritten.
     try project.write {
       ($0.place, $0.destination, $0.target) = ("dublin", "dublin", "dublin")
       $0.snapshot = chosen
@@ -146,8 +146,8 @@ struct FailoverRecordTests {
     #expect(other.status == 4 && other.errors.contains("its active site is dublin"), "\(other.all)")
   }
 
-  @Test("the way home begins where the cluster is, and in the inventory of home", .long)
-  func wayHome() throws {
+  @Test("a failback requires the active target's name and the primary site's inventory", .long)
+  func failbackArguments() throws {
     try project.write { $0.place = "frankfurt" }
     let wrong = try project.helix("failover", "back", "--auto-approve", "dublin")
     #expect(wrong.status == 4 && wrong.errors.contains("failover back frankfurt"), "\(wrong.all)")
@@ -160,7 +160,7 @@ struct FailoverRecordTests {
       "\(there.all)")
   }
 
-  @Test("failovers need a file that older releases refuse, and a CLI that writes on a condition")
+  @Test("a failover requires version 2 of aws.yaml and an aws CLI with conditional writes")
   func requirements() throws {
     try project.writeInventory(version: "")
     let old = try project.helix("failover", "apply", "--auto-approve", "dublin")
@@ -172,9 +172,9 @@ struct FailoverRecordTests {
     #expect(status.status == 1 && status.errors.contains("too old for failovers"), "\(status.all)")
   }
 
-  @Test("what an older release has left is gone on with, where it contradicts nothing")
-  func adopted() throws {
-    func record(_ stages: [String: TargetStage], homeServes: Bool = false) -> ClusterRecord? {
+  @Test("derives the first record from the tags of an older version, unless they conflict")
+  func initialRecord() throws {
+    func record(_ stages: [SiteName: TargetStage], homeServes: Bool = false) -> ClusterRecord? {
       let targets = stages.mapValues { TargetMachines(stage: $0, all: []) }
       return ClusterRecord(cluster: "home", targets, homeServes: homeServes, folder: "home")
     }
@@ -186,12 +186,14 @@ struct FailoverRecordTests {
     #expect(moving.snapshot?.saved == 1_766_304_000)
     let back = try #require(record(["a": .moving(snapshot: "back-x-1766304000")]))
     #expect(back.place == "a" && back.destination == "home")
-    // A tag that was left over says nothing against a home that serves.
+    // A stale tag is ignored while the primary site is serving.
     let left = try #require(record(["a": .moving(snapshot: "etcd-snapshot-x-1")], homeServes: true))
     #expect(left.place == "home" && left.stage == .serving && left.snapshot == nil)
     #expect(record(["a": .serving], homeServes: true) == nil)
     // Machines without a tag may be those of a drill, or of a manual failover: the operator decides.
-    let untagged = ["a": TargetMachines(stage: nil, all: [], stopped: 1)]
+    let untagged: [SiteName: TargetMachines] = [
+      "a": TargetMachines(stage: nil, all: [], stopped: 1)
+    ]
     let initial = ClusterRecord(cluster: "home", untagged, homeServes: false, folder: "home")
     let evidence = RecordEvidence(generations: [], targetsWithMachines: ["a"])
     #expect(evidence.verify(nil, initial: initial) == .failure(.missing))

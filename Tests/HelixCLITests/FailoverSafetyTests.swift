@@ -3,7 +3,7 @@ import HelixRun
 import TestSupport
 import Testing
 
-/// What failover commands refuse before they change anything: against moto, by the real aws CLI.
+/// Tests the checks that precede any change, with the real aws CLI against moto.
 @Suite("failover safety checks", .needsMoto)
 struct FailoverSafetyTests {
   private let project: FailoverProject
@@ -11,11 +11,12 @@ struct FailoverSafetyTests {
   init() throws { project = try FailoverProject() }
 
   private func expect(
-    _ ran: ProcessResult, _ status: Int32, _ texts: String...,
+    _ result: ProcessResult, _ status: Int32, _ texts: String...,
     sourceLocation: SourceLocation = #_sourceLocation
   ) {
     #expect(
-      ran.status == status && texts.allSatisfy(ran.all.contains), "\(ran.status): \(ran.all)",
+      result.status == status && texts.allSatisfy(result.all.contains),
+      "\(result.status): \(result.all)",
       sourceLocation: sourceLocation)
   }
 
@@ -24,12 +25,12 @@ struct FailoverSafetyTests {
     try project.aws("s3", "cp", file, FailoverProject.recordAddress)
   }
 
-  /// Repairs the record for home; the failback that follows is refused, since home is down.
+  /// Repairs the record with the primary site as active; the failback is then refused, because that site is down.
   private func repair() throws -> ProcessResult {
     try project.helix("failover", "back", "dublin", "--place", "home", "--auto-approve")
   }
 
-  @Test("refuses an undecodable, outdated, missing or newer record, and repairs all but the newer")
+  @Test("refuses and repairs undecodable, outdated or missing records, and rejects a newer format")
   func faultyRecords() throws {
     try upload(record: #"{"cluster": "ho"#)
     expect(try project.helix("plan"), 4, "cannot be decoded", "--place home", "--place dublin")
@@ -85,7 +86,9 @@ struct FailoverSafetyTests {
     ).output
   }
 
-  @Test("a store that ignores conditions needs a terminal, and the record is read after approval")
+  @Test(
+    "requires a terminal if the store ignores write conditions, and rereads the record after approval"
+  )
   func ignoredConditions() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
     let back = ["failover", "back", "dublin", "--auto-approve"]

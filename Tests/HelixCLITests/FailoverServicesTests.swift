@@ -55,9 +55,9 @@ struct FailoverServicesTests {
 
   @discardableResult
   private func helix(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
-    let ran = try project.helix(arguments + ["--auto-approve"])
-    try #require(ran.status == status, "\(ran.all)")
-    return ran
+    let result = try project.helix(arguments + ["--auto-approve"])
+    try #require(result.status == status, "\(result.all)")
+    return result
   }
 
   @Test("drills, fails over and back, and no changed template or drill stops serving tasks", .long)
@@ -100,11 +100,11 @@ struct FailoverServicesTests {
   func interruptedDrill() throws {
     try declare(
       image: "nginx:1.27", check: "kill -INT $(cat pid); false")
-    let ran = try run(
+    let result = try run(
       "/bin/sh",
       ["-c", #"echo $$ >pid; exec "$0" failover drill front --auto-approve"#, helixInfra],
       in: URL(filePath: project.folder.path), environment: project.environment)
-    #expect(ran.status == 130, "\(ran.all)")
+    #expect(result.status == 130, "\(result.all)")
     #expect(try state() == (["0"], []))
   }
 }

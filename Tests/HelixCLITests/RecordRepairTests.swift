@@ -7,7 +7,7 @@ import Testing
 @testable import HelixFailover
 @testable import HelixStatus
 
-/// What `--place` does with a missing record, given the status of home and of the target "aws".
+/// Tests how `--place` repairs a missing record, given the status of the primary site and of the target "aws".
 @Suite("repair of the cluster record")
 struct RecordRepairTests {
   private func report(_ name: String) throws -> StatusReport {
@@ -23,7 +23,7 @@ struct RecordRepairTests {
   }
 
   private func repair(
-    _ site: String, _ survey: SiteSurvey, newestAt: String = "home"
+    _ site: SiteName, _ survey: SiteSurvey, newestAt: String = "home"
   ) throws -> RecordRepair {
     let snapshot = ClusterRecord.Snapshot(name: "s", folder: "", saved: 1, from: newestAt)
     let request = RecordRepair.Request(
@@ -32,7 +32,7 @@ struct RecordRepairTests {
     return try #require(repair)
   }
 
-  @Test("stops the other site, also without quorum, and keeps the last chosen snapshot")
+  @Test("stops the other site even if it has no quorum, and keeps the last selected snapshot")
   func twoSites() throws {
     for home in ["healthy", "no-majority"] {
       let repair = try repair("aws", survey(home: home, target: "healthy"))
@@ -41,7 +41,7 @@ struct RecordRepairTests {
     }
   }
 
-  @Test("needs a terminal to stop the only running cluster")
+  @Test("requires interactive approval to stop the only running cluster")
   func onlyRunningCluster() throws {
     let repair = try repair(
       "home", survey(home: "quorum-lost-servers-unreachable", target: "healthy"))
@@ -49,7 +49,7 @@ struct RecordRepairTests {
   }
 
   @Test(
-    "refuses empty hosts, also when a failover has marked them",
+    "refuses a site without data, even if a failover has fenced its hosts",
     arguments: ["no-cluster-yet", "moved-without-data"])
   func emptyHome(status: String) throws {
     let survey = try survey(home: status, target: "healthy")

@@ -1,7 +1,7 @@
 import ArgumentParser
 import HelixFailover
 
-/// Another site for the cluster.
+/// The parent of the failover subcommands.
 struct FailoverCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "failover", abstract: "Fail over to AWS, run failover drills, and fail back.",
@@ -44,12 +44,12 @@ struct FailoverStatusCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover.status(of: name, options.settings(), ui)
+      try await Failover.status(of: name.map { SiteName($0) }, options.settings(), ui)
     }
   }
 }
 
-/// What an operator may decide beside the target of a move.
+/// The options of a move other than its target.
 struct FailoverOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
@@ -76,7 +76,9 @@ struct FailoverOptions: ParsableArguments {
   var takeOver = false
 
   var choices: FailoverChoices {
-    FailoverChoices(snapshot: snapshot, backup: backup, activeSite: place, takeOver: takeOver)
+    FailoverChoices(
+      snapshot: snapshot, backup: backup, activeSite: place.map { SiteName($0) }, takeOver: takeOver
+    )
   }
 }
 
@@ -107,7 +109,8 @@ struct FailoverPlanCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover.of(name, failover.choices, options.settings(), ui).plan(isPlanned: planned)
+      try await Failover.of(SiteName(name), failover.choices, options.settings(), ui).plan(
+        isPlanned: planned)
     }
   }
 }
@@ -152,13 +155,13 @@ struct FailoverApplyCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover.of(name, failover.choices, options.settings(), ui)
-        .move(to: name, isPlanned: planned)
+      try await Failover.of(SiteName(name), failover.choices, options.settings(), ui)
+        .move(to: SiteName(name), isPlanned: planned)
     }
   }
 }
 
-/// Rehearses a failover.
+/// Tests a failover on a temporary copy of the cluster.
 struct FailoverDrillCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "drill", abstract: "Test a failover on a temporary copy of the cluster.",
@@ -189,12 +192,12 @@ struct FailoverDrillCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover.of(name, failover.choices, options.settings(), ui).drill()
+      try await Failover.of(SiteName(name), failover.choices, options.settings(), ui).drill()
     }
   }
 }
 
-/// Brings the cluster home.
+/// Fails back to the primary site.
 struct FailoverBackCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "back", abstract: "Fail back from a target to the primary site.",
@@ -226,8 +229,8 @@ struct FailoverBackCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.withInterface { ui in
-      try await Failover.of(name, failover.choices, options.settings(), ui).move(
-        to: ClusterRecord.home, isPlanned: false)
+      try await Failover.of(SiteName(name), failover.choices, options.settings(), ui).move(
+        to: .home, isPlanned: false)
     }
   }
 }
@@ -255,7 +258,7 @@ struct FailoverConnectCommand: AsyncParsableCommand {
   }
 }
 
-/// Prints what CloudFormation gets.
+/// Prints the CloudFormation template of a target.
 struct FailoverTemplateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "template", abstract: "Print the CloudFormation template of a target.",
@@ -273,7 +276,7 @@ struct FailoverTemplateCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(common).reportingErrors { console in
       let inventory = try self.inventory.read()
-      console.answer(try FailoverTarget(name, in: inventory).templateText)
+      console.answer(try FailoverTarget(SiteName(name), in: inventory).templateText)
     }
   }
 }

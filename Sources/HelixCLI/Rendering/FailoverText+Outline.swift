@@ -11,9 +11,9 @@ extension FailoverText {
       "stop k3s at \($0), which is not the active site"
     }
     guard move.origin != .neverLeft else {
-      let place = situation.record.place
+      let siteName = situation.record.place
       return numbered(
-        strays + ["keep \(place) as the active site, and delete the instances at other sites"])
+        strays + ["keep \(siteName) as the active site, and delete the instances at other sites"])
     }
     let steps = numbered(strays + dataSteps(move) + finalSteps(move))
     if case .kept = move.volumes { return steps }
@@ -23,30 +23,31 @@ extension FailoverText {
   /// Returns the steps up to a running cluster with its data.
   private func dataSteps(_ move: MoveOutline) -> [String?] {
     let (spec, destination, situation) = (move.target.target, move.destination, move.situation)
-    let place = situation.record.place
+    let siteName = situation.record.place
     var steps: [String?] = []
     if spec.platform == .eks { return eksSteps(move) + [exclusions(move)] }
-    if destination != ClusterRecord.home {
+    if destination != .home {
       steps.append(
         "start \(counted(spec.servers, "server")) and \(counted(spec.agents, "agent")) of type"
           + " \(spec.instanceType.value) in \(spec.region.value)")
     }
     if case .finalBackup = move.volumes {
       steps.append(
-        "take a final backup of the volumes at \(place) while pods still run; data written after it will be lost"
+        "take a final backup of the volumes at \(siteName) while pods still run; data written after it will be lost"
       )
     }
     switch move.origin {
     case .neverLeft, .ownData, .volumes:
       steps.append("resume the cluster at \(destination) with that site's existing data")
     case .lastSnapshot:
-      steps.append("save a final snapshot at \(place); data written after it will be lost")
+      steps.append("save a final snapshot at \(siteName); data written after it will be lost")
     case .snapshot(let snapshot):
       steps.append(
-        "discard data written after snapshot \(snapshot.name), \(lost(snapshot, situation))")
+        "discard data written after snapshot \(snapshot.name), \(originAndAge(snapshot, situation))"
+      )
     }
     if move.origin != .ownData {
-      if place != destination { steps.append(stopping(situation)) }
+      if siteName != destination { steps.append(stopStep(situation)) }
       steps.append("restore the snapshot at \(destination)")
     }
     return steps + [volumeStep(move), exclusions(move)]
@@ -55,7 +56,7 @@ extension FailoverText {
   /// Returns the steps to or from an EKS target, up to running workloads with their data.
   private func eksSteps(_ move: MoveOutline) -> [String?] {
     let (spec, situation) = (move.target.target, move.situation)
-    let (name, isHome) = (spec.name.value, move.destination == ClusterRecord.home)
+    let (name, isHome) = (spec.name.value, move.destination == .home)
     let namespaces = (spec.restore?.namespaces ?? []).joined(separator: ", ")
     var steps: [String?] = [
       isHome
@@ -66,7 +67,7 @@ extension FailoverText {
     switch move.volumes {
     case .kept, .left:
       return steps + [
-        situation.record.place == move.destination ? nil : stopping(situation),
+        situation.record.place == move.destination ? nil : stopStep(situation),
         "resume the cluster at \(move.destination) with that site's existing data",
       ]
     case .finalBackup:
@@ -79,7 +80,7 @@ extension FailoverText {
         (chosen.map { "backup \(printable($0))" } ?? "the newest backup")
         + "; data written after it will be lost"
     }
-    if situation.record.place != move.destination { steps.append(stopping(situation)) }
+    if situation.record.place != move.destination { steps.append(stopStep(situation)) }
     guard isHome else {
       return steps + [
         autoscaling(spec), "restore only the namespaces \(namespaces) at \(name), from \(backup)",
@@ -100,7 +101,7 @@ extension FailoverText {
   }
 
   /// Returns the steps of a command for an ECS target.
-  func outline(_ spec: AWSSpec.Target, _ command: FailoverNotice.ServiceCommand, site: String)
+  func outline(_ spec: AWSSpec.Target, _ command: FailoverNotice.ServiceCommand, site: SiteName)
     -> String
   {
     let services = spec.services.map { "\($0.name) (\(counted($0.count, "task")))" }.joined(
@@ -109,8 +110,8 @@ extension FailoverText {
     let stop = "scale the services of \(spec.name.value) to 0"
     let steps: [String?] =
       switch command {
-      case .failover: [start, checks(of: spec), users(of: spec, at: spec.name.value)]
-      case .failback: [checks(of: spec), users(of: spec, at: site), stop]
+      case .failover: [start, checks(of: spec), trafficStep(of: spec, at: spec.site)]
+      case .failback: [checks(of: spec), trafficStep(of: spec, at: site), stop]
       case .drill: [start, checks(of: spec), stop]
       }
     return numbered(steps) + "  The active site does not change, and nothing is stopped there.\n"
@@ -151,7 +152,7 @@ extension FailoverText {
 
   private func finalSteps(_ move: MoveOutline) -> [String?] {
     let (spec, survey) = (move.target.target, move.situation.survey)
-    let isHome = move.destination == ClusterRecord.home
+    let isHome = move.destination == .home
     var steps: [String?] = []
     if !move.pools.isEmpty {
       let pools = "the Linode pools (\(move.pools.joined(separator: ", ")))"
@@ -165,7 +166,7 @@ extension FailoverText {
     }
     steps += move.formerRecords.map { "point the DNS record of \($0) at the primary site" }
     if spec.platform == .ec2, !isHome { steps.append(autoscaling(spec)) }
-    steps += [checks(of: spec), users(of: spec, at: move.destination)]
+    steps += [checks(of: spec), trafficStep(of: spec, at: move.destination)]
     for other in survey.evidence.targetsWithMachines where other != move.destination {
       steps.append(
         survey.isEKS(other)
@@ -182,7 +183,7 @@ extension FailoverText {
     ]
   }
 
-  private func lost(
+  private func originAndAge(
     _ snapshot: ClusterRecord.Snapshot, _ situation: FailoverSituation
   ) -> String {
     let all = (situation.others + [situation.newest].compactMap(\.self)).uniqued()
@@ -193,24 +194,24 @@ extension FailoverText {
     return "saved at \(snapshot.from) \(span(age(of: snapshot))) ago\(others.joined())"
   }
 
-  private func stopping(_ situation: FailoverSituation) -> String {
-    guard situation.record.place == ClusterRecord.home else {
+  private func stopStep(_ situation: FailoverSituation) -> String {
+    guard situation.record.place == .home else {
       return "stop the instances of \(situation.record.place)"
     }
-    let silent = situation.survey.home.nodes.filter { $0.unreachable != nil }.map(\.name)
-    guard silent.count < situation.survey.home.nodes.count else {
+    let unreachable = situation.survey.home.nodes.filter { $0.unreachable != nil }.map(\.name)
+    guard unreachable.count < situation.survey.home.nodes.count else {
       return "try to stop k3s at the primary site, where no host is reachable"
     }
     return "stop k3s on all hosts at the primary site"
-      + (silent.isEmpty
-        ? "" : " except \(nameRanges(silent, most: 5)) (unreachable)")
+      + (unreachable.isEmpty
+        ? "" : " except \(nameRanges(unreachable, most: 5)) (unreachable)")
   }
 
-  private func users(of spec: AWSSpec.Target, at site: String) -> String {
-    let place = site == ClusterRecord.home ? "the primary site" : site
+  private func trafficStep(of spec: AWSSpec.Target, at site: SiteName) -> String {
+    let siteName = site == .home ? "the primary site" : site.rawValue
     return switch spec.dns {
-    case .route53(_, let name, _): "point the DNS record \(name) at \(place)"
-    case .command(let command): "run \(command) to send traffic to \(place)"
+    case .route53(_, let name, _): "point the DNS record \(name) at \(siteName)"
+    case .command(let command): "run \(command) to send traffic to \(siteName)"
     case nil: "leave DNS unchanged: aws.yaml does not set dns for \(spec.name.value)"
     }
   }

@@ -4,17 +4,17 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// What failover commands say beside the plans that they apply.
+/// Renders the output of failover commands, other than the plans that they apply.
 struct FailoverText {
   let style: Style
-  /// Seconds since 1970.
+  /// The current time, in seconds since 1970.
   let now: Int
 
   func numbered(_ steps: [String?]) -> String {
     steps.compactMap(\.self).enumerated().map { "  \($0 + 1). \($1)\n" }.joined()
   }
 
-  /// What a repair of the record will do, before it is approved.
+  /// Returns the steps of a record repair, for approval.
   func outline(of repair: RecordRepair) -> String {
     let site = repair.replacement.record.place
     let stops = repair.sitesToStop.map {
@@ -38,23 +38,25 @@ struct FailoverText {
 
   func age(of snapshot: ClusterRecord.Snapshot) -> Int { max(0, now - snapshot.saved) }
 
-  /// How long each phase took.
-  func end(_ message: String, _ phases: [(title: String, seconds: Int)]) -> String {
+  /// Returns the duration of each phase, followed by the final message.
+  func summary(_ message: String, _ phases: [(title: String, seconds: Int)]) -> String {
     let total = phases.reduce(0) { $0 + $1.seconds }
     let rows = phases.map { ["  \($0.title)", span($0.seconds)] } + [["  total", span(total)]]
     return "\n\(plainTable(rows))\n\(style.paint(message, .bold))\n"
   }
 
   func drill(
-    of target: String, _ phases: [(title: String, seconds: Int)], dataAge: Int
+    of target: SiteName, _ phases: [(title: String, seconds: Int)], dataAge: Int
   ) -> String {
-    end(
+    summary(
       "A failover to \(target) would have taken this long, with data \(span(dataAge)) old.", phases)
   }
 
-  /// Where the cluster lives, and who may change that.
-  func place(_ record: ClusterRecord) -> String {
-    var lines = ["The active site of \(record.cluster) is \(style.paint(record.place, .bold))"]
+  /// Describes the active site, any unfinished operation, and the lock holder.
+  func activeSite(_ record: ClusterRecord) -> String {
+    var lines = [
+      "The active site of \(record.cluster) is \(style.paint(record.place.rawValue, .bold))"
+    ]
     if let destination = record.destination, let command = record.nextCommand {
       lines[0] +=
         record.place == destination
@@ -76,8 +78,8 @@ struct FailoverText {
     return lines.map { "\($0)\n" }.joined()
   }
 
-  /// What `failover status` cannot check, since it starts no machine and writes nothing.
-  private static let unproven = [
+  /// The checks that `failover status` cannot perform, because it starts no machine and writes nothing.
+  private static let drillOnlyChecks = [
     ("untested", "run a drill to verify that:"),
     ("", "- AWS can launch the instances (permissions, quota, capacity)"),
     ("", "- the allow list in aws.yaml includes this network, and the SSH login succeeds"),
@@ -85,7 +87,7 @@ struct FailoverText {
     ("", "- k3s restores the snapshot at the target, and the health checks pass"),
   ]
 
-  /// One target with its stack, machines and snapshot.
+  /// Describes a target's stack, machines and snapshot.
   func status(_ status: TargetStatus, volumes: VolumeCoverage?, lastDrill: Int?) -> String {
     let spec = status.target.target
     var lines = [("stack", status.stack)]
@@ -103,8 +105,8 @@ struct FailoverText {
     if spec.isSite { lines += section("volumes", volumeLines(volumes)) }
     let drill = lastDrill.map { "last passed \(span(max(0, now - $0))) ago" }
     lines.append(("drill", drill ?? "none has been recorded"))
-    if spec.platform == .ec2 { lines += Self.unproven }
-    if status.isTokenUnproven {
+    if spec.platform == .ec2 { lines += Self.drillOnlyChecks }
+    if status.isTokenUnverified {
       lines.append(("", "- the token decrypts the snapshot, which has no token hash"))
     }
     let isReady = status.problems.allSatisfy { $0.severity != .error }
@@ -124,7 +126,8 @@ struct FailoverText {
     }.joined()
   }
 
-  private func drillStopped(at target: String, _ status: ExitStatus, isCleanedUp: Bool) -> String {
+  private func drillStopped(at target: SiteName, _ status: ExitStatus, isCleanedUp: Bool) -> String
+  {
     "The drill at \(target) \(status == .interrupted ? "was interrupted" : "failed"). "
       + (isCleanedUp
         ? "None of its instances are left.\n"
@@ -132,7 +135,7 @@ struct FailoverText {
   }
 
   private func connected(
-    _ cluster: String, _ site: String, hostsFile: String?, kubeconfig: String?
+    _ cluster: String, _ site: SiteName, hostsFile: String?, kubeconfig: String?
   ) -> String {
     let inventory = hostsFile.map { " -i \(shellQuoted($0))" } ?? ""
     return [hostsFile, kubeconfig].compactMap(\.self).map { "Wrote \($0).\n" }.joined()
@@ -144,7 +147,7 @@ struct FailoverText {
 extension FailoverText {
   func render(_ notice: FailoverNotice) -> String {
     switch notice {
-    case .activeSite(let record): place(record)
+    case .activeSite(let record): activeSite(record)
     case .targetStatus(let target, let volumes, let lastDrill):
       status(target, volumes: volumes, lastDrill: lastDrill)
     case .repairOutline(let repair): outline(of: repair)
@@ -159,21 +162,21 @@ extension FailoverText {
     case .serviceOutline(let target, let command, let site):
       outline(target.target, command, site: site)
     case .servicesMoved(let target, .failover, let addresses, let phases):
-      end(
+      summary(
         "The services of \(target) are running\(addresses.isEmpty ? "" : " at ")\(addresses.joined(separator: " and ")). The active site is unchanged.",
         phases)
     case .servicesMoved(let target, .failback, _, let phases):
-      end("The services of \(target) are stopped.", phases)
+      summary("The services of \(target) are stopped.", phases)
     case .servicesMoved(let target, .drill, _, let phases):
-      end("A failover to \(target) would have taken this long.", phases)
+      summary("A failover to \(target) would have taken this long.", phases)
     case .connectedToEKS(let cluster, let site, let kubeconfig):
       "The active site of \(cluster) is \(site). To manage it, set KUBECONFIG=\(kubeconfig)\n"
     case .moved(let cluster, let site, .kubeconfig(let path), let phases):
-      end("\(cluster) is now running at \(site). To manage it, set KUBECONFIG=\(path)", phases)
+      summary("\(cluster) is now running at \(site). To manage it, set KUBECONFIG=\(path)", phases)
     case .moved(let cluster, let site, .hostsFile(let hostsFile), let phases):
-      end("\(cluster) is now running at \(site). To manage it, pass -i \(hostsFile)", phases)
+      summary("\(cluster) is now running at \(site). To manage it, pass -i \(hostsFile)", phases)
     case .failedBack(let cluster, let phases):
-      end(
+      summary(
         "\(cluster) is running at the primary site again. Only k3s was set up there;"
           + " to apply your playbooks, run: helix-infra apply", phases)
     case .moveStopped(let command): "The move is incomplete. To resume it, run: \(command)\n"

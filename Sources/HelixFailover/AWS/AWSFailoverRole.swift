@@ -28,28 +28,28 @@ package enum AWSFailoverRole: BuiltInRole {
   static func stack(
     of target: AWSSpec.Target, _ cluster: String, _ spec: AWSSpec
   ) throws(Diagnostics) -> CloudStack {
-    if target.platform == .ec2 { try refuseUnreachable(target, spec) }
     let template = TargetTemplate(target: target, spec: spec, cluster: cluster)
-    return CloudStack(
-      template: template.template, machines: target.platform == .ec2 ? template : nil,
-      region: target.region.value, account: spec.account, cluster: cluster,
-      location: target.name.location, isScaledUp: isScaledUp(template))
+    var stack = CloudStack(
+      template: template.template, machines: nil, region: target.region.value,
+      account: spec.account, cluster: cluster, location: target.name.location)
+    switch target.platform {
+    case .ec2:
+      try refuseUnreachable(target, spec)
+      stack.machines = template
+    case .eks: stack.isScaledUp = fact(EKSState.fact(template)) { $0.nodes > 0 }
+    case .ecs: stack.isScaledUp = fact(ECSState.fact(template)) { $0.tasks > 0 }
+    }
+    return stack
   }
 
-  private static func isScaledUp(_ template: TargetTemplate) -> Fact<Bool>? {
-    func fact<State>(_ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool) -> Fact<
-      Bool
-    > {
-      Fact<Bool>(
-        state.request.id.rawValue, command: state.request.command,
-        parse: { (answer) throws(Diagnostic) in test(try state.parse(answer)) },
-        summary: { "\($0)" })
-    }
-    return switch template.target.platform {
-    case .ec2: nil
-    case .eks: fact(EKSState.fact(template)) { $0.nodes > 0 }
-    case .ecs: fact(ECSState.fact(template)) { $0.tasks > 0 }
-    }
+  /// Returns a fact that applies a predicate to the value of another fact.
+  private static func fact<State>(
+    _ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool
+  ) -> Fact<Bool> {
+    Fact<Bool>(
+      state.request.id.rawValue, command: state.request.command,
+      parse: { (answer) throws(Diagnostic) in test(try state.parse(answer)) },
+      summary: { "\($0)" })
   }
 
   private static func bucketStack(_ cluster: String, _ spec: AWSSpec) -> [CloudStack] {

@@ -7,13 +7,13 @@ struct CloudStack: Resource {
 
   let template: StackTemplate
   /// The target whose machines the stack contains; nil if it has none.
-  let machines: TargetTemplate?
+  var machines: TargetTemplate?
   let region: String
   let account: Located<String>?
   /// The cluster that owns the stack, as recorded in its tag.
   let cluster: String
   let location: SourceLocation?
-  /// Whether its ECS services or EKS node groups are running; nil if it has none.
+  /// Whether the stack's ECS services or EKS node groups are running; nil if the stack has none.
   var isScaledUp: Fact<Bool>?
 
   var address: ResourceAddress {

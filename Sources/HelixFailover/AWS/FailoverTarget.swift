@@ -9,13 +9,13 @@ package struct FailoverTarget: Sendable {
   let template: TargetTemplate
 
   /// - Throws: `Diagnostics` when the inventory has no target with this name.
-  package init(_ name: String, in inventory: Inventory) throws(Diagnostics) {
+  package init(_ name: SiteName, in inventory: Inventory) throws(Diagnostics) {
     let (spec, cluster) = try inventory.failoverSpecs()
-    guard let target = spec.targets.first(where: { $0.name.value == name }) else {
+    guard let target = spec.targets.first(where: { $0.site == name }) else {
       throw Diagnostics(
         Diagnostic(
           "unknown target \"\(name)\" in aws.yaml",
-          remedy: suggestion(for: name, among: spec.targets.map(\.name.value))
+          remedy: suggestion(for: name.rawValue, among: spec.targets.map(\.name.value))
             ?? "use one of these targets: \(spec.targets.map(\.name.value).joined(separator: ", "))"
         ))
     }
@@ -23,10 +23,12 @@ package struct FailoverTarget: Sendable {
     template = TargetTemplate(target: target, spec: spec, cluster: cluster.name.value)
   }
 
+  var name: SiteName { target.site }
+
   /// The CloudFormation template in YAML.
   package var templateText: String { template.template.text }
 
-  /// The architecture of its machines, as `uname -m` prints it.
+  /// The architecture of the target's machines, as `uname -m` prints it.
   package var architecture: String { template.isARM ? "aarch64" : "x86_64" }
 
   /// An example of the target's servers, with a documentation address (RFC 5737).
@@ -62,20 +64,21 @@ package struct FailoverTarget: Sendable {
       location: target.name.location)
   }
 
-  /// Returns problems that would fail a failover late: in the DNS record, or in k3s settings that do not work on AWS.
-  package func obstacles(
-    _ inventory: Inventory, _ observation: Observation
-  ) throws(Diagnostic) -> [Diagnostic] {
-    var problems: [Diagnostic] = []
-    if let record,
+  /// Returns problems with the DNS record, which would otherwise appear only at the end of a failover.
+  func dnsObstacles(_ observation: Observation) throws(Diagnostic) -> [Diagnostic] {
+    guard let record,
       let problem = record.problem(try record.current.value(in: observation, of: .aws))
-    {
-      problems.append(problem)
-    }
-    guard target.platform == .ec2, let spec = inventory.cluster,
+    else { return [] }
+    return [problem]
+  }
+
+  /// Returns a problem for each k3s setting that does not work on EC2.
+  func k3sObstacles(_ inventory: Inventory) -> [Diagnostic] {
+    guard let spec = inventory.cluster,
       let cluster = try? K3sCluster(spec, inventory: inventory, managed: [])
-    else { return problems }
-    guard cluster.keysFromHosts.isEmpty else { return problems + [notInherited(cluster)] }
+    else { return [] }
+    guard cluster.keysFromHosts.isEmpty else { return [notInherited(cluster)] }
+    var problems: [Diagnostic] = []
     if case .folder = spec.k3s.artifacts, target.autoscale != nil { problems.append(noMirror) }
     let settings = cluster.serverSettings
     // k3s exits if the interface is missing. host-gw needs all nodes in one subnet, and the stack has two.
@@ -158,6 +161,10 @@ package struct FailoverTarget: Sendable {
     if let why = AWSAccount.refusal(account, wanted: template.spec.account) { throw why }
     return try fact.value(in: observation, of: .aws)
   }
+}
+
+extension AWSSpec.Target {
+  package var site: SiteName { SiteName(name.value) }
 }
 
 extension Inventory {

@@ -51,7 +51,7 @@ struct MachineGroup: Resource {
           (node?.list ?? []).map { ($0.list?.first?.text ?? "", $0.list?.last?.text ?? "") }
         }
         let listed = pairs(answers[1])
-        // EC2 lists neither a machine that is very new nor one that was terminated an hour ago.
+        // EC2 omits very new machines, and machines that were terminated an hour ago.
         let lost = pairs(group.last).filter { health, id in
           listed.first { $0.id == id }.map { ["shutting-down", "terminated"].contains($0.state) }
             ?? (health == "Unhealthy")
@@ -221,7 +221,7 @@ struct MachineGroup: Resource {
       .init(
         "(UnauthorizedOperation)", cause: "AWS denied a request to EC2",
         remedy: AWSCommand.denialRemedy, fatal: true),
-      // The instances may start nevertheless.
+      // Not fatal, because the instances may still start.
       .init(
         "(AccessDenied)",
         cause: "AWS denied DescribeScalingActivities, so failed launches cannot be detected",

@@ -37,7 +37,7 @@ struct MachineNames: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     var machines = try facts.read(target.machinesFact, on: .aws)
-    guard let naming = try machines.naming(name, region: target.target.region.value) else {
+    guard let naming = try machines.assignNames(name, region: target.target.region.value) else {
       return .unchanged(reason: "all instances have node names")
     }
     let names = machines.all.filter { !$0.isSetUp }.compactMap(\.node)

@@ -144,7 +144,7 @@ extension OperatorPolicy {
     "AWS::ECS::Service": [.ecs: ["ecs:*"], .roles: ["iam:PassRole"]],
   ]
 
-  /// CloudFormation generates the names of load balancers from a shortened stack name.
+  /// The permissions for load balancers, which are not limited by name because CloudFormation shortens the names.
   private static let balancing: Permissions = [
     .viaCloudFormation: ["elasticloadbalancing:*"], .serviceRoles: ["iam:CreateServiceLinkedRole"],
   ]

@@ -9,9 +9,9 @@ package import HelixSpec
 package struct OperatorPolicy: Sendable {
   /// The resources and the condition of one statement; the raw value is its `Sid`.
   enum Scope: String, CaseIterable, Sendable {
-    /// For actions that IAM cannot limit to named resources.
+    /// The scope of actions that IAM cannot limit to named resources.
     case anyResource = "AnyResource"
-    /// For EC2 resources, whose ARNs contain generated IDs instead of names.
+    /// The scope of EC2 resources, whose ARNs contain generated IDs instead of names.
     case viaCloudFormation = "ViaCloudFormation"
     case stacks = "Stacks"
     case groups = "Groups"
@@ -178,7 +178,7 @@ extension OperatorPolicy {
     case .backupUser: return [arn("iam", "user/\(StackTemplate.name(cluster, "backup"))")]
     case .snapshots: return [store, "\(store)/*"]
     case .clusterRecord:
-      let targets = spec.targets.filter(\.isSite).map(\.name.value)
+      let targets = spec.targets.filter(\.isSite).map(\.site)
       return SiteSnapshots.prunedDirectories(of: cluster, targets: targets).map {
         "\(store)/\($0)/*"
       }

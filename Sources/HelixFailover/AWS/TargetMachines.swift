@@ -42,9 +42,9 @@ package struct TargetMachine: Sendable, Hashable {
   package var node: String?
   /// `ssh-ed25519 AAAA…`; nil until the machine has printed it on its console.
   package var hostKey: String?
-  /// Whether its tags hold both its node's name and its host key.
+  /// Whether the machine is tagged with both its node name and its host key.
   package var isSetUp = false
-  /// The error with which AWS denied reading its console; nil if it did not.
+  /// The error if AWS denied access to the machine's console output.
   var consoleDenial: Diagnostic?
   var zone = ""
 }
@@ -182,7 +182,7 @@ package struct TargetMachines: Sendable, Hashable {
   /// machine is new.
   ///
   /// - Throws: a `Diagnostic` when the host key of a new machine is unknown.
-  mutating func naming(_ target: String, region: String) throws(Diagnostic) -> String? {
+  mutating func assignNames(_ target: String, region: String) throws(Diagnostic) -> String? {
     var calls: [String] = []
     for index in all.indices where !all[index].isSetUp {
       let role = all[index].role.rawValue

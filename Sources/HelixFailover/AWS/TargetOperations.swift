@@ -85,7 +85,7 @@ struct SwitchTraffic: TargetOperation {
   let target: FailoverTarget
   let addresses: [String]
   /// The site that has these addresses.
-  let site: String
+  let site: SiteName
 
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
@@ -104,7 +104,7 @@ struct ResetTraffic: TargetOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    target.trafficSwitch(to: addresses, site: ClusterRecord.home, after: [])
+    target.trafficSwitch(to: addresses, site: .home, after: [])
   }
 }
 
@@ -119,7 +119,7 @@ extension FailoverTarget {
     }
   }
 
-  /// Adds the termination of the elastic group, which follows the servers with its autoscaler.
+  /// Appends the termination of the elastic group, which must wait until the servers and their autoscaler stop.
   fileprivate func withElasticGroup(_ fixed: [any Resource]) -> [any Resource] {
     // The group may exist although aws.yaml no longer has it.
     fixed + [group(ElasticGroup.name, .terminate, after: fixed.map(\.address))]

@@ -57,7 +57,7 @@ extension TargetTemplate {
       + [group("ElasticAgents", ElasticGroup.name, size: maximum, from: "Elastic", tags: tags)]
   }
 
-  /// Returns a launch template with a role of its own; `config` is further cloud-config.
+  /// Returns a launch template with its own role; `config` is additional cloud-config.
   private func launchTemplate(
     _ resource: String, policies: [(name: String, document: String)], config: String = ""
   ) -> [StackTemplate.Resource] {

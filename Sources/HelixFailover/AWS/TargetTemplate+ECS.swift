@@ -3,7 +3,7 @@ import HelixSpec
 
 /// The services of an ECS target, behind one Network Load Balancer.
 extension TargetTemplate {
-  /// The service that each port of the load balancer leads to: the first that asks for it.
+  /// The service for each port of the load balancer; if several services use a port, the first wins.
   var listeners: [Int: String] {
     Dictionary(
       target.services.compactMap { service in

@@ -4,14 +4,14 @@ import HelixSpec
 
 /// The cluster of an EKS target; without `restore`, only a control plane and an empty node group.
 extension TargetTemplate {
-  /// The start of the name of the node group that receives traffic and has the volumes.
+  /// The name prefix of the node group that receives traffic and has the volumes.
   static let fixedNodes = "agents"
 
-  /// The number of its nodes while the target is in use.
+  /// The number of fixed nodes while the target is in use.
   var fixedNodeCount: Int { max(target.agents, 1) }
 
   var eks: [StackTemplate.Resource] {
-    // Access entries let further operators in.
+    // This mode enables access entries, which grant access to additional operators.
     let access = target.isSite ? "\nAccessConfig: { AuthenticationMode: API_AND_CONFIG_MAP }" : ""
     let cluster = StackTemplate.Resource(
       "Cluster", "AWS::EKS::Cluster",
@@ -31,7 +31,7 @@ extension TargetTemplate {
     guard target.isSite else {
       return base + [nodeGroup("Nodes", subnets, maximum: fixedNodeCount)]
     }
-    // An EBS volume is in one zone, where its node must return after the group was empty.
+    // The group uses one subnet, because a new node must start in the zone of the existing EBS volumes.
     let fixed = nodeGroup(
       "Nodes", "[\(subnetList.first ?? "")]", maximum: fixedNodeCount, named(Self.fixedNodes))
     return base + [fixed] + ingress + storage + backupAccess + elasticNodes
@@ -120,7 +120,7 @@ extension TargetTemplate {
     ]
       + podRole(
         "Autoscaler", for: [ElasticGroup.autoscaler], in: "kube-system",
-        policies: [autoscalerPolicy(scope: scope)])
+        policies: [autoscalerPolicy(scope: scope, extraReads: ["eks:DescribeNodegroup"])])
   }
 
   /// Returns a role that the pods of some service accounts get through EKS Pod Identity.

@@ -13,15 +13,19 @@ struct TargetTemplate {
   func group(_ role: String) -> String { "\(name)-\(role)" }
 
   var template: StackTemplate {
-    let resources =
-      switch target.platform {
-      case .ec2: network + firewall + machines
-      case .eks: network + eks
-      case .ecs: network + firewall + ecs
-      }
-    return StackTemplate(
+    var stack = StackTemplate(
       name: name, description: "The failover target \(target.name.value) of the cluster \(cluster)",
-      resources: resources, addresses: target.platform == .ecs ? balancerAddresses : nil)
+      resources: network)
+    switch target.platform {
+    case .ec2:
+      stack.resources += firewall(ports: target.ports, operators: spec.allowedNetworks) + machines
+    case .eks: stack.resources += eks
+    case .ecs:
+      let ports = target.ports + target.services.compactMap(\.port)
+      stack.resources += firewall(ports: ports, operators: []) + ecs
+      stack.addresses = balancerAddresses
+    }
+    return stack
   }
 }
 
@@ -90,18 +94,18 @@ extension TargetTemplate {
       }
   }
 
-  private var firewall: [StackTemplate.Resource] {
+  /// Returns a security group that opens `ports` to the internet, and SSH and the API to the operators' networks.
+  private func firewall(ports: [Int], operators: [String]) -> [StackTemplate.Resource] {
     // AWS rejects duplicate rules.
-    let services = target.platform == .ecs ? target.services.compactMap(\.port) : []
-    let toEverybody = Set(target.ports + services).sorted().map {
+    let publicRules = Set(ports).sorted().map {
       rule("CidrIp: 0.0.0.0/0", port: $0)
     }
-    let toOperators = Set(spec.allowedNetworks).sorted().flatMap { network in
+    let operatorRules = Set(operators).sorted().flatMap { network in
       let source =
         network.contains(":") ? "CidrIpv6: \(quoted(network))" : "CidrIp: \(quoted(network))"
       return [22, 6443].map { rule(source, port: $0) }
     }
-    let rules = target.platform == .ec2 ? toEverybody + toOperators : toEverybody
+    let rules = publicRules + operatorRules
     return [
       .init(
         "Firewall", "AWS::EC2::SecurityGroup",
@@ -164,14 +168,16 @@ extension TargetTemplate {
   /// Returns the policy of cluster-autoscaler, whose changes `scope` limits to the elastic group.
   ///
   /// The actions are those in kubernetes/autoscaler cluster-autoscaler/cloudprovider/aws/README.md.
-  func autoscalerPolicy(scope: String) -> (name: String, document: String) {
+  func autoscalerPolicy(scope: String, extraReads: [String] = []) -> (
+    name: String, document: String
+  ) {
     let reads =
       [
         "autoscaling:DescribeAutoScalingGroups", "autoscaling:DescribeAutoScalingInstances",
         "autoscaling:DescribeLaunchConfigurations", "autoscaling:DescribeScalingActivities",
         "autoscaling:DescribeTags", "ec2:DescribeImages", "ec2:DescribeInstanceTypes",
         "ec2:DescribeLaunchTemplateVersions", "ec2:GetInstanceTypesFromInstanceRequirements",
-      ] + (target.platform == .eks ? ["eks:DescribeNodegroup"] : [])
+      ] + extraReads
     let changes = [
       "autoscaling:SetDesiredCapacity", "autoscaling:TerminateInstanceInAutoScalingGroup",
     ]

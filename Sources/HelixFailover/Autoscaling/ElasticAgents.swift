@@ -56,7 +56,7 @@ struct ElasticAgents: Resource {
       "token", "start cluster-autoscaler, and create a join token on \(server)", on: server,
       [
         kubernetes.apply(
-          group.autoscalerObjects(minor: cluster.version.value.minor),
+          group.autoscalerObjects(minor: cluster.version.value.minor, onServers: true),
           titled: "apply cluster-autoscaler"),
         ElasticGroup.tokenDeletion(kubernetes),
         .learn(

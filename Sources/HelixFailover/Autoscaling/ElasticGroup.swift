@@ -5,9 +5,9 @@ import HelixSpec
 
 /// A target's group of agents for stateless pods, which the upstream cluster-autoscaler sizes.
 struct ElasticGroup: Sendable {
-  /// The start of the node group's name, and the end of the Auto Scaling group's name.
+  /// The prefix of the node group's name, and the suffix of the Auto Scaling group's name.
   static let name = "elastic"
-  /// The key of its nodes' label and taint; the taint keeps volumes off machines that can be deleted at any time.
+  /// The key of the nodes' label and taint; the taint keeps volumes off machines that can be deleted at any time.
   static let key = "helix.infra/elastic"
   /// The name of the autoscaler's objects, which must differ from those for Linode pools in the same etcd.
   static let autoscaler = "cluster-autoscaler-aws"
@@ -30,12 +30,14 @@ struct ElasticGroup: Sendable {
   }
 
   /// Returns the autoscaler's objects for a Kubernetes minor version.
-  func autoscalerObjects(minor: Int) -> ManifestValue {
+  ///
+  /// EC2 needs `onServers`, because only the host network of a server has the credentials of its role.
+  func autoscalerObjects(minor: Int, onServers: Bool) -> ManifestValue {
     let spec = target.target
     var objects = AutoscalerObjects(
       name: Self.autoscaler, minor: minor, location: spec.name.location)
     objects.port = 8086
-    // EKS puts these tags on the fixed node group too, whose minimum is its maximum.
+    // EKS also tags the fixed node group, which cannot be resized because its minimum equals its maximum.
     let tags = Self.discoveryTags(of: target.template.name)
     objects.flags = [
       "--cloud-provider=aws", "--node-group-auto-discovery=asg:tag=\(tags.joined(separator: ","))",
@@ -45,9 +47,7 @@ struct ElasticGroup: Sendable {
     objects.containerFields = [
       ("env", [["name": "AWS_REGION", "value": .text(spec.region.value)]])
     ]
-    // On EC2, only the host network of a server has the credentials of its role. At EKS, the taint keeps the pod on a
-    // fixed node.
-    if spec.platform == .ec2 { objects.podFields = ControlPlanePods.placement }
+    if onServers { objects.podFields = ControlPlanePods.placement }
     let items = objects.all.map { ManifestValue.node(YAMLNode(.mapping($0.body), at: $0.location)) }
     return ["apiVersion": "v1", "kind": "List", "items": .list(items)]
   }
@@ -66,7 +66,7 @@ struct ElasticGroup: Sendable {
     guard objects.pausable.contains(where: { $0.kind == .deployment && $0.name == own }) else {
       return nil
     }
-    // The Deployment is last, so that it shows whether an interrupted run has left anything.
+    // The Deployment is deleted last, because the next run uses it to detect an incomplete removal.
     let types = "rolebinding,role,clusterrolebinding,clusterrole,serviceaccount,deployment"
     return PhaseChange(
       type: "autoscaler", title: "delete the autoscaler of the former site", host: objects.api.host,

@@ -3,7 +3,7 @@ import HelixPlan
 
 /// An ECS target as AWS reports it.
 struct ECSState: Sendable {
-  /// The tag with the command that uses the services and its run, such as `drill 1f3a`.
+  /// The tag that identifies the command and run that use the services, such as `drill 1f3a`.
   static let useTag = "helix-use"
   /// The tag with the time at which the last drill passed.
   static let drillTag = "helix-drill-passed"
@@ -12,7 +12,7 @@ struct ECSState: Sendable {
     "cannot run a drill while the services may be receiving traffic",
     reason: "a drill ends by scaling them to 0", remedy: "fail back first")
 
-  /// Nil if the cluster does not exist.
+  /// The cluster's ARN; nil if the cluster does not exist.
   var arn: String?
   var use: String?
   var lastDrill: Int?
@@ -61,7 +61,7 @@ extension FailoverTarget {
       severity: severity)
   }
 
-  /// A warning for each service whose port of the load balancer leads to an earlier service.
+  /// A warning for each service whose load balancer port is already used by another service.
   var sharedPorts: [Diagnostic] {
     target.services.compactMap { service in
       guard let port = service.publicPort ?? service.port, let first = template.listeners[port],

@@ -11,7 +11,7 @@ struct ServiceFailover: TargetFailover {
   private let target: FailoverTarget
   private let ui: any FailoverInterface
 
-  private var name: String { target.target.name.value }
+  private var name: SiteName { target.name }
 
   init(
     _ home: Site, _ target: FailoverTarget, _ choices: FailoverChoices, _ ui: any FailoverInterface
@@ -43,8 +43,8 @@ struct ServiceFailover: TargetFailover {
     guard plan.refusals.isEmpty else { throw Failure(.refused) }
   }
 
-  func move(to destination: String, isPlanned: Bool) async throws {
-    guard destination == ClusterRecord.home else {
+  func move(to destination: SiteName, isPlanned: Bool) async throws {
+    guard destination == .home else {
       return try await run(.failover, "Start the services of \(name)?")
     }
     let state = try await home.read(target.ecsState, of: target)
@@ -65,7 +65,7 @@ struct ServiceFailover: TargetFailover {
       throw Failure(.refused, ECSState.drillRefusal)
     }
     // A drill does not switch traffic, so nothing else would find a wrong DNS record.
-    let obstacles = try target.obstacles(home.inventory, await home.askAWS(target.stateRequests))
+    let obstacles = try target.dnsObstacles(await home.askAWS(target.stateRequests))
     guard obstacles.isEmpty else { throw Failure(.refused, obstacles) }
     try await run(.drill, "Start the services of \(name), and stop them after the drill?")
   }
@@ -77,7 +77,7 @@ struct ServiceFailover: TargetFailover {
     else { return nil }
     let active = try? FailoverTarget(record.place, in: home.inventory)
     let site = active.flatMap { target.hasDNSRecord(otherThanThatOf: $0) ? nil : $0 }
-    let name = site?.target.name.value ?? ClusterRecord.home
+    let name = site?.name ?? .home
     if record.place != name || record.stage != .serving || record.isRestorePending {
       ui.report([
         Diagnostic(
@@ -92,10 +92,11 @@ struct ServiceFailover: TargetFailover {
   private func run(
     _ command: FailoverNotice.ServiceCommand, _ question: String, to site: FailoverTarget? = nil
   ) async throws {
-    ui.show(.serviceOutline(target, command, site: site?.target.name.value ?? ClusterRecord.home))
+    ui.show(.serviceOutline(target, command, site: site?.name ?? .home))
     ui.report(target.sharedPorts)
     if !home.settings.autoApprove {
-      try await ui.awaitApproval(of: question, typing: name, otherwise: "use --auto-approve")
+      try await ui.awaitApproval(
+        of: question, typing: name.rawValue, otherwise: "use --auto-approve")
     }
     let services = try ECSServices(home, target, activeTarget: site, ui)
     try await services.runner.recordingResult { try await ServiceMove(services).run(command) }
@@ -111,7 +112,7 @@ private struct ECSServices: TargetServices {
   private let target: FailoverTarget
   private let activeTarget: FailoverTarget?
 
-  private var name: String { target.target.name.value }
+  private var name: SiteName { target.name }
   private var cluster: String { target.template.name }
   private var awsCLI: ScriptLibrary { .awsCLI(region: target.target.region.value) }
 
@@ -222,12 +223,12 @@ private struct ECSServices: TargetServices {
 
   func switchToCluster() async throws {
     guard let activeTarget else {
-      return try await switchTraffic(to: ClusterRecord.home, home.homeAddresses(of: target))
+      return try await switchTraffic(to: .home, home.homeAddresses(of: target))
     }
-    try await switchTraffic(to: activeTarget.target.name.value, home.addresses(of: activeTarget))
+    try await switchTraffic(to: activeTarget.name, home.platform(of: activeTarget.name).addresses())
   }
 
-  private func switchTraffic(to site: String, _ addresses: [String]) async throws {
+  private func switchTraffic(to site: SiteName, _ addresses: [String]) async throws {
     try await runner.apply(
       "switch traffic to \(site)", SwitchTraffic(target: target, addresses: addresses, site: site),
       at: home)

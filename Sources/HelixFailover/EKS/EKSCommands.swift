@@ -32,7 +32,7 @@ struct EKSCommands {
   /// The size of a node group.
   enum Size: CustomStringConvertible {
     case off
-    /// Its maximum, which also becomes its minimum, so that cluster-autoscaler removes no node.
+    /// The group's maximum, which also becomes its minimum, so that cluster-autoscaler removes no node.
     case full
     case atLeast(Int)
 
@@ -53,8 +53,8 @@ struct EKSCommands {
         ["cluster": cluster, "group": group, "size": size.description], using: [awsCLI]))
   }
 
-  /// Returns the instructions that start the fixed nodes, and wait for so many of them.
-  func startOfNodes(awaiting size: Int) -> [Instruction] {
+  /// Returns the instructions that start the fixed nodes, and wait until `size` nodes are ready.
+  func startNodes(awaiting size: Int) -> [Instruction] {
     let ready = Wait(
       "\(size) nodes of \(cluster) are ready",
       script: """
@@ -70,8 +70,8 @@ struct EKSCommands {
     ]
   }
 
-  /// The fixed nodes are first, because their autoscaler would grow the elastic group again.
-  var stopOfNodes: [Instruction] {
+  /// The instructions that stop all nodes; fixed nodes stop first, or their autoscaler would add elastic nodes.
+  var stopNodes: [Instruction] {
     [TargetTemplate.fixedNodes, ElasticGroup.name].flatMap {
       [scale($0, to: .off), instances(of: $0, "pending,running", are: 0)]
     }
@@ -89,7 +89,7 @@ struct EKSCommands {
           """, timeout: 1800, interval: 5))
   }
 
-  /// The add-ons in order: the EBS driver gets its role from the first.
+  /// The instructions that install the add-ons; the EBS driver needs the Pod Identity agent to get its role.
   var addons: [Instruction] {
     ["eks-pod-identity-agent", "aws-ebs-csi-driver"].flatMap { addon -> [Instruction] in
       // The CLI's waiter fails on DEGRADED, which is the status until the add-on's pods run on the new nodes.
@@ -105,7 +105,7 @@ struct EKSCommands {
     }
   }
 
-  /// An EBS class under the name of each class of the primary site, so that restored claims need no change.
+  /// The instructions that create EBS storage classes with the primary site's names, so that claims need no change.
   ///
   /// A class that exists is kept, because its provisioner and parameters are immutable.
   var storageClasses: [Instruction] {

@@ -6,159 +6,92 @@ import HelixPlan
 import HelixRun
 import HelixSpec
 
-/// The phases of a move or a drill at an EKS target, which all run on this machine.
-struct EKSSite {
+/// An EKS target, which gets some namespaces from a Velero backup instead of an etcd snapshot.
+struct EKSSite: SitePlatform {
   let target: FailoverTarget
   let home: Site
-  let runner: PhaseRunner
+  let hasEtcd = false
 
-  var name: String { target.target.name.value }
-  var veleroNamespace: String { target.target.restore?.veleroSchedule?.namespace ?? "" }
-  private var commands: EKSCommands { EKSCommands(target: target) }
+  var access: FailoverNotice.Access { .kubeconfig(target.kubeconfig) }
+  var readinessChecks: [() async throws -> Void] { [] }
+
+  /// Returns the primary site, because the phases run on this machine and contact no host.
+  func hosts() -> Site { home }
 
   func state() async throws -> EKSState { try await home.read(target.eksState, of: target) }
 
-  func objects() async throws -> ClusterObjects { try await home.objects(at: target) }
-
-  private func apply(_ title: String, reason: String, _ instructions: [Instruction]) async throws {
-    guard !instructions.isEmpty else { return }
-    try await runner.apply(
-      PhaseChange(
-        type: "eks", title: title, host: .aws, reason: reason, instructions: instructions), at: home
-    )
-  }
-
-  /// Updates the stack, and starts the fixed nodes with the add-ons that need them.
-  ///
-  /// - Throws: a `Failure` if a namespace to restore exists already, unless the site resumes with its own data.
-  func start(resuming: Bool) async throws {
-    // An update of a running node group would be deferred.
-    if try await state().nodes == 0 {
-      try await runner.apply("update the stack of \(name)", StartMachines(target: target), at: home)
-    }
-    // Nothing is billed before this machine has proved that it can reach the API.
-    let objects = try await objects()
-    let leftovers = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)
-    guard resuming || leftovers.isEmpty else {
-      throw Failure(.refused, leftoversRefusal(leftovers))
-    }
+  func cloudState() async throws -> (machines: TargetMachines, cluster: EKSState?) {
     let state = try await state()
-    // A running group keeps its size, because its stack is not updated to a changed `agents`.
-    let count = target.template.fixedNodeCount
-    let size = state.nodes == 0 ? count : max(1, min(count, state.fixedNodes))
-    // Velero starts with the nodes, and an overdue schedule would back up the empty cluster.
-    var instructions = resuming ? [] : WorkloadPause(objects: objects).backups
-    if state.use == nil { instructions.append(commands.setUse(.restoring, state)) }
-    try await apply(
-      "start the nodes of \(name)", reason: "nodes are needed to run the workloads",
-      instructions + commands.startOfNodes(awaiting: size) + commands.addons)
+    return (state.machines, state)
   }
 
-  /// Applies the target's manifests, and keeps their Velero from writing to its locations.
-  func install() async throws {
-    try await apply(
-      "apply the manifests of \(name)", reason: "they install Velero",
-      commands.storageClasses + commands.manifests(inventory: home.path))
-    let objects = try await objects()
-    let created = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)
-    guard created.isEmpty else { throw Failure(.refused, leftoversRefusal(created)) }
-    if let problem = objects.nodeAgentProblem(for: target.target) {
-      throw Failure(.refused, problem)
-    }
-    try await apply(
-      "pause the backups of \(name)", reason: "the namespaces are not restored yet",
-      WorkloadPause(objects: objects).backups)
+  func addresses() async throws -> [String] { try await state().addresses }
+
+  func awaitsRestore() async throws -> Bool { try await state().use != .restored }
+
+  /// Writes the target's kubeconfig, and lists its objects.
+  func objects() async throws -> ClusterObjects {
+    let writing = Fact<Bool>(
+      "aws-eks-kubeconfig", command: EKSCommands(target: target).kubeconfigScript,
+      parse: { (answer) throws(Diagnostic) in try AWSCommand.answers(answer, count: 1).isEmpty },
+      summary: { _ in "" })
+    _ = try await home.read(writing, of: target)
+    let fact = ClusterObjects.fact(through: target.api)
+    return try await fact.value(in: home.askAWS([fact.request]), of: .aws)
   }
 
-  private func leftoversRefusal(_ namespaces: [String]) -> Diagnostic {
-    Diagnostic(
-      "target \(name) already has the namespace \(namespaces.joined(separator: ", "))",
-      reason: "Velero skips existing objects and volumes, so the restore would keep their old data",
-      remedy:
-        "remove the namespace from the target's manifests; if it is left from an earlier restore,"
-        + " save what you need and delete it, using the kubeconfig \(target.kubeconfig)",
-      at: target.target.name.location)
+  func connect(to cluster: String, _ survey: SiteSurvey, _ ui: any FailoverInterface) async throws {
+    _ = try await objects()
+    ui.show(.connectedToEKS(cluster: cluster, site: target.name, kubeconfig: target.kubeconfig))
   }
 
-  /// Restores and verifies the namespaces; a drill passes the workloads that must not run.
-  func restore(_ backup: String, stopping actors: [PausableObject]?) async throws {
-    func restore(_ objects: ClusterObjects) -> NamespaceRestore? {
-      target.target.restore.flatMap {
-        NamespaceRestore(objects, $0, backup: backup, drillActors: actors)
-      }
-    }
-    guard var current = restore(try await objects()) else { throw target.missingRestore }
-    // The site has not served traffic, so an earlier attempt has nothing that the backup lacks.
-    if !current.canContinue, !current.objects.velero.restores.isEmpty {
-      try await deleteRestoredNamespaces(current.objects)
-      // The operator may have corrected the manifests.
-      try await install()
-      current = restore(try await objects()) ?? current
-    }
-    try await runner.apply(current.change(at: Int(Date().timeIntervalSince1970)), at: home)
-    if let failure = (restore(try await objects()) ?? current).failure { throw failure }
-    try await apply(
-      "mark \(name) as restored", reason: "the restore is verified",
-      [commands.setUse(.restored, state())])
+  // MARK: - Phases
+
+  private func phases(_ move: FailoverSites) -> EKSPhases {
+    EKSPhases(site: self, runner: move.runner)
   }
 
-  /// Deletes only the namespaces that helix-infra has restored, and waits for their EBS volumes.
-  private func deleteRestoredNamespaces(_ objects: ClusterObjects) async throws {
-    let namespaces = objects.velero.restores.flatMap(\.namespaces).uniqued()
-    guard !namespaces.isEmpty else { return }
-    let api = objects.api
-    let deleted = Wait(
-      "the restored namespaces and their volumes are deleted",
-      script: renderScript(
-        PackageResources.eks_namespaces_deleted_sh,
-        ["namespaces": namespaces.joined(separator: " ")],
-        using: [api.kubectl]), timeout: 1800, interval: 3)
-    // The EBS driver needs a node. The namespaces are deleted first, so that their pods do not start on it.
-    let deletion = api.run(
-      ["delete", "namespaces", "--ignore-not-found", "--wait=false"] + namespaces,
-      titled: "delete \(namespaces.joined(separator: ", "))")
-    // A repaired record must not take a cluster without its namespaces for a restored one.
-    var instructions = [commands.setUse(.restoring, try await state())]
-    instructions += WorkloadPause(objects: objects).backups + [deletion]
-    instructions += commands.startOfNodes(awaiting: 1) + [.wait(deleted)]
-    instructions += api.patching(objects.velero.expiryOfRestores, titled: "forget the restore")
-    try await apply(
-      "delete the restored namespaces at \(name)", reason: "the next restore must not find them",
-      instructions)
+  func prepare(in move: FailoverSites) async throws {
+    let record = await move.held.record
+    let hasOwnData = [record.place, record.restore?.source].contains(target.name)
+    try await phases(move).start(resuming: hasOwnData)
   }
 
-  func startAutoscaling(_ group: ElasticGroup) async throws {
-    let minor = target.target.version?.value.split(separator: ".").last.flatMap { Int($0) } ?? 0
-    try await apply(
-      "start the elastic group", reason: "aws.yaml sets autoscale",
-      [
-        target.api.apply(group.autoscalerObjects(minor: minor), titled: "apply cluster-autoscaler"),
-        commands.scale(ElasticGroup.name, to: .atLeast(group.minimum)),
-      ])
+  func install(in move: FailoverSites) async throws { try await phases(move).install() }
+
+  func stop(movedTo destination: SiteName, in move: FailoverSites) async throws {
+    try await phases(move).stop()
   }
 
-  /// Terminates all nodes; the objects and the EBS volumes remain.
-  func stop() async throws {
-    try await apply(
-      "stop the nodes of \(name)", reason: "cluster must not run at this site", commands.stopOfNodes
-    )
+  func restoreVolumes(from backup: String, in move: FailoverSites) async throws {
+    try await restoreNamespaces(backup, stopping: nil, in: move)
   }
 
-  /// Deletes what a failover or a drill has restored, and terminates the nodes.
-  func cleanUp() async throws {
-    let state = try await state()
-    guard state.use != nil else { return }
-    do {
-      try await deleteRestoredNamespaces(objects())
-    } catch {
-      // The tag stays, so that the next run deletes the namespaces.
-      try await stop()
-      throw error
-    }
-    try await stop()
-    try await apply(
-      "mark \(name) as unused", reason: "it has no restored namespaces",
-      [commands.setUse(nil, state)])
+  func startAutoscaling(_ group: ElasticGroup, in move: FailoverSites) async throws {
+    try await phases(move).startAutoscaling(group)
+  }
+
+  func terminateMachines(in move: FailoverSites) async throws { try await phases(move).cleanUp() }
+
+  func startDrill(_ snapshot: ClusterRecord.Snapshot, in move: FailoverSites) async throws {
+    // The scheduler of EKS cannot be disabled, so the workloads to stop are listed at the primary site in advance.
+    let production = try await home.objects()
+    try await phases(move).start(resuming: false)
+    try await install(in: move)
+    let namespace = target.target.restore?.veleroSchedule?.namespace ?? ""
+    if let problem = try await objects().veleroProblem(in: namespace, for: .drill) { throw problem }
+    let backup = try await move.selectBackup(at: target.name, recorded: move.choices.backup)
+    try await restoreNamespaces(
+      backup, stopping: target.workloadsWithSideEffects(among: production), in: move)
+  }
+
+  private func restoreNamespaces(
+    _ backup: String, stopping workloads: [PausableObject]?, in move: FailoverSites
+  ) async throws {
+    // Velero waits until every restored pod with a volume is scheduled (pkg/podvolume/restorer.go), including pods
+    // that need an elastic node.
+    try await move.startElasticGroup(at: target.name)
+    try await phases(move).restore(backup, stopping: workloads)
   }
 }
 
@@ -176,17 +109,4 @@ extension FailoverTarget {
   }
 
   var api: KubernetesAPI { KubernetesAPI(kubeconfig: URL(filePath: kubeconfig).absoluteURL.path) }
-}
-
-extension Site {
-  /// Writes the kubeconfig of an EKS target, and lists its objects.
-  func objects(at target: FailoverTarget) async throws -> ClusterObjects {
-    let writing = Fact<Bool>(
-      "aws-eks-kubeconfig", command: EKSCommands(target: target).kubeconfigScript,
-      parse: { (answer) throws(Diagnostic) in try AWSCommand.answers(answer, count: 1).isEmpty },
-      summary: { _ in "" })
-    _ = try await read(writing, of: target)
-    let fact = ClusterObjects.fact(through: target.api)
-    return try await fact.value(in: askAWS([fact.request]), of: .aws)
-  }
 }

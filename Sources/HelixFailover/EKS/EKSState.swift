@@ -11,12 +11,12 @@ struct EKSState: Sendable {
 
   static let useTag = "helix-use"
 
-  /// Nil if the cluster does not exist.
+  /// The cluster's ARN; nil if the cluster does not exist.
   var arn: String?
   var use: Use?
   /// The number of pending and running instances in all node groups.
   var nodes = 0
-  /// The number of those in the fixed group.
+  /// The number of pending and running instances in the fixed group.
   var fixedNodes = 0
   /// The public addresses of the running fixed nodes.
   var addresses: [String] = []
@@ -25,7 +25,7 @@ struct EKSState: Sendable {
     use == nil ? .gone : addresses.isEmpty ? .down : .running
   }
 
-  /// The same for the checks of the cluster record, to which a cluster in use counts as having machines.
+  /// The machines for the checks of the cluster record; a cluster in use counts as one stopped machine.
   var machines: TargetMachines { TargetMachines(stage: nil, all: [], stopped: use == nil ? 0 : 1) }
 
   static func fact(_ template: TargetTemplate) -> Fact<EKSState> {

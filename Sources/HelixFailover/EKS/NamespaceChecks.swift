@@ -3,43 +3,55 @@ import HelixSpec
 
 /// The checks that namespaces can move to or from an EKS target.
 extension ClusterObjects {
-  /// Returns an error if a move from this site to or from an EKS target would not take all of its namespaces along.
+  /// Returns an error if a move from this site to or from an EKS target could not restore all of its namespaces.
   func obstacleToNamespaces(of target: AWSSpec.Target, in backup: String?) -> Diagnostic? {
     guard let restore = target.restore, let schedule = restore.veleroSchedule,
       !restore.namespaces.isEmpty
     else { return nil }
-    let location = target.name.location
-    if api.isEKS,
-      let dropped = velero.restores.flatMap(\.namespaces).first(where: {
-        !restore.namespaces.contains($0)
-      })
-    {
-      return Diagnostic(
-        "namespace \(dropped) was restored at \(target.name.value), but aws.yaml no longer lists it",
-        reason: "the failback would delete it without restoring its volumes",
-        remedy: "add it to restore.namespaces until the failback is complete", at: location)
-    }
-    if let missing = restore.namespaces.first(where: { !namespaces.contains($0) }), !api.isEKS {
-      return Diagnostic(
-        "namespace \"\(missing)\" does not exist",
-        remedy: suggestion(for: missing, among: namespaces) ?? "remove it from restore.namespaces",
-        at: location)
-    }
-    if !api.isEKS, let obstacle = unmappedClasses(target, restore) { return obstacle }
-    guard let backup else { return nil }
-    let source = ObjectName(namespace: schedule.namespace, name: backup)
-    let unsaved = claims.keys.filter {
-      restore.includes($0) && velero.volumeBackup(of: $0, in: source) == nil
-    }
-    guard !unsaved.isEmpty else {
-      return api.isEKS ? nil : oversizedClaims(target, restore, source)
+    let source = backup.map { ObjectName(namespace: schedule.namespace, name: $0) }
+    let unsaved = source.flatMap { unsavedClaims(target, restore, $0) }
+    if api.isEKS { return droppedNamespace(target, restore) ?? unsaved }
+    return missingNamespace(target, restore) ?? unmappedClasses(target, restore) ?? unsaved
+      ?? source.flatMap { oversizedClaims(target, restore, $0) }
+  }
+
+  private func droppedNamespace(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore) -> Diagnostic?
+  {
+    let restored = velero.restores.flatMap(\.namespaces)
+    guard let dropped = restored.first(where: { !restore.namespaces.contains($0) }) else {
+      return nil
     }
     return Diagnostic(
-      "backup \(backup) has no files of \(unsaved.sorted().map(\.description).joined(separator: ", "))",
+      "namespace \(dropped) was restored at \(target.name.value), but aws.yaml no longer lists it",
+      reason: "the failback would delete it without restoring its volumes",
+      remedy: "add it to restore.namespaces until the failback is complete",
+      at: target.name.location)
+  }
+
+  private func missingNamespace(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore) -> Diagnostic?
+  {
+    guard let missing = restore.namespaces.first(where: { !namespaces.contains($0) }) else {
+      return nil
+    }
+    return Diagnostic(
+      "namespace \"\(missing)\" does not exist",
+      remedy: suggestion(for: missing, among: namespaces) ?? "remove it from restore.namespaces",
+      at: target.name.location)
+  }
+
+  private func unsavedClaims(
+    _ target: AWSSpec.Target, _ restore: AWSSpec.Restore, _ backup: ObjectName
+  ) -> Diagnostic? {
+    let unsaved = claims.keys.filter {
+      restore.includes($0) && velero.volumeBackup(of: $0, in: backup) == nil
+    }
+    guard !unsaved.isEmpty else { return nil }
+    return Diagnostic(
+      "backup \(backup.name) has no files of \(unsaved.sorted().map(\.description).joined(separator: ", "))",
       reason:
         "every claim in the namespaces is restored from its files, also that of a network volume",
       remedy: "fix the cause; see docs/guides/volumes.md; or list the claims under restore.exclude",
-      at: location)
+      at: target.name.location)
   }
 
   private func unmappedClasses(_ target: AWSSpec.Target, _ restore: AWSSpec.Restore) -> Diagnostic?
@@ -55,6 +67,8 @@ extension ClusterObjects {
       remedy: "add the class to storage-classes", at: target.name.location)
   }
 
+  /// Returns an error if the files of a claim would not fit into its EBS volume.
+  ///
   /// local-path ignores the size of a claim, and the EBS driver rounds it up to GiB.
   private func oversizedClaims(
     _ target: AWSSpec.Target, _ restore: AWSSpec.Restore, _ backup: ObjectName

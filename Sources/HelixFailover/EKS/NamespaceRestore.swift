@@ -10,18 +10,18 @@ struct NamespaceRestore: ModifierRules {
   private let schedule: ObjectName
   private let backup: ObjectName
   /// The workloads that a drill must not run; nil for a failover.
-  private let drillActors: [PausableObject]?
+  private let excludedWorkloads: [PausableObject]?
 
   init?(
     _ objects: ClusterObjects, _ settings: AWSSpec.Restore, backup: String,
-    drillActors: [PausableObject]?
+    excludedWorkloads: [PausableObject]?
   ) {
     guard let schedule = settings.veleroSchedule else { return nil }
     self.objects = objects
     self.settings = settings
     self.schedule = schedule
     self.backup = ObjectName(namespace: schedule.namespace, name: backup)
-    self.drillActors = drillActors
+    self.excludedWorkloads = excludedWorkloads
   }
 
   private var existing: VeleroObjects.Restore? {
@@ -35,12 +35,12 @@ struct NamespaceRestore: ModifierRules {
     existing.map { !VeleroObjects.finalPhases.contains($0.phase) || failure == nil } ?? false
   }
 
-  /// Returns the phase that creates the Restore, unless it exists, and waits for its end.
+  /// Returns the phase that creates the Restore, unless it exists, and waits for it to finish.
   func change(at time: Int) -> PhaseChange {
     let name =
       existing?.name
       ?? ObjectName(namespace: backup.namespace, name: "\(VeleroObjects.restorePrefix)\(time)")
-    let isDrill = drillActors != nil
+    let isDrill = excludedWorkloads != nil
     let manifest: ManifestValue = [
       "apiVersion": "velero.io/v1", "kind": "Restore",
       "metadata": ["name": .text(name.name), "namespace": .text(name.namespace)],
@@ -82,10 +82,10 @@ struct NamespaceRestore: ModifierRules {
     ]
   }
 
-  /// The rules that stop the pods of Jobs, which Velero restores without their Job, and those of the actors.
+  /// The rules that stop the workloads excluded from a drill, and Job pods, which Velero restores without their Job.
   private var drillRules: [ManifestValue] {
     let jobs = settings.namespaces.map { rule("pods", in: $0, labelled: "job-name", skipping) }
-    return jobs + (drillActors ?? []).flatMap(rules)
+    return jobs + (excludedWorkloads ?? []).flatMap(rules)
   }
 
   /// Returns the rules for a workload, and for the objects that Kubernetes has named after it.
@@ -130,7 +130,8 @@ struct NamespaceRestore: ModifierRules {
       return "the backup has no namespace \(missing)"
     }
     let empty = objects.claims.filter { claim, details in
-      guard settings.includes(claim), drillActors?.contains(where: { $0.mounts(claim) }) != true
+      guard settings.includes(claim),
+        excludedWorkloads?.contains(where: { $0.mounts(claim) }) != true
       else { return false }
       guard let saved = objects.velero.volumeBackup(of: claim, in: backup) else { return true }
       return saved.hasFiles && !existing.restoredClaims.contains(details.uid)
@@ -143,9 +144,9 @@ struct NamespaceRestore: ModifierRules {
 }
 
 extension FailoverTarget {
-  /// Returns the workloads in the restored namespaces that act outside the cluster.
-  func actors(among objects: ClusterObjects) -> [PausableObject] {
-    let images = QuietCopy.actors(keepingVelero: false)
+  /// Returns the workloads in the restored namespaces that have external side effects.
+  func workloadsWithSideEffects(among objects: ClusterObjects) -> [PausableObject] {
+    let images = DrillIsolation.sideEffectImages(keepingVelero: false)
     return objects.pausable.filter { object in
       target.restore?.namespaces.contains(object.name.namespace) == true
         && (target.quiet.contains { $0.value == "\(object.name)" }

@@ -4,30 +4,27 @@ import HelixModel
 
 /// The phase that moves autoscaling to the active site; the move does not depend on it.
 extension FailoverSites {
-  func moveAutoscaling(to site: String) async throws {
+  func moveAutoscaling(to site: SiteName) async throws {
     if hasEtcd(site) {
       try await removeFormerAutoscaler(at: site)
-      try await site == ClusterRecord.home ? resumePools() : deletePoolMachines(runningAt: site)
+      try await site == .home ? resumePools() : deletePoolMachines(runningAt: site)
     }
-    if site != ClusterRecord.home { try await startElasticGroup(at: site) }
+    if site != .home { try await startElasticGroup(at: site) }
   }
 
-  func startElasticGroup(at site: String) async throws {
+  func startElasticGroup(at site: SiteName) async throws {
     guard let group = ElasticGroup(try failoverTarget(site)) else { return }
     try await runner.attempt(
       "the elastic group of \(site) was not started",
       remedy: "fix the cause, then run the same command again"
     ) {
-      if let eks = try eksSite(site) { return try await eks.startAutoscaling(group) }
-      try await runner.apply(
-        "start the elastic group", StartElasticAgents(group: group), at: loadSite(site),
-        skipsUnreachableHosts: true)
+      try await home.platform(of: site).startAutoscaling(group, in: self)
     }
   }
 
-  /// The autoscaler of an EC2 target and the join token of its elastic group move with etcd.
-  private func removeFormerAutoscaler(at name: String) async throws {
-    guard try name == ClusterRecord.home || failoverTarget(name).target.autoscale == nil else {
+  /// Deletes a former EC2 target's autoscaler and join token, which were restored with etcd.
+  private func removeFormerAutoscaler(at name: SiteName) async throws {
+    guard try name == .home || failoverTarget(name).target.autoscale == nil else {
       return
     }
     try await runner.attempt(
@@ -41,7 +38,7 @@ extension FailoverSites {
     }
   }
 
-  private func deletePoolMachines(runningAt target: String) async throws {
+  private func deletePoolMachines(runningAt target: SiteName) async throws {
     guard home.inventory.linode != nil else { return }
     try await runner.attempt(
       "the instances of the Linode pools were not deleted, and are still billed",

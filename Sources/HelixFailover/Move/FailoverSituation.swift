@@ -21,7 +21,7 @@ package struct FailoverSituation {
   package var record: ClusterRecord { stored.record }
 
   /// Returns the sites that a move stops first, because the record does not allow them to run.
-  package func straySites(except destination: String) -> [String] {
+  package func straySites(except destination: SiteName) -> [SiteName] {
     survey.straySites(by: record).filter { $0 != destination }
   }
 }
@@ -40,16 +40,16 @@ extension Failover {
     case (nil, .failure(let problem)): throw Failure(.refused, problem)
     }
     let site = stored.record.place
-    if site != ClusterRecord.home { try survey.writeHostsFile(of: site, home) }
+    if site != .home { try survey.writeHostsFile(of: site, home) }
     return FailoverSituation(
       stored: stored, state: try survey.state(of: site),
       hasUnreachableServers: survey.report(of: site)?.unreachableServers.isEmpty == false,
       survey: survey, fallbackHasData: try hasData(stored.record.fallbackSite, survey),
       newest: try snapshots.newest(of: site),
-      others: try snapshots.newestOfEach([ClusterRecord.home] + file.targets))
+      others: try snapshots.newestOfEach([.home] + file.targets))
   }
 
-  private func hasData(_ site: String?, _ survey: SiteSurvey) throws -> Bool {
+  private func hasData(_ site: SiteName?, _ survey: SiteSurvey) throws -> Bool {
     guard let site else { return false }
     // An interrupted run may have started a target's machines again.
     if let report = survey.report(of: site) { return report.siteState != .gone }
@@ -61,7 +61,7 @@ extension Failover {
     guard let site = choices.activeSite else { return nil }
     let request = RecordRepair.Request(
       cluster: cluster, site: site, target: name,
-      snapshots: try snapshots.newestOfEach([ClusterRecord.home] + file.targets),
+      snapshots: try snapshots.newestOfEach([.home] + file.targets),
       kept: try snapshots.kept().max { $0.saved < $1.saved })
     return try RecordRepair(request, survey)
   }
@@ -70,16 +70,16 @@ extension Failover {
   ///
   /// - Throws: a `Failure` or `Diagnostic` if the move is impossible or unnecessary.
   func origin(
-    for destination: String, _ situation: FailoverSituation, isPlanned: Bool
+    for destination: SiteName, _ situation: FailoverSituation, isPlanned: Bool
   ) throws -> ClusterRecord.Origin {
     let record = situation.record
-    let isHome = record.place == ClusterRecord.home
-    if destination == ClusterRecord.home {
+    let isHome = record.place == .home
+    if destination == .home {
       guard !isHome || record.destination != nil || record.stage == .moving else {
-        throw Failure(.refused, notThereRefusal)
+        throw Failure(.refused, alreadyHomeRefusal)
       }
       let away = isHome ? record.target ?? record.destination ?? name : record.place
-      guard name == away else { throw Failure(.refused, elsewhereRefusal(away)) }
+      guard name == away else { throw Failure(.refused, wrongTargetRefusal(away)) }
     } else if isHome, !record.isRestorePending {
       if situation.state == .running, !isPlanned { throw Failure(.refused, healthyRefusal(record)) }
       // A planned move that has already stopped the cluster resumes with the same command line.
@@ -90,13 +90,13 @@ extension Failover {
     if let origin = try originAfterEKS(for: destination, situation) { return origin }
     if let name = choices.snapshot {
       guard name == record.snapshot?.name, let chosen = record.snapshot else {
-        return .snapshot(try snapshots.named(name, of: [ClusterRecord.home] + file.targets))
+        return .snapshot(try snapshots.named(name, of: [.home] + file.targets))
       }
       // An earlier run may have restored the snapshot there already.
       return destination == record.place && situation.state != .gone ? .ownData : .snapshot(chosen)
     }
     // Unreachable machines may be the stopped site with its data, or new ones.
-    if destination == record.fallbackSite, destination != ClusterRecord.home,
+    if destination == record.fallbackSite, destination != .home,
       let failures = situation.survey.report(of: destination)?.unreachableServers, !failures.isEmpty
     {
       throw Failure(.refused, failures)
@@ -127,12 +127,12 @@ extension Failover {
   ///
   /// - Throws: a `Failure` for a move between an EKS target and another target.
   private func originAfterEKS(
-    for destination: String, _ situation: FailoverSituation
+    for destination: SiteName, _ situation: FailoverSituation
   ) throws -> ClusterRecord.Origin? {
-    let (record, inventory) = (situation.record, home.inventory)
+    let record = situation.record
     let away = [record.place, record.restore?.source, destination].compactMap(\.self).uniqued()
-      .filter { $0 != ClusterRecord.home }
-    if away.count > 1, away.contains(where: inventory.isEKS) {
+      .filter { $0 != .home }
+    if away.count > 1, !away.allSatisfy({ home.platform(of: $0).hasEtcd }) {
       throw Failure(
         .refused,
         Diagnostic(
@@ -140,7 +140,7 @@ extension Failover {
           reason: "an eks target has only some namespaces, and no etcd snapshot",
           remedy: "fail back first: helix-infra failover back \(away[0])"))
     }
-    guard inventory.isEKS(record.place), destination == ClusterRecord.home, !record.isRestorePending
+    guard !home.platform(of: record.place).hasEtcd, destination == .home, !record.isRestorePending
     else { return nil }
     let state = choices.backup == nil ? situation.state : .down
     if state != .running, choices.backup == nil, record.stage == .serving {
@@ -155,12 +155,12 @@ extension Failover {
     }
     if let name = choices.snapshot {
       return .volumes(
-        isFinal: state == .running, try snapshots.named(name, of: [ClusterRecord.home]))
+        isFinal: state == .running, try snapshots.named(name, of: [.home]))
     }
     guard
       let origin = record.originAfterEKS(
         state, homeHasData: situation.survey.home.siteState != .gone)
-    else { throw noSnapshot(ClusterRecord.home) }
+    else { throw noSnapshot(.home) }
     return origin
   }
 
@@ -171,7 +171,7 @@ extension Failover {
       remedy: "to save a final snapshot and move the cluster anyway, add --planned; "
         + (record.destination == nil
           ? "to test a failover, run: helix-infra failover drill \(name)"
-          : "to abort the failover in progress, run: \(record.endCommand)"))
+          : "to abort the failover in progress, run: \(record.abortCommand)"))
   }
 
   private var cannotBePlanned: Diagnostic {
@@ -184,14 +184,14 @@ extension Failover {
     )
   }
 
-  private var notThereRefusal: Diagnostic {
+  private var alreadyHomeRefusal: Diagnostic {
     Diagnostic(
       "cluster \(cluster) is already at the primary site",
       reason: "no failover is in progress, so there is nothing to fail back",
       remedy: "check the active site: helix-infra failover status")
   }
 
-  private func elsewhereRefusal(_ site: String) -> Diagnostic {
+  private func wrongTargetRefusal(_ site: SiteName) -> Diagnostic {
     Diagnostic(
       "cannot fail back cluster \(cluster) from \(name)",
       reason: "the cluster is at site \(site), or is being moved there",
@@ -199,7 +199,7 @@ extension Failover {
   }
 
   private func unreachableRefusal(
-    _ site: String, _ situation: FailoverSituation, _ newest: ClusterRecord.Snapshot
+    _ site: SiteName, _ situation: FailoverSituation, _ newest: ClusterRecord.Snapshot
   ) -> Diagnostic {
     let remedy =
       situation.hasUnreachableServers
@@ -232,7 +232,7 @@ extension Failover {
         ?? "fail back first: helix-infra failover back \(record.place)")
   }
 
-  func noSnapshot(_ site: String) -> Diagnostic {
+  func noSnapshot(_ site: SiteName) -> Diagnostic {
     let token = snapshots.cluster.k3s.token.value.rawValue
     return Diagnostic(
       "site \(site) has no snapshot in bucket \(snapshots.bucket.name) that the token"
@@ -241,6 +241,6 @@ extension Failover {
         "a snapshot can only be restored with the token that the cluster had when it was saved",
       remedy: "check that the secret contains the cluster's token; if it does, save a snapshot:"
         + " helix-infra etcd save"
-        + (site == ClusterRecord.home ? "" : " -i \(shellQuoted(home.hostsFile(of: site).path))"))
+        + (site == .home ? "" : " -i \(shellQuoted(home.hostsFile(of: site).path))"))
   }
 }

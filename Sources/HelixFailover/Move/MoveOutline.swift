@@ -2,22 +2,22 @@ import HelixApp
 import HelixModel
 import HelixSpec
 
-/// What a move will do, as the operator approves it.
+/// The description of a move that the operator approves.
 package struct MoveOutline {
-  /// What happens to the data of node-bound volumes.
+  /// The handling of the data in node-bound volumes.
   package enum Volumes {
     /// The destination has its own data.
     case kept
-    /// The target has no restore.
+    /// The data is left behind, because the target has no `restore` setting.
     case left
-    /// They are restored from a backup that the move takes.
+    /// The volumes are restored from a backup that the move takes.
     case finalBackup
-    /// They are restored from an existing backup; nil for the newest.
+    /// The volumes are restored from an existing backup; nil for the newest.
     case backup(String?)
   }
 
   package let target: FailoverTarget
-  package let destination: String
+  package let destination: SiteName
   package let situation: FailoverSituation
   package let origin: ClusterRecord.Origin
   package let volumes: Volumes
@@ -26,7 +26,7 @@ package struct MoveOutline {
   /// The names of the Linode pools.
   package let pools: [String]
   /// The stopped or active targets whose DNS record the move points at the primary site.
-  package let formerRecords: [String]
+  package let formerRecords: [SiteName]
 
   /// The existing backup that the outline names.
   var backup: String? {
@@ -43,14 +43,14 @@ extension Failover {
   ///
   /// - Throws: a `Failure` or `Diagnostic` if the move is impossible or unnecessary.
   func outline(
-    to destination: String, _ situation: FailoverSituation, isPlanned: Bool
+    to destination: SiteName, _ situation: FailoverSituation, isPlanned: Bool
   ) async throws -> MoveOutline {
     let origin = try origin(for: destination, situation, isPlanned: isPlanned)
     switch origin {
     case .snapshot(let snapshot), .volumes(_, let snapshot?): try snapshots.requireUsable(snapshot)
     case .neverLeft, .ownData, .lastSnapshot, .volumes: break
     }
-    if destination != ClusterRecord.home, origin != .ownData { try requireManifests() }
+    if destination != .home, origin != .ownData { try requireManifests() }
     let volumes = try volumes(at: destination, situation.record, origin)
     let others = try situation.survey.evidence.targetsWithMachines
       .filter { $0 != destination && $0 != situation.record.drill }
@@ -62,7 +62,7 @@ extension Failover {
   }
 
   private func volumes(
-    at destination: String, _ record: ClusterRecord, _ origin: ClusterRecord.Origin
+    at destination: SiteName, _ record: ClusterRecord, _ origin: ClusterRecord.Origin
   ) throws -> MoveOutline.Volumes {
     let continuesRestore = record.restore.map { $0.source != destination } ?? false
     let volumes: MoveOutline.Volumes =
@@ -102,7 +102,7 @@ extension Failover {
   ) async throws -> VolumeCoverage? {
     if case .kept = volumes { return nil }
     let record = situation.record
-    // A site that cannot list them is no reason to refuse a failover. The destination checks the backup again.
+    // A failure to list the volumes does not block a failover, because the destination checks the backup again.
     guard !record.isRestorePending,
       let objects = try? await situation.survey.objects(at: record.place, home)
     else { return nil }

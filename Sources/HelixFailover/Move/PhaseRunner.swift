@@ -23,7 +23,7 @@ final class PhaseRunner {
     record = try RunRecord(hasPhases: true)
   }
 
-  /// Forgets the phases so far.
+  /// Discards the recorded durations, and restarts the timer.
   func restartTiming() { (completed, started) = ([], .now) }
 
   /// The completed phases and their durations, which add up to the time since the start.

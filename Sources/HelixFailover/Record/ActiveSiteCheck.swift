@@ -12,7 +12,7 @@ extension ClusterRecordFile {
   ///   - seen: The highest generation that its servers have seen.
   /// - Returns: The warnings for the plan.
   /// - Throws: a `Failure` when the record names another site, or cannot be trusted.
-  func checkActiveSite(_ site: String, seen: Int?) async throws -> [Diagnostic] {
+  func checkActiveSite(_ site: SiteName, seen: Int?) async throws -> [Diagnostic] {
     let evidence: RecordEvidence
     let content: Content
     do {
@@ -28,7 +28,7 @@ extension ClusterRecordFile {
     case .record(let found): stored = found.record
     case .undecodable(let reason, _):
       throw Failure(.refused, diagnostic(.undecodable(reason: reason)))
-    case .newerFormat(let format): throw Failure(.refused, newer(format))
+    case .newerFormat(let format): throw Failure(.refused, unsupportedFormat(format))
     }
     var initial = ClusterRecord(cluster: cluster)
     initial.place = site
@@ -41,14 +41,14 @@ extension ClusterRecordFile {
 
 extension Inventory {
   /// The site that the inventory's hosts belong to.
-  var site: String { target ?? ClusterRecord.home }
+  var site: SiteName { target.map { SiteName($0) } ?? .home }
 }
 
 extension ClusterRecord {
   /// Returns the error for a site that runs k3s although the record names another one.
-  func stray(_ site: String) -> Diagnostic {
+  func stray(_ site: SiteName) -> Diagnostic {
     let command =
-      place == Self.home
+      place == .home
       ? "helix-infra failover back \(site)" : "helix-infra failover apply \(place)"
     return Diagnostic(
       "k3s is running at site \(site), but the active site of cluster \(cluster) is \(place)",
@@ -60,18 +60,18 @@ extension ClusterRecord {
   /// Returns the warnings for an apply at a site.
   ///
   /// - Throws: a `Failure` when the site is not active, or another run is moving the cluster.
-  fileprivate func warnings(at here: String, of cluster: String) throws -> [Diagnostic] {
+  fileprivate func warnings(at here: SiteName, of cluster: String) throws -> [Diagnostic] {
     guard place == here, stage == .serving else {
-      let way =
+      let state =
         stage == .moving ? "is being moved from site \(place)" : "is active at site \(place)"
       throw Failure(
         .refused,
         Diagnostic(
-          "cluster \(cluster) \(way), so it must not run"
-            + " \(here == Self.home ? "on these hosts" : "at site \(here)")",
+          "cluster \(cluster) \(state), so it must not run"
+            + " \(here == .home ? "on these hosts" : "at site \(here)")",
           reason: "starting k3s here would run a second copy of the cluster with stale data",
           remedy: nextCommand.map { "resume the move: \($0)" }
-            ?? (place == Self.home
+            ?? (place == .home
               ? "omit --inventory to use the primary site"
               : "to manage an ec2 target, add -i inventory/hosts-\(place).yaml; or fail"
                 + " back: helix-infra failover back \(place)")))
@@ -82,14 +82,14 @@ extension ClusterRecord {
         Diagnostic(
           "the volumes of cluster \(cluster) have not been restored at site \(place)",
           reason: "an apply could start the paused workloads with empty volumes",
-          remedy: "resume the move: \(nextCommand ?? endCommand)"))
+          remedy: "resume the move: \(nextCommand ?? abortCommand)"))
     }
     guard let destination, destination != here else { return [] }
     guard let run, !run.isGone else {
       return [
         Diagnostic(
           "the move to site \(destination) did not finish",
-          remedy: "to resume it, run: \(nextCommand ?? ""); to abort it, run: \(endCommand)",
+          remedy: "to resume it, run: \(nextCommand ?? ""); to abort it, run: \(abortCommand)",
           severity: .warning)
       ]
     }

@@ -2,8 +2,6 @@ package import HelixPlan
 
 /// The object in S3, next to the snapshots, that names the only site that may serve.
 package struct ClusterRecord: Hashable, Sendable, Codable {
-  /// The name of the primary site.
-  package static let home = "home"
   /// The newest format version, which increases when older readers would misread the record.
   package static let currentVersion = 2
 
@@ -20,7 +18,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     package var folder: String
     /// The creation time, in seconds since 1970.
     package var saved: Int
-    /// The site that saved the snapshot.
+    /// The name of the site that saved the snapshot, or a description if that site is unknown.
     package var from: String
 
     package init(name: String, folder: String, saved: Int, from: String) {
@@ -36,7 +34,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     /// The selected backup; nil until the destination has listed the backups.
     package var backup: String?
     /// The site whose volumes have the data; nil if only the backup has it.
-    package var source: String?
+    package var source: SiteName?
   }
 
   /// The format version: 2 only during a restore of volumes, which older versions of helix-infra would skip.
@@ -44,26 +42,26 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var cluster: String
   /// The generation, which increases with every change.
   package var number = 0
-  /// The active site; the name is a stored key.
-  package var place = Self.home
+  /// The active site; `place` is its key in the stored record.
+  package var place = SiteName.home
   package var stage = Stage.serving
   /// The destination of the move in progress; nil if there is none.
-  package var destination: String?
+  package var destination: SiteName?
   /// The failover target that the current move leads to or from.
-  package var target: String?
+  package var target: SiteName?
   /// Whether the move started from a healthy primary site.
   package var isPlanned: Bool?
   /// The previous active site, until the cluster has started at the new one.
-  package var former: String?
+  package var former: SiteName?
   /// The snapshot that was last selected for a restore.
   package var snapshot: Snapshot?
   package var restore: Restore? {
     didSet { version = restore == nil ? 1 : Self.currentVersion }
   }
   /// The target whose machines run a copy of the cluster.
-  package var drill: String?
+  package var drill: SiteName?
   /// The start time of each target's last successful drill, in seconds since 1970.
-  package var passedDrills: [String: Int]?
+  package var passedDrills: [SiteName: Int]?
   /// The run that holds the record, which alone may change it or the sites.
   package var run: RunIdentity?
 
@@ -73,23 +71,23 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   package var isRestorePending: Bool { restore.map { $0.source != place } ?? false }
 
   /// The inactive site that can resume with its own data, if it still has that data.
-  package var fallbackSite: String? { isRestorePending ? restore?.source : former }
+  package var fallbackSite: SiteName? { isRestorePending ? restore?.source : former }
 
   /// Whether a drill is allowed, which requires that no failover target has the cluster's data.
-  package var allowsDrill: Bool { stage == .serving && destination == nil && place == Self.home }
+  package var allowsDrill: Bool { stage == .serving && destination == nil && place == .home }
 
   /// The command that resumes the move in progress; nil if there is none.
   package var nextCommand: String? {
     destination.map { destination in
-      let isHome = destination == Self.home
+      let isHome = destination == .home
       return "helix-infra failover \(isHome ? "back" : "apply") \(target ?? destination)"
         + (isPlanned == true ? " --planned" : "")
     }
   }
 
   /// The command that aborts a move and keeps the cluster at the active site.
-  package var endCommand: String {
-    place == Self.home
+  package var abortCommand: String {
+    place == .home
       ? "helix-infra failover back \(target ?? destination ?? "")"
       : "helix-infra failover apply \(place)"
   }
@@ -128,7 +126,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
   /// `newest` is the newest snapshot that the active site has saved, and `fallbackHasData` is whether `fallbackSite`
   /// still has its data.
   package func origin(
-    for destination: String, _ state: SiteState, newest: Snapshot?, fallbackHasData: Bool
+    for destination: SiteName, _ state: SiteState, newest: Snapshot?, fallbackHasData: Bool
   ) -> Origin? {
     let canFallBack = destination == fallbackSite && fallbackHasData
     if isRestorePending {
@@ -137,8 +135,8 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
       return (snapshot ?? newest).map(Origin.snapshot)
     }
     if destination == place, state != .gone {
-      let isMeantElsewhere = self.destination.map { $0 != place } ?? false
-      return isMeantElsewhere && stage == .serving && state == .running ? .neverLeft : .ownData
+      let isMovingAway = self.destination.map { $0 != place } ?? false
+      return isMovingAway && stage == .serving && state == .running ? .neverLeft : .ownData
     }
     if state == .running { return .lastSnapshot }
     // A site that has saved a snapshot since the restore has served traffic.

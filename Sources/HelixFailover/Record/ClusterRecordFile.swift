@@ -13,8 +13,8 @@ struct ClusterRecordFile: ClusterRecordStore {
   let secrets: any SecretStore
   let cluster: String
   /// The failover targets that can be the active site.
-  let targets: [String]
-  /// False for a store that rejects every conditional write.
+  let targets: [SiteName]
+  /// Whether writes are conditional; false for a store that rejects conditional writes.
   var sendsConditions = true
 
   /// The content of the object at the record's key.
@@ -79,13 +79,13 @@ struct ClusterRecordFile: ClusterRecordStore {
     case .missing: nil
     case .record(let stored): stored
     case .undecodable(let reason, _): throw diagnostic(.undecodable(reason: reason))
-    case .newerFormat(let format): throw newer(format)
+    case .newerFormat(let format): throw unsupportedFormat(format)
     }
   }
 
   func currentVersion() async throws -> String? {
     let content = try await fetch()
-    if case .newerFormat(let format) = content { throw newer(format) }
+    if case .newerFormat(let format) = content { throw unsupportedFormat(format) }
     return content.version
   }
 
@@ -186,7 +186,7 @@ struct ClusterRecordFile: ClusterRecordStore {
         + commands.joined(separator: "; "))
   }
 
-  func newer(_ version: Int) -> Diagnostic {
+  func unsupportedFormat(_ version: Int) -> Diagnostic {
     Diagnostic(
       "the cluster record of \(cluster) has unsupported format version \(version)",
       reason: "this helix-infra supports format version \(ClusterRecord.currentVersion)",
@@ -197,7 +197,7 @@ struct ClusterRecordFile: ClusterRecordStore {
 extension ClusterRecordFile {
   /// Returns nil if the inventory is not configured for failovers with a cluster record.
   init?(_ inventory: Inventory, _ secrets: any SecretStore) throws(Diagnostics) {
-    let targets = inventory.siteTargets.map(\.name.value)
+    let targets = inventory.siteTargets.map(\.site)
     guard let aws = inventory.aws, aws.version >= 2, let spec = inventory.cluster, !targets.isEmpty,
       let bucket = try SnapshotBucket(spec, inventory)
     else { return nil }

@@ -1,21 +1,21 @@
 extension ClusterRecord {
   /// Derives the first record from the state that older versions left in the targets' tags and at the primary site; nil
   /// if those contradict each other.
-  init?(cluster: String, _ targets: [String: TargetMachines], homeServes: Bool, folder: String) {
+  init?(cluster: String, _ targets: [SiteName: TargetMachines], homeServes: Bool, folder: String) {
     self.init(cluster: cluster)
-    var found: Set<String> = homeServes ? [Self.home] : []
+    var found: Set<SiteName> = homeServes ? [.home] : []
     for (target, machines) in targets.sorted(by: { $0.key < $1.key }) {
       switch machines.stage {
       case .moving(let name):
         // The move resumes from this snapshot only if the primary site is not serving.
         guard !homeServes else { continue }
-        let former = name.hasPrefix("back-") ? target : Self.home
+        let former = name.hasPrefix("back-") ? target : .home
         found.insert(former)
         stage = .moving
-        destination = former == target ? Self.home : target
+        destination = former == target ? .home : target
         self.target = target
         snapshot = Snapshot(
-          name: name, folder: folder, saved: snapshotTime(in: name) ?? 0, from: former)
+          name: name, folder: folder, saved: snapshotTime(in: name) ?? 0, from: former.rawValue)
       case .drill: drill = target
       case .starting:
         destination = target
@@ -26,6 +26,6 @@ extension ClusterRecord {
       }
     }
     guard found.count <= 1 else { return nil }
-    place = found.first ?? Self.home
+    place = found.first ?? .home
   }
 }

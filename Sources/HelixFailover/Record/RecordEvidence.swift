@@ -3,9 +3,9 @@ package struct RecordEvidence: Hashable, Sendable {
   /// The highest generation that the bucket or a server has seen; nil if neither has seen a record.
   package let generation: Int?
   /// The failover targets that have running or stopped machines.
-  package let targetsWithMachines: [String]
+  package let targetsWithMachines: [SiteName]
 
-  package init(generations: [Int?], targetsWithMachines: [String] = []) {
+  package init(generations: [Int?], targetsWithMachines: [SiteName] = []) {
     generation = generations.compactMap(\.self).max()
     self.targetsWithMachines = targetsWithMachines
   }
@@ -30,7 +30,7 @@ package struct RecordEvidence: Hashable, Sendable {
   }
 
   /// Returns the targets that should have no machines, because a completed move deletes those of all other targets.
-  private func unexplainedTargets(by record: ClusterRecord) -> [String] {
+  private func unexplainedTargets(by record: ClusterRecord) -> [SiteName] {
     guard record.destination == nil else { return [] }
     return targetsWithMachines.filter { $0 != record.place && $0 != record.drill }
   }
@@ -40,14 +40,14 @@ package struct RecordEvidence: Hashable, Sendable {
   /// If that site is not running, or another target has machines, the record describes an unfinished move
   /// to the site. `failover apply` or `failover back` completes it, with an approval of its own.
   package func repairedRecord(
-    of cluster: String, site: String, state: ClusterRecord.SiteState, target: String
+    of cluster: String, site: SiteName, state: ClusterRecord.SiteState, target: SiteName
   ) -> ClusterRecord {
     var record = ClusterRecord(cluster: cluster)
     record.number = generation ?? 0
     record.place = site
     if state == .down || targetsWithMachines.contains(where: { $0 != site }) {
       record.destination = site
-      record.target = site == ClusterRecord.home ? target : site
+      record.target = site == .home ? target : site
     }
     return record
   }
@@ -60,5 +60,5 @@ package enum RecordFault: Error, Hashable, Sendable {
   case undecodable(reason: String)
   case outdated(generation: Int, seen: Int)
   /// These targets have machines, and the record names neither a move nor a drill.
-  case unexplainedMachines([String])
+  case unexplainedMachines([SiteName])
 }

@@ -7,7 +7,7 @@ package struct RecordRepair {
   /// The new record, with the ETag of the one that it replaces.
   package let replacement: StoredRecord
   /// The other sites where k3s is running.
-  package let sitesToStop: [String]
+  package let sitesToStop: [SiteName]
   /// The reason why the repair needs interactive approval.
   let confirmationReason: Diagnostic?
 
@@ -15,9 +15,9 @@ package struct RecordRepair {
   struct Request {
     var cluster: String
     /// The value of `--place`.
-    var site: String
+    var site: SiteName
     /// The target that the command names.
-    var target: String
+    var target: SiteName
     /// The newest snapshot of each site.
     var snapshots: [ClusterRecord.Snapshot] = []
     /// The newest snapshot that a move has chosen.
@@ -61,13 +61,15 @@ package struct RecordRepair {
           + " that site is \(site), approve the repair in a terminal", severity: .warning)
   }
 
+  /// Returns the reason why a site without data cannot be the active site; nil if it can.
+  ///
   /// A target without machines can have been active last only if it saved the newest snapshot.
   private static func reasonAgainstEmptySite(_ request: Request, running: String) -> String? {
     guard running.isEmpty else {
       return "the repair would stop the cluster that is running at site \(running)"
     }
     let newest = request.snapshots.max { $0.saved < $1.saved }
-    guard request.site != ClusterRecord.home, newest?.from != request.site else { return nil }
+    guard request.site != .home, newest?.from != request.site.rawValue else { return nil }
     return newest.map { "the newest snapshot was saved at site \($0.from)" }
       ?? "the site has never saved a snapshot"
   }

@@ -6,7 +6,7 @@ import HelixSpec
 /// Stops k3s on a host because another site is active, or lets it start if `movedTo` is nil.
 struct K3sStop: Resource {
   let host: HostName
-  let movedTo: String?
+  let movedTo: SiteName?
 
   var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-place") }
   var requiredFacts: [FactQuery] { [FactQuery(K3sHostState.fact, on: host)] }
@@ -14,7 +14,7 @@ struct K3sStop: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let state = try facts.read(K3sHostState.fact, on: host)
     let runs = state.units.values.contains { $0.isActive || $0.isStarting || $0.isEnabled }
-    guard state.movedTo != movedTo || movedTo != nil && runs else {
+    guard state.movedTo != movedTo?.rawValue || movedTo != nil && runs else {
       return .unchanged(reason: movedTo == nil ? "k3s is allowed to start" : "k3s is not running")
     }
     let title = movedTo == nil ? "allow k3s to start on \(host)" : "stop k3s on \(host)"
@@ -22,7 +22,8 @@ struct K3sStop: Resource {
       ResourceChange(
         .update,
         fields: [
-          FieldChange("cluster", before: state.movedTo ?? "here", after: movedTo ?? "here")
+          FieldChange(
+            "cluster", before: state.movedTo ?? "here", after: movedTo?.rawValue ?? "here")
         ],
         reason: movedTo.map { "cluster belongs at site \($0)" } ?? "this site is the active site",
         disruption: movedTo == nil ? nil : "stops k3s and all pods on \(host)",
@@ -47,10 +48,11 @@ struct K3sStop: Resource {
         at: .host(host, address: nil)))
   }
 
-  func stop(activeSite: String) -> Instruction {
+  func stop(activeSite: SiteName) -> Instruction {
     .run(
       titled: "stop k3s and all containers",
-      renderScript(PackageResources.fence_host_sh, ["active_site": activeSite], using: [.killK3s]))
+      renderScript(
+        PackageResources.fence_host_sh, ["active_site": activeSite.rawValue], using: [.killK3s]))
   }
 }
 

@@ -117,22 +117,14 @@ struct Site {
   }
 
   /// Returns the hosts file of a failover target, which is next to this inventory.
-  func hostsFile(of target: String) -> TargetHostsFile {
+  func hostsFile(of target: SiteName) -> TargetHostsFile {
     TargetHostsFile(target, beside: inventory)
   }
 
   /// Returns a target's site with these machines, without writing its hosts file.
-  func site(of target: String, with machines: [TargetMachine]) throws -> Site {
+  func site(of target: SiteName, with machines: [TargetMachine]) throws -> Site {
     let file = hostsFile(of: target)
     return try Site(file.path, settings, text: file.text(machines, for: .failover))
-  }
-
-  func machines(of target: String) async throws -> TargetMachines {
-    let target = try FailoverTarget(target, in: inventory)
-    guard target.target.platform == .ec2 else {
-      return try await read(target.eksState, of: target).machines
-    }
-    return try await read(target.machinesFact, of: target)
   }
 
   /// Reads a fact about a target, after checking the account.
@@ -144,10 +136,6 @@ struct Site {
 extension Inventory {
   /// The targets that can be the active site.
   var siteTargets: [AWSSpec.Target] { (aws?.targets ?? []).filter(\.isSite) }
-
-  func isEKS(_ site: String) -> Bool {
-    aws?.targets.contains { $0.name.value == site && $0.platform == .eks } ?? false
-  }
 }
 
 extension StatusReport {

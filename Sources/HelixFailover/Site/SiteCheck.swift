@@ -12,8 +12,8 @@ struct SiteCheck: Resource {
   let bucket: SnapshotBucket
   let cluster: String
   /// The server's site: home, or a failover target.
-  let site: String
-  /// The unit that its drop-in extends.
+  let site: SiteName
+  /// The k3s unit, which the check's drop-in extends.
   let after: [ResourceAddress]
   /// Whether the timer's check needs `k3s.environment`, which the check before a start inherits from the k3s unit.
   let usesEnvironment: Bool
@@ -105,11 +105,11 @@ extension ScriptLibrary {
 
 extension SiteCheckFiles {
   /// Returns the check as the servers of a site store it.
-  static func text(at site: String) -> String {
+  static func text(at site: SiteName) -> String {
     """
     # Checks whether this server's site is the active one; \(GeneratedFile.mark)
     # usage: place-check [leave]
-    \(renderScript(PackageResources.site_check_sh, ["here": site], using: [.siteGeneration]))
+    \(renderScript(PackageResources.site_check_sh, ["here": site.rawValue], using: [.siteGeneration]))
 
     """
   }

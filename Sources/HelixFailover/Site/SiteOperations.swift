@@ -71,7 +71,7 @@ struct StartRestoredServer: ClusterOperation {
 /// Stops k3s on every reachable host of a site, or allows it to run again.
 struct FenceSite: ClusterOperation {
   /// The new active site; nil removes the fence.
-  let movedTo: String?
+  let movedTo: SiteName?
   /// The generation of the cluster record with this decision, which servers store.
   let generation: Int
   let leavesDrift = true
@@ -96,7 +96,9 @@ struct IsolateCopy: ClusterOperation {
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
   {
-    spec.k3s.servers.prefix(1).map { QuietCopy(host: $0, others: others, keepsVelero: keepsVelero) }
+    spec.k3s.servers.prefix(1).map {
+      DrillIsolation(host: $0, others: others, keepsVelero: keepsVelero)
+    }
   }
 }
 

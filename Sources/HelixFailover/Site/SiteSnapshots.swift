@@ -28,20 +28,20 @@ struct SiteSnapshots {
     secrets = home.secrets
   }
 
-  private func bucket(of site: String) -> SnapshotBucket {
+  private func bucket(of site: SiteName) -> SnapshotBucket {
     var own = bucket
-    if site != ClusterRecord.home { own.folder = TargetHostsFile.snapshotDirectory(of: site) }
+    if site != .home { own.folder = TargetHostsFile.snapshotDirectory(of: site) }
     return own
   }
 
-  private func snapshot(_ snapshot: EtcdSnapshot, of site: String) -> ClusterRecord.Snapshot {
+  private func snapshot(_ snapshot: EtcdSnapshot, of site: SiteName) -> ClusterRecord.Snapshot {
     ClusterRecord.Snapshot(
       name: snapshot.name, folder: bucket(of: site).folder, saved: snapshot.savedByName,
-      from: site)
+      from: site.rawValue)
   }
 
   /// Returns the newest snapshot of a site that is not known to need a different token.
-  func newest(of site: String) throws -> ClusterRecord.Snapshot? {
+  func newest(of site: SiteName) throws -> ClusterRecord.Snapshot? {
     try bucket(of: site).newest(openedBy: cluster.k3s.token.value, secrets).map {
       snapshot($0, of: site)
     }
@@ -96,7 +96,7 @@ struct SiteSnapshots {
   }
 
   /// Returns the newest snapshot of each site, regardless of its token.
-  func newestOfEach(_ sites: [String]) throws -> [ClusterRecord.Snapshot] {
+  func newestOfEach(_ sites: [SiteName]) throws -> [ClusterRecord.Snapshot] {
     try sites.compactMap { site in
       try bucket(of: site).list(secrets).max { $0.savedByName < $1.savedByName }.map {
         snapshot($0, of: site)
@@ -105,7 +105,7 @@ struct SiteSnapshots {
   }
 
   /// - Throws: a `Diagnostic` when no site has saved a snapshot with this name.
-  func named(_ name: String, of sites: [String]) throws -> ClusterRecord.Snapshot {
+  func named(_ name: String, of sites: [SiteName]) throws -> ClusterRecord.Snapshot {
     if let found = try kept().first(where: { $0.name == name }) { return found }
     var all: [String] = []
     for site in sites {
@@ -136,13 +136,13 @@ struct SiteSnapshots {
   static let retention = 5
 
   /// Returns the directories of the snapshots of moves, drills and targets, which no k3s prunes after a failback.
-  static func prunedDirectories(of cluster: String, targets: [String]) -> [String] {
+  static func prunedDirectories(of cluster: String, targets: [SiteName]) -> [String] {
     [ClusterRecordPath.directory(cluster), TargetHostsFile.drillDirectory]
       + targets.map(TargetHostsFile.snapshotDirectory)
   }
 
   /// Deletes the oldest snapshots in `prunedDirectories`.
-  func prune(targets: [String]) throws {
+  func prune(targets: [SiteName]) throws {
     let directories = Self.prunedDirectories(of: cluster.name.value, targets: targets)
     for directory in directories where directory != bucket.folder {
       var own = bucket

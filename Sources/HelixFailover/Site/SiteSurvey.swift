@@ -5,18 +5,18 @@ package import HelixStatus
 package struct SiteSurvey {
   package let home: StatusReport
   /// The status of the targets whose servers run and have known host keys.
-  let targets: [String: StatusReport]
+  let targets: [SiteName: StatusReport]
   /// The machines of each target; errors are thrown on use, so that one region's outage does not block other targets.
-  let machines: [String: Result<TargetMachines, Diagnostic>]
+  let machines: [SiteName: Result<TargetMachines, Diagnostic>]
   /// The EKS targets that could be examined.
-  var clusters: [String: EKSState] = [:]
+  var clusters: [SiteName: EKSState] = [:]
   package let evidence: RecordEvidence
   /// The record, or the reason why it cannot be trusted.
   let record: Result<ClusterRecord, Diagnostic>
   /// The ETag of the stored record; nil if there is none.
   let version: String?
 
-  func machines(of target: String) throws(Diagnostic) -> TargetMachines {
+  func machines(of target: SiteName) throws(Diagnostic) -> TargetMachines {
     guard let found = machines[target] else {
       throw Diagnostic(
         "aws.yaml has no site \"\(target)\"",
@@ -26,15 +26,15 @@ package struct SiteSurvey {
     return try found.get()
   }
 
-  package func isEKS(_ site: String) -> Bool { clusters[site] != nil }
+  package func isEKS(_ site: SiteName) -> Bool { clusters[site] != nil }
 
   /// Returns the status of a site's servers; nil for a target where none runs.
-  func report(of site: String) -> StatusReport? {
-    site == ClusterRecord.home ? home : targets[site]
+  func report(of site: SiteName) -> StatusReport? {
+    site == .home ? home : targets[site]
   }
 
   /// - Throws: a `Diagnostic` when the site has servers that could not be examined.
-  func state(of site: String) throws(Diagnostic) -> ClusterRecord.SiteState {
+  func state(of site: SiteName) throws(Diagnostic) -> ClusterRecord.SiteState {
     if let report = report(of: site) { return report.siteState }
     if let cluster = clusters[site] { return cluster.siteState }
     let machines = try machines(of: site)
@@ -45,7 +45,7 @@ package struct SiteSurvey {
 
   /// Writes the hosts file of a target, unless its servers do not run; returns whether it did.
   @discardableResult
-  func writeHostsFile(of target: String, _ primary: Site) throws -> Bool {
+  func writeHostsFile(of target: SiteName, _ primary: Site) throws -> Bool {
     guard report(of: target) != nil else { return false }
     let machines = try machines(of: target).all.filter { $0.hostKey != nil }
     try primary.hostsFile(of: target).write(machines, for: .failover)
@@ -53,19 +53,19 @@ package struct SiteSurvey {
   }
 
   /// Lists the Kubernetes objects of a site; nil if the cluster is not running there.
-  func objects(at site: String, _ primary: Site) async throws -> ClusterObjects? {
+  func objects(at site: SiteName, _ primary: Site) async throws -> ClusterObjects? {
     if clusters[site]?.siteState == .running {
-      return try await primary.objects(at: FailoverTarget(site, in: primary.inventory))
+      return try await primary.platform(of: site).objects()
     }
     guard report(of: site)?.status == .running else { return nil }
-    guard site != ClusterRecord.home else { return try await primary.objects() }
+    guard site != .home else { return try await primary.objects() }
     let servers = try machines(of: site).all.filter { $0.role == .server }
     return try await primary.site(of: site, with: servers).objects()
   }
 
   /// Returns the sites where k3s runs although the record names them neither as active nor for a drill.
-  func straySites(by record: ClusterRecord) -> [String] {
-    ([ClusterRecord.home] + machines.keys.sorted()).filter { site in
+  func straySites(by record: ClusterRecord) -> [SiteName] {
+    ([SiteName.home] + machines.keys.sorted()).filter { site in
       let runs =
         clusters[site].map { $0.use == .restored && $0.nodes > 0 } ?? report(of: site)?.runsK3s
       return site != record.place && site != record.drill && runs == true
@@ -73,7 +73,7 @@ package struct SiteSurvey {
   }
 
   /// The targets whose machines could not be listed, with the reasons.
-  package var unlistedTargets: [(name: String, reason: Diagnostic)] {
+  package var unlistedTargets: [(name: SiteName, reason: Diagnostic)] {
     machines.sorted { $0.key < $1.key }.compactMap { name, result in
       if case .failure(let reason) = result { (name, reason) } else { nil }
     }
@@ -85,20 +85,15 @@ extension SiteSurvey {
   init(_ site: Site, _ file: ClusterRecordFile) async throws {
     let (home, seenAtHome) = try await site.survey()
     var generations = [seenAtHome]
-    var machines: [String: Result<TargetMachines, Diagnostic>] = [:]
-    var targets: [String: StatusReport] = [:]
-    var clusters: [String: EKSState] = [:]
+    var machines: [SiteName: Result<TargetMachines, Diagnostic>] = [:]
+    var targets: [SiteName: StatusReport] = [:]
+    var clusters: [SiteName: EKSState] = [:]
     for target in file.targets {
       let found: TargetMachines
       do {
-        if site.inventory.isEKS(target) {
-          let eks = try FailoverTarget(target, in: site.inventory)
-          let state = try await site.read(eks.eksState, of: eks)
-          clusters[target] = state
-          found = state.machines
-        } else {
-          found = try await site.machines(of: target)
-        }
+        let state = try await site.platform(of: target).cloudState()
+        clusters[target] = state.cluster
+        found = state.machines
       } catch let why as Diagnostic {
         machines[target] = .failure(why)
         continue
@@ -121,7 +116,7 @@ extension SiteSurvey {
     case .missing: record = Self.initialRecord(file, machines, home, evidence)
     case .undecodable(let reason, _):
       record = .failure(file.diagnostic(.undecodable(reason: reason)))
-    case .newerFormat(let format): throw file.newer(format)
+    case .newerFormat(let format): throw file.unsupportedFormat(format)
     }
     self.init(
       home: home, targets: targets, machines: machines, clusters: clusters, evidence: evidence,
@@ -131,10 +126,10 @@ extension SiteSurvey {
 
   /// Derives the first record, which requires the machines of every target.
   private static func initialRecord(
-    _ file: ClusterRecordFile, _ machines: [String: Result<TargetMachines, Diagnostic>],
+    _ file: ClusterRecordFile, _ machines: [SiteName: Result<TargetMachines, Diagnostic>],
     _ home: StatusReport, _ evidence: RecordEvidence
   ) -> Result<ClusterRecord, Diagnostic> {
-    var listed: [String: TargetMachines] = [:]
+    var listed: [SiteName: TargetMachines] = [:]
     for (target, result) in machines.sorted(by: { $0.key < $1.key }) {
       switch result {
       case .success(let found): listed[target] = found

@@ -8,9 +8,9 @@ struct TargetHostsFile {
   let path: String
   /// The inventory of the primary site, whose groups the machines join.
   private let inventory: Inventory
-  private let target: String
+  private let target: SiteName
 
-  init(_ target: String, beside inventory: Inventory) {
+  init(_ target: SiteName, beside inventory: Inventory) {
     path = "\(inventory.directory)/hosts-\(target).yaml"
     self.inventory = inventory
     self.target = target
@@ -47,7 +47,7 @@ struct TargetHostsFile {
     guard let cluster = inventory.cluster else { throw Diagnostics([]) }
     let named = machines.map { (name: $0.node ?? $0.id, machine: $0) }
     let autoscales = inventory.siteTargets.contains {
-      $0.name.value == target && $0.autoscale != nil
+      $0.site == target && $0.autoscale != nil
     }
     let hosts = try named.map { name, machine in
       // Before 1.32, cluster-autoscaler fails on any node whose provider ID is not that of an instance.
@@ -81,7 +81,7 @@ struct TargetHostsFile {
       all:
         vars:
           # Laid over cluster.yaml.
-          helix_place: \(yamlText(purpose == .drill ? "home" : target))
+          helix_place: \(yamlText(purpose == .drill ? "home" : target.rawValue))
           helix_cluster: { \(overrides(purpose, endpoint: endpoint, cluster)) }
         hosts:
       \(hosts.joined())  children:
@@ -104,7 +104,7 @@ struct TargetHostsFile {
   }
 
   /// Returns the target's own snapshot directory; a primary site that comes back would save stale snapshots.
-  static func snapshotDirectory(of target: String) -> String { "helix-\(target)" }
+  static func snapshotDirectory(of target: SiteName) -> String { "helix-\(target)" }
 
   /// The directory for the snapshots of drills, so that they are not mistaken for production snapshots.
   static let drillDirectory = "helix-drill"

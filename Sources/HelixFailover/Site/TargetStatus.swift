@@ -1,8 +1,5 @@
-import Foundation
 import HelixApp
-import HelixArtifacts
 package import HelixModel
-import HelixSSH
 import HelixSpec
 
 /// The readiness of a failover from this machine to a target, as far as it can be checked without starting machines.
@@ -16,8 +13,8 @@ package struct TargetStatus {
   package var addresses: [String] = []
   /// The snapshot that a failover would restore.
   package var snapshot: ClusterRecord.Snapshot?
-  /// Whether that snapshot has no token hash.
-  package var isTokenUnproven = false
+  /// Whether the snapshot has no token hash.
+  package var isTokenUnverified = false
   /// The time at which the last drill of an ECS target passed, in seconds since 1970.
   var lastServiceDrill: Int?
   package var problems: [Diagnostic] = []
@@ -36,9 +33,8 @@ package struct TargetStatus {
       try await status.check { _ in _ = try home.secrets.value(of: secret) }
     }
     try await status.check { try $0.checkSnapshot(home, record, now: now) }
-    if target.target.platform == .ec2 {
-      try await status.check { try await $0.checkLoginKey(home) }
-      try await status.check { try await $0.checkArtifact(cluster) }
+    for check in home.platform(of: target.name).readinessChecks {
+      try await status.check { _ in try await check() }
     }
     status.problems += target.missingManifests + OnSiteServices.warnings(home.inventory)
     return status
@@ -62,9 +58,11 @@ package struct TargetStatus {
     let state = try target.state(observation)
     stack = state.description
     if let problem = state.problem { problems.append(problem) }
-    problems += try target.obstacles(home.inventory, observation)
+    problems += try target.dnsObstacles(observation)
     switch target.target.platform {
-    case .ec2: machines = try target.machines(observation).all.count
+    case .ec2:
+      problems += target.k3sObstacles(home.inventory)
+      machines = try target.machines(observation).all.count
     case .eks:
       machines = try await home.read(target.eksState, of: target).addresses.count
       // An older CLI or a missing permission must not make the target look unready.
@@ -82,7 +80,7 @@ package struct TargetStatus {
 
   private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {
     let snapshots = try SiteSnapshots(home)
-    let site = record?.place ?? ClusterRecord.home
+    let site = record?.place ?? .home
     guard let newest = try snapshots.newestOfEach([site]).first ?? record?.snapshot else {
       throw Diagnostic(
         "no snapshot is available for a failover", remedy: "save a snapshot: helix-infra etcd save",
@@ -91,7 +89,7 @@ package struct TargetStatus {
     let token = try snapshots.token(of: newest)
     if let obstacle = snapshots.obstacle(to: newest, token) { throw obstacle }
     snapshot = newest
-    isTokenUnproven = token == .unknown
+    isTokenUnverified = token == .unknown
     guard let limit = target.target.recoveryPoint, now - newest.saved > limit else { return }
     throw Diagnostic(
       "the newest snapshot for \(target.target.name.value) is \(span(now - newest.saved)) old",
@@ -100,27 +98,5 @@ package struct TargetStatus {
         "schedule more frequent snapshots with etcd-snapshot-schedule-cron, or save one now:"
         + " helix-infra etcd save",
       at: location)
-  }
-
-  /// Resolves the SSH settings that a server of the target would get from the inventory and ssh's configuration.
-  private func checkLoginKey(_ home: Site) async throws {
-    let name = target.target.name.value
-    let site = try home.site(of: name, with: [target.exampleServer])
-    guard let server = site.inventory.hosts.first,
-      try await !LoginKeys(of: server).mayBeAccepted(by: home.inventory.aws?.authorizedKeys ?? [])
-    else { return }
-    throw Diagnostic(
-      "none of this machine's SSH keys is listed under authorized-keys in aws.yaml",
-      reason: "the instances of \(name) accept only the listed keys",
-      remedy: "load a listed key with ssh-add; or add your public key to authorized-keys and"
-        + " apply a playbook with the role \(AWSFailoverRole.role.name)", at: location)
-  }
-
-  /// Downloads k3s unless it is cached, because a cached checksum list does not prove that the mirror works.
-  private func checkArtifact(_ cluster: ClusterSpec) async throws {
-    guard let k3s = ArtifactReference.k3s(cluster.k3s.version.value, machine: target.architecture)
-    else { return }
-    let cache = ReleaseArtifactStore.defaultCache(environment: ProcessInfo.processInfo.environment)
-    _ = try await ReleaseArtifactStore(origin: cluster.k3s.artifacts, cache: cache).file(of: k3s)
   }
 }

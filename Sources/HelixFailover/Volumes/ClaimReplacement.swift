@@ -22,7 +22,7 @@ extension ClusterObjects {
           ])
       }
     }
-    // Such a Job may be an earlier attempt at the restore.
+    // An unfinished Job that mounts a replaced claim may be an earlier restore attempt.
     let jobs = pausable.filter { job in
       job.kind == .job && !job.isFinished && replaced.contains { job.mounts($0.claim) }
     }

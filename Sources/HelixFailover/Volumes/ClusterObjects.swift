@@ -7,7 +7,7 @@ struct ClusterObjects: Sendable {
   /// The taint that a server sets when it detects a failover; see site-check.sh.
   static let movedTaint = "helix.infra/moved"
 
-  /// The API that listed them, and through which they are changed.
+  /// The API through which the objects are listed and changed.
   let api: KubernetesAPI
   /// The claims whose data is only at this site: the node-bound ones, or all at EKS.
   let volumes: [NodeVolume]
@@ -18,7 +18,7 @@ struct ClusterObjects: Sendable {
   /// The nodes that have `movedTaint`.
   let taintedNodes: [String]
   let velero: VeleroObjects
-  /// The claims that a controller's pod mounts, other than those of Jobs and of a restore, with that controller.
+  /// Each mounted claim with the controller of its pod; the pods of Jobs and of a restore are ignored.
   let mounts: [(claim: ObjectName, controller: String)]
 
   struct Claim: Sendable {

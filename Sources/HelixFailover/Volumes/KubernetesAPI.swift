@@ -2,7 +2,7 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// The way to a cluster's API: kubectl on one of its servers, or on this machine for EKS.
+/// Builds instructions that call a cluster's API with kubectl, on a server or on this machine.
 struct KubernetesAPI: Sendable {
   let host: HostName
   /// The library that defines `helix_kubectl`.
@@ -13,13 +13,10 @@ struct KubernetesAPI: Sendable {
     kubectl = .kubectl
   }
 
-  init(kubeconfig: String) {
-    host = .aws
-    kubectl = ScriptLibrary(
-      "kubectl.sh", PackageResources.eks_kubectl_sh, ["helix_kubeconfig": kubeconfig])
+  init(host: HostName, kubectl: ScriptLibrary) {
+    self.host = host
+    self.kubectl = kubectl
   }
-
-  var isEKS: Bool { host == .aws }
 
   /// Returns a script that runs kubectl.
   func script(_ arguments: [String]) -> String {
@@ -37,12 +34,12 @@ struct KubernetesAPI: Sendable {
         title, script: script(["apply", "--server-side", "--force-conflicts", "-f", "-"]),
         input: TemplateText(object.json)))
   }
+}
 
-  /// Returns the instruction that applies patches in order; none if there is no patch.
-  func patching(_ patches: [ObjectPatch], titled title: String) -> [Instruction] {
-    guard !patches.isEmpty else { return [] }
-    let lines = patches.map { "\($0.type) \($0.name.namespace) \($0.name.name) \($0.json)\n" }
-    let script = renderScript(PackageResources.patch_objects_sh, using: [kubectl])
-    return [.feed(StdinScript(title, script: script, input: TemplateText(lines.joined())))]
+extension ManifestValue {
+  /// The value as JSON on one line.
+  var json: String {
+    JSONText.write(node(at: SourceLocation(file: ""))).unicodeScalars.split(separator: "\n")
+      .map { String(String.UnicodeScalarView($0.drop { $0 == " " })) }.joined()
   }
 }

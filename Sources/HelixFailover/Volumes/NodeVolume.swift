@@ -3,7 +3,7 @@ import HelixModel
 
 /// A claim whose data is on the disk of one node, and so does not move with an etcd snapshot.
 struct NodeVolume: Sendable {
-  /// The annotation of a replaced PersistentVolume that has the manifest of its claim, until the restore is complete.
+  /// The annotation that stores a claim's manifest on its replaced PersistentVolume until the restore is complete.
   ///
   /// The new claim is unbound, or missing after an interruption, so only this annotation identifies it.
   static let claimAnnotation = "helix.infra/claim"
@@ -90,15 +90,15 @@ struct NodeVolume: Sendable {
 /// A Kubernetes PersistentVolume.
 struct PersistentVolume: Sendable {
   let name: String
-  /// The claim that it is or was bound to.
+  /// The claim that the volume is or was bound to.
   let claim: ObjectName
-  /// The only node that can use it; nil if there are several.
+  /// The only node that can use the volume; nil if there are several.
   let node: String?
   /// The directory on the node; nil for a volume that a CSI driver manages.
   let path: String?
   let isNodeBound: Bool
   let isHostPath: Bool
-  /// Whether a provisioner created it, and so creates another one for a new claim.
+  /// Whether the volume was dynamically provisioned, so that a new claim also gets a volume.
   let isProvisioned: Bool
   /// The value of `NodeVolume.claimAnnotation`.
   let replacedClaim: String?
@@ -128,7 +128,7 @@ struct PersistentVolume: Sendable {
     replacedClaim = row[.replacedClaim].isEmpty ? nil : row[.replacedClaim]
   }
 
-  /// The place of the data, such as `worker-1:/var/lib/rancher/k3s/storage/pvc-1_shop_db`.
+  /// The location of the data, such as `worker-1:/var/lib/rancher/k3s/storage/pvc-1_shop_db`.
   var place: String { [node, path ?? name].compactMap(\.self).joined(separator: ":") }
 
   /// Returns the node that a selector names; CSI drivers for local disks use keys such as `openebs.io/nodename`.

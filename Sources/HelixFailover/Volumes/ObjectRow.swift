@@ -47,10 +47,10 @@ struct ObjectRow<Column: ObjectColumn> {
       .joined()
   }
 
-  /// The start of its lines, which distinguishes them from other rows of the same kind.
+  /// The line prefix that distinguishes this table's rows from other rows of the same kind.
   private static var tag: String { "\(Column.table):" }
 
-  /// Parses its lines, and ignores all others.
+  /// Parses the lines of this table, and ignores all others.
   static func all(in output: String) throws(Diagnostic) -> [ObjectRow] {
     var rows: [ObjectRow] = []
     let tag = Array(tag.utf8)
@@ -69,13 +69,5 @@ struct ObjectRow<Column: ObjectColumn> {
           cells: Dictionary(uniqueKeysWithValues: zip(Column.allCases, cells[3...]))))
     }
     return rows
-  }
-}
-
-extension ManifestValue {
-  /// The value as JSON on one line.
-  var json: String {
-    JSONText.write(node(at: SourceLocation(file: ""))).unicodeScalars.split(separator: "\n")
-      .map { String(String.UnicodeScalarView($0.drop { $0 == " " })) }.joined()
   }
 }

@@ -49,14 +49,14 @@ struct PausableObject: Sendable {
   /// The value of the annotation; nil unless a restore has paused the object.
   let resumePatch: String?
   let images: [String]
-  /// Whether it is a Job that installs a HelmChart of k3s.
+  /// Whether the object is a Job that installs a HelmChart of k3s.
   let installsChart: Bool
   let isFinished: Bool
-  /// The keys of the NoSchedule taints that its pods tolerate; an empty key matches all.
+  /// The keys of the NoSchedule taints that the pods tolerate; an empty key matches all.
   let toleratedKeys: [String]
   private let claims: [String]
   private let claimTemplates: [String]
-  /// The changes to `spec` that pause it and that resume it; nil if it is not active.
+  /// The changes to `spec` that pause and resume the object; nil if the object is not active.
   private let specs: (paused: ManifestValue, resumed: ManifestValue)?
 
   init?(_ row: ObjectRow<Column>) {
@@ -107,7 +107,7 @@ struct PausableObject: Sendable {
     }
   }
 
-  /// Returns whether its pods mount a claim.
+  /// Returns whether the object's pods mount a claim.
   func mounts(_ claim: ObjectName) -> Bool {
     guard claim.namespace == name.namespace else { return false }
     return claims.contains(claim.name)
@@ -117,9 +117,9 @@ struct PausableObject: Sendable {
       }
   }
 
-  /// The patch that pauses it; nil if it is not active.
+  /// The patch that pauses the object; nil if the object is not active.
   ///
-  /// An earlier pause has recorded the state to return to.
+  /// The patch preserves the original state that an earlier pause has recorded.
   var pause: ObjectPatch? {
     guard let specs else { return nil }
     let resumed: ManifestValue = ["spec": specs.resumed]
@@ -127,7 +127,7 @@ struct PausableObject: Sendable {
     return patch(["metadata": ["annotations": annotations], "spec": specs.paused])
   }
 
-  /// Returns the patch that undoes the pause and removes the annotation; nil if no restore has paused it.
+  /// Returns the patch that resumes the object and removes the annotation; nil if no restore has paused the object.
   func resume() throws(Diagnostic) -> ObjectPatch? {
     guard let resumePatch else { return nil }
     guard let spec = (try? JSONReader.read(resumePatch))?.mapping?["spec"] else {

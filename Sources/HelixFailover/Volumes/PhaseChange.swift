@@ -13,7 +13,7 @@ struct PhaseChange: Resource, ClusterOperation {
   var fields: [FieldChange] = []
   let reason: String
   let instructions: [Instruction]
-  /// The limit in seconds, in addition to those of its waits.
+  /// The timeout in seconds, in addition to the timeouts of the waits.
   var timeout = 1800
   let leavesDrift = true
 

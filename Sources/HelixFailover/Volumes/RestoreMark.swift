@@ -37,7 +37,7 @@ enum RestoreMark: String, Sendable {
       instructions: [setting(mark)], timeout: 120)
   }
 
-  /// Returns the phase that starts k3s on a server; the last of the servers that etcd needs waits for the API.
+  /// Returns the phase that starts k3s on a server, and waits for the API if this is the last server to start.
   static func start(_ server: HostName, isLast: Bool) -> PhaseChange {
     let isReady = Wait(
       "the Kubernetes API on \(server) is ready", script: ClusterObjects.isServed.request.command,

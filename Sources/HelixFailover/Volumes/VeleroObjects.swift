@@ -6,14 +6,14 @@ import HelixPlan
 struct VeleroObjects: Sendable {
   struct Schedule: Sendable {
     let name: ObjectName
-    /// The `spec` of its backups.
+    /// The `spec` of the schedule's backups.
     let template: YAMLNode?
   }
 
   struct Location: Sendable {
     let name: ObjectName
     let isDefault: Bool
-    /// Whether Velero imports the backups that it finds there.
+    /// Whether Velero imports the backups in this location.
     let isSynchronized: Bool
   }
 
@@ -32,7 +32,7 @@ struct VeleroObjects: Sendable {
     let pod: ObjectName
     /// The name of the volume in the pod.
     let volume: String
-    /// Nil for a volume that is not a claim.
+    /// The claim; nil for other volume types.
     let claim: ObjectName?
     let isCompleted: Bool
     /// False for an empty volume, which gets no snapshot and no PodVolumeRestore (pkg/podvolume/util.go).
@@ -49,10 +49,10 @@ struct VeleroObjects: Sendable {
     let restoredClaims: Set<String>
   }
 
-  /// The phases in which a Backup or Restore has ended.
+  /// The terminal phases of a Backup or Restore.
   static let finalPhases = ["Completed", "PartiallyFailed", "Failed", "FailedValidation"]
 
-  /// The start of the names of the Restores that helix-infra creates.
+  /// The name prefix of the Restores that helix-infra creates.
   static let restorePrefix = "helix-"
 
   let schedules: [Schedule]
@@ -127,7 +127,7 @@ struct VeleroObjects: Sendable {
     }
   }
 
-  /// Returns the instructions that invalidate what a restored etcd snapshot shows of Velero's work at the former site.
+  /// Returns the instructions that discard the former site's Restores and unfinished Backups after an etcd restore.
   func resetOfSnapshotState(_ api: KubernetesAPI) -> [Instruction] {
     // Velero would mark such a backup as failed (pkg/cmd/server/server.go), although it may have completed after the
     // snapshot. It imports only backups that it does not know.
@@ -142,7 +142,7 @@ struct VeleroObjects: Sendable {
     return api.patching(expiryOfRestores, titled: "reset Velero's state") + unfinished
   }
 
-  /// The patches that make Velero list the backups of each location at once.
+  /// The patches that make Velero synchronize each backup location immediately.
   var resynchronization: [ObjectPatch] {
     locations.map {
       ObjectPatch(

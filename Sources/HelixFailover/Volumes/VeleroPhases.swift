@@ -75,9 +75,9 @@ struct VeleroPhases {
         + waits.map(Instruction.wait))
   }
 
-  /// The name of the Restore for the current claims; nil if one is missing.
+  /// The name of the Restore for the current claims; nil if a claim is missing.
   ///
-  /// Each replacement of the claims changes it.
+  /// The name changes whenever the claims are replaced.
   private var restoreName: String? {
     volumes.contains { $0.uid == nil }
       ? nil : volumes.first?.uid.map { VeleroObjects.restorePrefix + $0 }
@@ -151,7 +151,7 @@ struct VeleroPhases {
       instructions: [.run(titled: "delete the pods of the restore", script)])
   }
 
-  /// Returns the waits until Velero has accepted an object, and until it has ended; Velero has its own time limits.
+  /// Returns the waits for a Backup or Restore to start and to finish; Velero has its own timeouts.
   func waits(for kind: String, _ name: String) -> [Instruction] {
     let isFinal = "\(VeleroObjects.finalPhases.joined(separator: " | "))) ;; *) exit 1"
     return [

@@ -55,7 +55,7 @@ struct VeleroRestore: ModifierRules {
       "apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": .text(volume.claim.name),
       "uid": .text(volume.uid ?? ""), "controller": true,
     ]
-    // The pods that an affinity refers to are paused.
+    // Pod affinity is removed, because the pods that it refers to are paused.
     let merged: ManifestValue = [
       "metadata": ["labels": [Self.label: "skipped"]], "spec": ["affinity": ["podAffinity": .null]],
     ]
@@ -99,7 +99,7 @@ struct VeleroRestore: ModifierRules {
         // The volume is provisioned on this pod's node, which must have room for the application.
         copy("/spec/containers/0/resources", to: "/spec/initContainers/0/resources"),
         set("/spec/initContainers/0/securityContext", Self.securityContext),
-        // A pod needs a container. Without volumes, a copy of Velero's waits indefinitely.
+        // A pod needs a container, so Velero's init container is copied. Without volumes, the copy waits indefinitely.
         set("/spec/containers", []), copy("/spec/initContainers/0", to: "/spec/containers/0"),
         set("/spec/initContainers", []), copy("/spec/containers/0", to: "/spec/initContainers/0"),
         set("/spec/containers/0/name", "idle"), set("/spec/containers/0/volumeMounts", []),

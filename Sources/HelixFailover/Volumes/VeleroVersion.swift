@@ -5,7 +5,7 @@ enum VeleroUse {
   case restore
   case drill
 
-  /// The first minor version of Velero 1 that is suitable, and what earlier ones do.
+  /// The minimum minor version of Velero 1, and the reason for it.
   fileprivate var minimum: (minor: Int, reason: String) {
     switch self {
     // vmware-tanzu/velero internal/resourcemodifiers/resource_modifiers.go, `ApplyResourceModifierRules`

@@ -4,14 +4,14 @@ import HelixSpec
 /// The node-bound volumes of a cluster, and whether a backup covers each.
 package struct VolumeCoverage: Sendable {
   package enum Status: Sendable, Hashable {
-    /// The selected Velero backup has its files.
+    /// The selected Velero backup has the volume's files.
     case covered
-    /// The restore command is responsible for it, which helix-infra cannot check.
+    /// The restore command is responsible for the volume, so helix-infra cannot check its backup.
     case declared
     case excluded
     /// The target has no restore.
     case unconfigured
-    /// It cannot be restored for this reason, so a restore is refused.
+    /// The volume cannot be restored for this reason, so a restore is refused.
     case uncovered(String)
   }
 
@@ -88,7 +88,7 @@ private struct CoverageCheck {
   }
 
   func obstacle(_ backup: VeleroObjects.Backup?, wanted: String?) -> Diagnostic? {
-    guard let restore = target.restore, objects.api.isEKS || !objects.volumes(for: restore).isEmpty
+    guard let restore = target.restore, objects.needsBackup(for: restore)
     else { return nil }
     if let schedule {
       if let problem = objects.veleroProblem(in: schedule.namespace, for: .restore) {

@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Pauses what could use, recreate or back up an empty volume, and resumes it after the restore.
+/// Pauses the objects that could use, recreate or back up an empty volume, and resumes them after the restore.
 struct WorkloadPause {
   /// Substrings of the image names of GitOps controllers, which would undo the pause.
   static let gitOpsImages = ["fluxcd/", "argocd"]
@@ -12,7 +12,7 @@ struct WorkloadPause {
 
   /// Returns the first pause after a restore of etcd, while the scheduler is disabled.
   ///
-  /// Only this pause suspends Jobs: a later one may belong to a restore command, and must never resume.
+  /// Only this pause suspends Jobs: a Job created later may belong to a restore command, and must never resume.
   func first(for restore: AWSSpec.Restore) -> PhaseChange {
     let jobs = objects.pausable.filter { $0.kind == .job && !$0.isFinished && !$0.installsChart }
     let paused = (affected(by: restore) + jobs).filter { $0.pause != nil }
@@ -32,7 +32,7 @@ struct WorkloadPause {
       titled: "pause backups")
   }
 
-  /// Returns the patches that pause what has become active, or was added to aws.yaml, since the first pause.
+  /// Returns the patches that pause objects that became active, or were added to aws.yaml, after the first pause.
   func remainingPatches(for restore: AWSSpec.Restore) -> [ObjectPatch] {
     affected(by: restore).compactMap(\.pause)
   }
@@ -61,14 +61,14 @@ struct WorkloadPause {
     return controllers + others
   }
 
-  /// What a resume includes.
+  /// The objects to resume.
   enum Scope {
     case all
     /// Leaves Velero's schedules paused and its locations read-only.
     case drill
   }
 
-  /// Returns the phase that undoes the pause, and lets pods run on nodes that had stopped them; nil if it is not needed.
+  /// Returns the phase that resumes paused objects and removes the failover taint; nil if there is nothing to do.
   func resume(_ scope: Scope) throws(Diagnostic) -> PhaseChange? {
     let paused = objects.pausable.filter {
       $0.resumePatch != nil && (scope == .all || $0.kind != .schedule && $0.kind != .location)
@@ -97,6 +97,11 @@ struct WorkloadPause {
 }
 
 extension ClusterObjects {
+  /// Returns whether a restore needs a backup; EKS needs one for its namespaces even without volumes.
+  func needsBackup(for restore: AWSSpec.Restore) -> Bool {
+    api.isEKS || !volumes(for: restore).isEmpty
+  }
+
   /// Returns the volumes that a restore replaces.
   func volumes(for restore: AWSSpec.Restore) -> [NodeVolume] {
     volumes.filter { restore.includes($0.claim) }

@@ -11,8 +11,8 @@ protocol AWSShell {
 
 extension AWSShell {
   func answer(_ request: FactRequest) throws -> FactAnswer {
-    let ran = try shell(request.command)
-    return FactAnswer(status: Int(ran.status), output: ran.output)
+    let result = try shell(request.command)
+    return FactAnswer(status: Int(result.status), output: result.output)
   }
 
   func compare(_ resource: some Resource) throws -> ComparisonOutcome {

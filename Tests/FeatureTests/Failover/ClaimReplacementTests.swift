@@ -49,7 +49,9 @@ struct ClaimReplacementTests {
     ).split(separator: " ").map(String.init)
   }
 
-  @Test("pauses what could use or back up an empty volume, and resumes it as it was", .long)
+  @Test(
+    "pauses workloads that could use or back up an empty volume, and restores their settings", .long
+  )
   func pause() throws {
     try cluster.create(
       VolumeCluster.volume("uploads"), VolumeCluster.volume("data-db-0"),
@@ -77,7 +79,7 @@ struct ClaimReplacementTests {
         "cache=2", "flux=0", "media=2", "operator=0", "shop=0", "stopped=0", "db=0Retain",
         "indexer=true", "backup=true", "dump=true",
       ])
-    // A second pause keeps the state to return to.
+    // A second pause preserves the original replica count.
     try cluster.api.kubectl("scale deployment shop --replicas 5")
     try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
     #expect(try workloads().contains("shop=0"))

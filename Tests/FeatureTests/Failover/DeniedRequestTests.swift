@@ -16,15 +16,15 @@ struct DeniedRequestTests: AWSShell {
 
   init() throws {
     folder = try ScratchFolder()
-    let place = SourceLocation(file: "aws.yaml")
+    let location = SourceLocation(file: "aws.yaml")
     let pilot = AWSSpec.Target(
-      name: Located("pilot", at: place), region: Located(Self.region, at: place),
-      instanceType: Located("t3.large", at: place), servers: 1, agents: 0)
+      name: Located("pilot", at: location), region: Located(Self.region, at: location),
+      instanceType: Located("t3.large", at: location), servers: 1, agents: 0)
     let version: K3sVersion = try #require(K3sVersion("v1.29.1+k3s2"))
     let k3s = K3sSpec(
-      version: Located(version, at: place), servers: [], agents: [], endpoint: nil,
-      token: Located(SecretName("token"), at: place))
-    let cluster = ClusterSpec(name: Located("home", at: place), k3s: k3s, location: place)
+      version: Located(version, at: location), servers: [], agents: [], endpoint: nil,
+      token: Located(SecretName("token"), at: location))
+    let cluster = ClusterSpec(name: Located("home", at: location), k3s: k3s, location: location)
     var inventory = Inventory(hosts: [], groups: [], cluster: cluster)
     inventory.aws = AWSSpec(targets: [pilot])
     target = try FailoverTarget("pilot", in: inventory)
@@ -78,7 +78,7 @@ struct DeniedRequestTests: AWSShell {
       after: [], location: nil)
   }
 
-  @Test("lists machines without their consoles, and refuses only to wait for a host key")
+  @Test("lists machines when console access is denied, but refuses to wait for host keys")
   func console() throws {
     try deny("get-console-output", "GetConsoleOutput", code: "UnauthorizedOperation")
     let fact = target.machinesFact
@@ -92,7 +92,7 @@ struct DeniedRequestTests: AWSShell {
     #expect(throws: why) { try machines.all[0].requiredHostKey() }
   }
 
-  @Test("keeps waiting for a console after other errors, and stops at a later denial")
+  @Test("keeps waiting for host keys when throttled, and fails when access is denied")
   func consoleWait() throws {
     try deny("get-console-output", "GetConsoleOutput", code: "RequestLimitExceeded")
     let wait = try instructions(of: ConsoleHostKeys(target: target)).last
@@ -104,7 +104,7 @@ struct DeniedRequestTests: AWSShell {
     }
   }
 
-  @Test("stops waiting for machines that cannot be listed, but not for unreadable activities")
+  @Test("fails a wait if DescribeInstances is denied, but not if DescribeScalingActivities is")
   func groupWait() throws {
     try deny("describe-scaling-activities", "DescribeScalingActivities", code: "AccessDenied")
     let wait = try instructions(of: group).last
@@ -113,19 +113,20 @@ struct DeniedRequestTests: AWSShell {
     #expect(try cause(of: wait)?.isFatal == true)
   }
 
-  @Test("names the policy when a step is denied, and only then")
+  @Test("suggests the policy command only when access is denied")
   func step() throws {
     let record = DNSRecord(
       zone: "Z1", name: "example.org", addresses: ["192.0.2.1"], region: Self.region, location: nil)
     for code in ["AccessDenied", "Throttling"] {
       try deny("change-resource-record-sets", "ChangeResourceRecordSets", code: code)
-      let ran = try shell(record.change)
-      #expect(ran.status == 254 && ran.errors.contains(code), "\(ran.all)")
-      #expect(ran.errors.contains(Self.policyCommand) == (code == "AccessDenied"), "\(ran.all)")
+      let result = try shell(record.change)
+      #expect(result.status == 254 && result.errors.contains(code), "\(result.all)")
+      #expect(
+        result.errors.contains(Self.policyCommand) == (code == "AccessDenied"), "\(result.all)")
     }
   }
 
-  @Test("names the policy when CloudFormation is denied a resource")
+  @Test("suggests the policy command when CloudFormation may not create a resource")
   func stack() throws {
     try deny("--no-fail-on-empty-changeset", "Deploy", code: "Failed")
     let stack = CloudStack(
@@ -134,8 +135,8 @@ struct DeniedRequestTests: AWSShell {
     guard case .feed(let feed)? = try instructions(of: stack).first else {
       throw Diagnostic("the stack is not deployed")
     }
-    let ran = try shell(feed.script)
-    #expect(ran.status == 1 && ran.errors.contains("ec2:CreateVpc"), "\(ran.all)")
-    #expect(ran.errors.contains(Self.policyCommand), "\(ran.all)")
+    let result = try shell(feed.script)
+    #expect(result.status == 1 && result.errors.contains("ec2:CreateVpc"), "\(result.all)")
+    #expect(result.errors.contains(Self.policyCommand), "\(result.all)")
   }
 }

@@ -8,29 +8,30 @@ import Testing
 
 @Suite("the operator's IAM policy")
 struct OperatorPolicyTests {
-  private static let place = SourceLocation(file: "aws.yaml")
+  private static let location = SourceLocation(file: "aws.yaml")
 
   private func target(_ platform: AWSSpec.Platform) -> AWSSpec.Target {
     AWSSpec.Target(
-      name: Located(platform.rawValue, at: Self.place),
-      region: Located("eu-central-1", at: Self.place),
-      instanceType: Located("t3.large", at: Self.place), servers: 1, agents: 1, platform: platform)
+      name: Located(platform.rawValue, at: Self.location),
+      region: Located("eu-central-1", at: Self.location),
+      instanceType: Located("t3.large", at: Self.location), servers: 1, agents: 1,
+      platform: platform)
   }
 
   /// Returns the policy for targets with all features.
   private func policy(_ platforms: [AWSSpec.Platform], buckets: Int = 2) -> OperatorPolicy {
     var spec = AWSSpec(
-      targets: platforms.map { target($0) }, account: Located("123456789012", at: Self.place))
+      targets: platforms.map { target($0) }, account: Located("123456789012", at: Self.location))
     for index in spec.targets.indices {
       spec.targets[index].dns = .route53(
         zone: "Z0123456789ABCDEFGHIJ", name: "app.example.org", home: ["203.0.113.7"])
       spec.targets[index].services = [AWSSpec.Service(name: "web", image: "web:1", port: 80)]
       guard spec.targets[index].platform != .ecs else { continue }
       spec.targets[index].autoscale = 0...2
-      spec.targets[index].veleroBucket = Located("example-backups-2", at: Self.place)
+      spec.targets[index].veleroBucket = Located("example-backups-2", at: Self.location)
       spec.targets[index].restore = AWSSpec.Restore(.velero(schedule: "daily", namespace: "velero"))
     }
-    spec.buckets = (1...buckets).map { Located("example-backups-\($0)", at: Self.place) }
+    spec.buckets = (1...buckets).map { Located("example-backups-\($0)", at: Self.location) }
     return OperatorPolicy(spec: spec, cluster: "production", snapshotBucket: "example-backups-1")
   }
 
@@ -45,7 +46,7 @@ struct OperatorPolicyTests {
     #expect(types == Set(OperatorPolicy.handlers.keys))
   }
 
-  @Test("omits what aws.yaml does not use")
+  @Test("omits permissions for features that aws.yaml does not use")
   func minimal() throws {
     var existing = target(.ec2)
     existing.network = AWSSpec.Network(vpc: "vpc-1", subnets: ["subnet-1"])
@@ -71,7 +72,7 @@ struct OperatorPolicyTests {
   @Test("uses the partition of the region")
   func partition() {
     var spec = AWSSpec(targets: [target(.ec2)])
-    spec.region = Located("cn-north-1", at: Self.place)
+    spec.region = Located("cn-north-1", at: Self.location)
     let text = OperatorPolicy(spec: spec, cluster: "home", snapshotBucket: "backups").text
     #expect(text.contains("arn:aws-cn:s3:::backups") && !text.contains("arn:aws:"))
   }
@@ -83,9 +84,9 @@ struct OperatorPolicyTests {
     let folder = try ScratchFolder()
     defer { withExtendedLifetime(folder) {} }
     let file = try folder.write(policy(AWSSpec.Platform.allCases).text, to: "policy.json")
-    let ran = try run(
+    let result = try run(
       repository.appending(path: "Tests/AWS/check-policy").path,
       [file, repository.appending(path: "Sources").path])
-    #expect(ran.status == 0, "\(ran.all)")
+    #expect(result.status == 0, "\(result.all)")
   }
 }

@@ -4,30 +4,30 @@ import Testing
 
 @testable import HelixFailover
 
-@Suite("ECS services beside the cluster")
+@Suite("failover of ECS services")
 struct ServiceMoveTests {
-  /// An ECS target and its DNS record, with operators who crash and overtake each other between steps.
+  /// A simulated ECS target and its DNS record, where runs crash or interleave between steps.
   private actor Target {
     struct Crash: Error {}
 
     private var random: SeededGenerator
     private var state = ECSState()
     private(set) var hasTraffic = false
-    private(set) var story: [String] = []
+    private(set) var trace: [String] = []
     private(set) var isBroken = false
     private var runs = 0
     private var isNested = false
-    private var isCalm = false
+    private var areFaultsDisabled = false
 
     init(seed: Int) { random = SeededGenerator(seed: UInt64(seed)) }
 
     var isRunning: Bool { state.tasks > 0 }
     var mayServe: Bool { state.mayServe }
 
-    func calm() { isCalm = true }
+    func disableFaults() { areFaultsDisabled = true }
 
-    private func happens(_ percent: Int) -> Bool {
-      !isCalm && Int.random(in: 0..<100, using: &random) < percent
+    private func chance(percent: Int) -> Bool {
+      !areFaultsDisabled && Int.random(in: 0..<100, using: &random) < percent
     }
 
     func run(_ command: FailoverNotice.ServiceCommand? = nil) async {
@@ -38,15 +38,15 @@ struct ServiceMoveTests {
     }
 
     func step(_ title: String, by claim: String) async throws {
-      if !isNested, happens(20) {
+      if !isNested, chance(percent: 20) {
         isNested = true
         await run()
         isNested = false
       }
-      if happens(10) { throw Crash() }
+      if chance(percent: 10) { throw Crash() }
       guard title == "claim" ? !(claim.hasPrefix("drill") && state.mayServe) : state.use == claim
       else { throw Crash() }
-      story.append("\(claim): \(title)")
+      trace.append("\(claim): \(title)")
       switch title {
       case "claim": state.use = claim
       case "start": state.sizes = ["page": 1]
@@ -74,19 +74,19 @@ struct ServiceMoveTests {
   }
 
   @Test(
-    "no order of operators and crashes leaves traffic at stopped services",
+    "never routes traffic to stopped services after random commands and crashes",
     arguments: 0..<tries(400))
-  func anyOrder(_ seed: Int) async {
+  func randomSequence(_ seed: Int) async {
     let target = Target(seed: seed)
     for _ in 0..<8 { await target.run() }
-    await target.calm()
+    await target.disableFaults()
     var states: [[Bool]] = []
     for command in [FailoverNotice.ServiceCommand.failover, .drill, .failback, .drill] {
       await target.run(command)
       states.append([await target.isRunning, await target.hasTraffic])
     }
-    let (isBroken, story) = (await target.isBroken, await target.story)
-    #expect(!isBroken, "\(story.joined(separator: "\n"))")
+    let (isBroken, trace) = (await target.isBroken, await target.trace)
+    #expect(!isBroken, "\(trace.joined(separator: "\n"))")
     #expect(states == [[true, true], [true, true], [false, false], [false, false]])
   }
 }

@@ -8,14 +8,14 @@ import Testing
 @testable import HelixFailover
 @testable import HelixK3s
 
-/// The script that servers at home run before k3s and every minute, with answers of S3 as curl gives them.
+/// Tests the script that servers run before k3s starts and every minute, with a stub curl that returns S3 responses.
 @Suite("the site check")
 struct SiteCheckTests {
   private let folder: ScratchFolder
 
   init() throws { folder = try ScratchFolder() }
 
-  /// Runs the script on files of the test.
+  /// Runs the script against a cluster record with the given fields.
   private func check(
     _ place: String, stage: String = "serving", generation: Int = 5, status: String = "200",
     _ argument: String = ""
@@ -34,9 +34,9 @@ struct SiteCheckTests {
       }
       """
     _ = try folder.program("#!/bin/sh\ncat <<'END'\n\(record)\nstatus \(status)\nEND\n", "curl")
-    _ = try folder.program("#!/bin/sh\necho \"$*\" >>\(folder.path)/said\n", "systemctl")
+    _ = try folder.program("#!/bin/sh\necho \"$*\" >>\(folder.path)/calls\n", "systemctl")
     _ = try folder.program(
-      "#!/bin/sh\necho \"$*\" >>\(folder.path)/said\n[ \"$2\" != get ] || echo master-1\n", "k3s")
+      "#!/bin/sh\necho \"$*\" >>\(folder.path)/calls\n[ \"$2\" != get ] || echo master-1\n", "k3s")
     _ = try folder.program("#!/bin/sh\n", "sleep")
     return try run("set -- \(argument)\n\(SiteCheckFiles.text(at: "home"))")
   }
@@ -59,7 +59,7 @@ struct SiteCheckTests {
     try? String(contentsOfFile: folder.file(name), encoding: .utf8)
   }
 
-  @Test("k3s starts where the cluster lives, and where nothing is known of that")
+  @Test("allows k3s to start if this site is active or the active site is unknown")
   func starts() throws {
     #expect(try check("", status: "404").status == 0)
     #expect(text("answer") == "here\n")
@@ -69,34 +69,34 @@ struct SiteCheckTests {
       #expect(try check("frankfurt", status: status).status == 0)
       #expect(text("answer")?.hasPrefix("unknown ") == true)
     }
-    #expect(text("moved") == nil && text("said") == nil)
+    #expect(text("moved") == nil && text("calls") == nil)
   }
 
   @Test(
-    "curl signs for S3 from 7.87 on",
+    "detects that curl 7.87 and later can sign S3 requests",
     arguments: [("7.81.0", false), ("7.87.0", true), ("8.5.0", true), ("", false)])
   func curlSigns(release: String, signs: Bool) throws {
     _ = try folder.program("#!/bin/sh\necho 'curl \(release) (x86_64-pc-linux-gnu)'\n", "curl")
-    let ran = try TestSupport.run(
+    let result = try TestSupport.run(
       script: InstalledSiteCheck.fact.request.command,
       environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
-    #expect(ran.output == (signs ? "signs\n" : ""))
+    #expect(result.output == (signs ? "signs\n" : ""))
   }
 
-  @Test("it does not start where the cluster has moved away, or is about to")
+  @Test("prevents k3s from starting during and after a move to another site")
   func staysOff() throws {
     let moved = try check("frankfurt")
     #expect(moved.status == 1 && moved.errors.contains("the cluster has moved to frankfurt"))
     #expect(text("moved") == "frankfurt\n")
-    // What was known of it still holds where S3 does not answer any more.
+    // The last known result applies while S3 is unreachable.
     #expect(try check("", status: "000").status == 1)
     #expect(try check("home", stage: "moving").status == 1)
-    #expect(text("said") == nil)
+    #expect(text("calls") == nil)
     #expect(try check("home").status == 0)
     #expect(text("moved") == nil)
   }
 
-  @Test("a missing, older or incomplete record does not start a server that has moved")
+  @Test("a missing, older or incomplete record does not start a fenced server")
   func neverStarts() throws {
     #expect(try check("frankfurt", generation: 1_798_000_000).status == 1)
     #expect(try check("", status: "404").status == 1)
@@ -116,7 +116,7 @@ struct SiteCheckTests {
     #expect(text("answer")?.hasPrefix("unknown the cluster record is missing") == true)
     #expect(try check("home", stage: "", generation: 9, "leave").status == 0)
     #expect(text("answer")?.hasPrefix("unknown the cluster record cannot be decoded") == true)
-    #expect(text("moved") == nil && text("said") == nil)
+    #expect(text("moved") == nil && text("calls") == nil)
     let fact = InstalledSiteCheck.fact
     let answer = FactAnswer(status: 0, output: try run(fact.request.command).output)
     #expect(try fact.parse(answer).generation == 8)
@@ -137,7 +137,7 @@ struct SiteCheckTests {
     }
   }
 
-  @Test("keeps the mark of a server that was stopped before it read any record")
+  @Test("keeps a server fenced if it was stopped before it read any record")
   func stoppedOverSSH() throws {
     try folder.write("frankfurt\n", to: "moved")
     #expect(try check("", status: "404").status == 1)
@@ -146,16 +146,16 @@ struct SiteCheckTests {
     #expect(text("moved") == "frankfurt\n")
   }
 
-  @Test("a running one takes the pods off all nodes before it stops, and lets them come again")
-  func leaves() throws {
+  @Test("taints all nodes before it stops k3s, and removes the taint after a failback")
+  func taintsBeforeStopping() throws {
     #expect(try check("frankfurt", "leave").status == 0)
-    let said = try #require(text("said"))
+    let calls = try #require(text("calls"))
     let taint = try #require(
-      said.range(of: "kubectl taint nodes master-1 helix.infra/moved=:NoExecute"))
-    let stop = try #require(said.range(of: "stop k3s.service"))
+      calls.range(of: "kubectl taint nodes master-1 helix.infra/moved=:NoExecute"))
+    let stop = try #require(calls.range(of: "stop k3s.service"))
     #expect(taint.lowerBound < stop.lowerBound)
     #expect(try check("home", "leave").status == 0)
-    #expect(text("said")?.contains("taint nodes master-1 helix.infra/moved-") == true)
+    #expect(text("calls")?.contains("taint nodes master-1 helix.infra/moved-") == true)
     #expect(text("answer") == "here\n")
   }
 }

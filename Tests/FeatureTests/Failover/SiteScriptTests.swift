@@ -44,7 +44,7 @@ struct SiteScriptTests {
     )
   }
 
-  @Test("stops only the workloads that act outside the cluster, and suspends jobs")
+  @Test("stops only workloads with external side effects, and suspends jobs")
   func isolate() throws {
     try stub(
       "k3s",
@@ -55,7 +55,8 @@ struct SiteScriptTests {
       *'get cronjobs'*) echo 'app backup' ;;
       esac
       """)
-    #expect(try run(QuietCopy(host: "master-1", others: ["app/mail", "a/b"]).stop).status == 0)
+    #expect(
+      try run(DrillIsolation(host: "master-1", others: ["app/mail", "a/b"]).stop).status == 0)
     let patched = folder.text(of: "log").split(separator: "\n").filter { $0.contains(" patch ") }
       .map { $0.split(separator: " ")[3...6].joined(separator: " ") }
     #expect(

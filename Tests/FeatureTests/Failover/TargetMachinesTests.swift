@@ -7,10 +7,9 @@ import Testing
 
 @testable import HelixFailover
 
-/// The scripts of a failover target, run with the real aws CLI against the delays of Tests/AWS/strict.py, and
-/// with the operator's IAM policy.
+/// Runs a target's scripts with the real aws CLI, the operator's IAM policy and the delays of Tests/AWS/strict.py.
 @Suite(
-  "machines and records of a target at AWS",
+  "instances and DNS records of a failover target",
   .enabled(if: isLongRun && ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil))
 struct TargetMachinesTests: AWSShell {
   private static let region = "eu-central-1"
@@ -31,10 +30,10 @@ struct TargetMachinesTests: AWSShell {
   }
 
   private func template(servers: Int = 2) -> TargetTemplate {
-    let place = SourceLocation(file: "aws.yaml", line: 1, column: 1)
+    let location = SourceLocation(file: "aws.yaml", line: 1, column: 1)
     let target = AWSSpec.Target(
-      name: Located("pilot", at: place), region: Located(Self.region, at: place),
-      instanceType: Located("t3.large", at: place), servers: servers, agents: 0)
+      name: Located("pilot", at: location), region: Located(Self.region, at: location),
+      instanceType: Located("t3.large", at: location), servers: servers, agents: 0)
     return TargetTemplate(target: target, spec: AWSSpec(targets: [target]), cluster: "home")
   }
 
@@ -56,17 +55,17 @@ struct TargetMachinesTests: AWSShell {
   private func shell(_ script: String, input: String) throws -> ProcessResult {
     var environment = Moto.environment(home: folder.path, moto)
     environment["STRICT_AWS_POLICY"] = folder.file("policy.json")
-    let ran = try run("/bin/sh", ["-c", script], input: input, environment: environment)
+    let result = try run("/bin/sh", ["-c", script], input: input, environment: environment)
     let denied = folder.text(of: "policy.json.denied")
     try #require(denied.isEmpty, "the policy does not allow: \(denied)")
-    return ran
+    return result
   }
 
   @discardableResult
   private func succeed(_ script: String, input: String = "") throws -> String {
-    let ran = try shell("set -eu\n\(script)", input: input)
-    try #require(ran.status == 0, "\(ran.all)")
-    return ran.output.trimmingCharacters(in: .newlines)
+    let result = try shell("set -eu\n\(script)", input: input)
+    try #require(result.status == 0, "\(result.all)")
+    return result.output.trimmingCharacters(in: .newlines)
   }
 
   private func poll(_ script: String) throws {
@@ -100,7 +99,7 @@ struct TargetMachinesTests: AWSShell {
     try apply(group(.run(2)))
     var found = try machines()
     for index in found.all.indices { found.all[index].hostKey = "ssh-ed25519 AAAA" }
-    let naming = try found.naming("pilot", region: Self.region)
+    let naming = try found.assignNames("pilot", region: Self.region)
     try succeed(try #require(naming))
     try poll(TargetMachines.haveTags(template()))
     let named = try machines().all
@@ -108,7 +107,7 @@ struct TargetMachinesTests: AWSShell {
     return named
   }
 
-  @Test("restarts stopped servers with new addresses, and the first one stays first")
+  @Test("restarts stopped servers with new addresses, and preserves their order")
   func restart() throws {
     let before = try startServers()
     try apply(group(.stop))
@@ -140,7 +139,7 @@ struct TargetMachinesTests: AWSShell {
     Issue.record("the smaller group would terminate a stopped server")
   }
 
-  @Test("refuses to replace one of two servers, and prints a command that does")
+  @Test("refuses to replace one of two servers automatically, and prints a working command")
   func terminatedServer() throws {
     let lost = try startServers()[1].id
     let aws = "STRICT_AWS_POLICY= aws --region \(Self.region)"

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixFailover
 
-/// The tests write the objects that Velero's server would, as vmware-tanzu/velero v1.18.1 pkg/podvolume does.
+/// Simulates Velero's server by creating the same objects as vmware-tanzu/velero v1.18.1 pkg/podvolume.
 @Suite("Velero's backups and restores on a real API", RealAPI.required)
 struct VeleroRestoreTests {
   private let cluster: VolumeCluster
@@ -151,7 +151,7 @@ struct VeleroRestoreTests {
     }
   }
 
-  @Test("takes the final backup with the schedule's template, and waits for its end", .long)
+  @Test("takes the final backup with the schedule's template, and waits for it to finish", .long)
   func finalBackup() throws {
     let change = try phases().backup(named: "final")
     #expect(try cluster.run(change).count == 2)
@@ -175,7 +175,7 @@ struct VeleroRestoreTests {
         "schedules.velero.io,backupstoragelocations.velero.io",
         "{range .items[*]}{.spec.paused}{.spec.accessMode} {.spec.skipImmediately};{end}")
     }
-    // The location has been listed before, which must not count.
+    // The location's earlier synchronization must not satisfy the wait.
     let listed = "Velero has listed the backups in location s3"
     try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
     #expect(try state() == "true ;ReadOnly ;")

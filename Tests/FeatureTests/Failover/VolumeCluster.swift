@@ -23,7 +23,7 @@ struct VolumeCluster {
       "wait --for=condition=Established --timeout=600s -f \(shellQuoted(definitions))")
   }
 
-  /// Creates the documents; `NS` stands for the namespace.
+  /// Creates the objects, after replacing `NS` with the namespace.
   func create(_ documents: String...) throws {
     // kubectl would parse a stream that starts with a brace as JSON.
     let text = "# YAML\n" + documents.joined(separator: "\n---\n")
@@ -34,7 +34,7 @@ struct VolumeCluster {
     try api.kubectl("get \(objects) -o \(shellQuoted("jsonpath=\(path)"))")
   }
 
-  /// Lists the objects, without those of other tests.
+  /// Lists the objects in this test's namespace.
   func objects() throws -> ClusterObjects {
     let fact = ClusterObjects.fact(through: KubernetesAPI(server: "master-1"))
     let listed = try api.server.perform(fact.request.command, stopping: false)
@@ -45,7 +45,7 @@ struct VolumeCluster {
       FactAnswer(status: Int(listed.status), output: own.joined(separator: "\n")))
   }
 
-  /// Runs a phase, and returns the conditions that it would wait for, because they do not hold yet.
+  /// Runs a phase without waiting, and returns its unmet wait conditions.
   @discardableResult
   func run(_ change: PhaseChange?) throws -> [String] {
     var open: [String] = []

@@ -4,7 +4,7 @@ import HelixModel
 import HelixPlan
 
 /// Stops a drill cluster's workloads that have external side effects; it is applied while the scheduler is disabled.
-struct QuietCopy: Resource {
+struct DrillIsolation: Resource {
   let host: HostName
   /// Further deployments, stateful sets and daemon sets to stop, as `namespace/name`.
   let others: [String]
@@ -27,7 +27,7 @@ struct QuietCopy: Resource {
 
   /// Substrings of the image names of workloads with external side effects: GitOps, DNS records, certificates, tunnels,
   /// machines, volumes, backups, upgrades and alerts.
-  static func actors(keepingVelero keepsVelero: Bool) -> [String] {
+  static func sideEffectImages(keepingVelero keepsVelero: Bool) -> [String] {
     WorkloadPause.gitOpsImages + (keepsVelero ? [] : ["velero"]) + [
       "external-dns", "cert-manager", "cloudflared", "tailscale", "cluster-autoscaler", "karpenter",
       "cloud-controller-manager", "csi-provisioner", "csi-attacher", "system-upgrade-controller",
@@ -41,7 +41,7 @@ struct QuietCopy: Resource {
       renderScript(
         PackageResources.quiet_copy_sh,
         [
-          "actors": Self.actors(keepingVelero: keepsVelero).joined(separator: "|"),
+          "actors": Self.sideEffectImages(keepingVelero: keepsVelero).joined(separator: "|"),
           "others": others.joined(separator: " "),
         ],
         using: [.kubectl]))

@@ -22,7 +22,7 @@ extension FailoverTarget {
 
   /// Returns the resources that switch traffic to the addresses.
   func trafficSwitch(
-    to addresses: [String], site: String, after checks: [ResourceAddress]
+    to addresses: [String], site: SiteName, after checks: [ResourceAddress]
   ) -> [any Resource] {
     switch target.dns {
     case nil: []
@@ -84,7 +84,7 @@ private struct TrafficCommand: Resource {
   let target: AWSSpec.Target
   let command: String
   let addresses: [String]
-  let site: String
+  let site: SiteName
   let after: [ResourceAddress]
 
   var address: ResourceAddress {
@@ -96,12 +96,13 @@ private struct TrafficCommand: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     .change(
       ResourceChange(
-        .update, fields: [FieldChange("traffic", after: site)],
+        .update, fields: [FieldChange("traffic", after: site.rawValue)],
         reason: "traffic must go to the active site",
         steps: [
           step(
             "send", command, on: .aws,
-            run: environment(addresses) + "export HELIX_SITE=\(shellQuoted(site))\n\(command)",
+            run: environment(addresses)
+              + "export HELIX_SITE=\(shellQuoted(site.rawValue))\n\(command)",
             timeout: 1800)
         ]))
   }

@@ -7,18 +7,18 @@ import Testing
 
 @testable import HelixFailover
 
-/// Whatever stands in aws.yaml, in a tag or in a name reaches AWS as that text, and comes back as it.
-@Suite("text stays text on its way to AWS and back")
-struct TextToAWSTests {
+/// Checks that arbitrary text in aws.yaml, tags and names reaches AWS and is read back unchanged.
+@Suite("escaping in AWS requests and responses")
+struct AWSEscapingTests {
   private let folder: ScratchFolder
-  private static let place = SourceLocation(file: "aws.yaml", line: 1, column: 1)
+  private static let location = SourceLocation(file: "aws.yaml", line: 1, column: 1)
 
   init() throws { folder = try ScratchFolder() }
 
   private func target(_ instanceType: String = "t3.large") -> AWSSpec.Target {
     AWSSpec.Target(
-      name: Located("pilot", at: Self.place), region: Located("eu-central-1", at: Self.place),
-      instanceType: Located(instanceType, at: Self.place), servers: 1, agents: 1)
+      name: Located("pilot", at: Self.location), region: Located("eu-central-1", at: Self.location),
+      instanceType: Located(instanceType, at: Self.location), servers: 1, agents: 1)
   }
 
   private func template(_ target: AWSSpec.Target, keys: [String] = []) -> TargetTemplate {
@@ -27,16 +27,16 @@ struct TextToAWSTests {
     return TargetTemplate(target: target, spec: spec, cluster: "home")
   }
 
-  /// Runs a script with an `aws` that does this.
+  /// Runs a script with a stub `aws` that has the given body.
   private func run(_ script: String, aws: String) throws -> FactAnswer {
     _ = try folder.program("#!/bin/sh\n\(aws)\n", "aws")
-    let said = try TestSupport.run(
+    let result = try TestSupport.run(
       script: script, environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
-    #expect(said.errors.isEmpty, "\(said.errors)")
-    return FactAnswer(status: Int(said.status), output: said.output)
+    #expect(result.errors.isEmpty, "\(result.errors)")
+    return FactAnswer(status: Int(result.status), output: result.output)
   }
 
-  // MARK: - Answers
+  // MARK: - Responses
 
   private func machines(tags: String, state: String = "running") throws -> TargetMachines {
     let fact = TargetMachines.fact(template(target()))
@@ -67,8 +67,8 @@ struct TextToAWSTests {
     return try fact.parse(answer)
   }
 
-  @Test("machines have the names and keys of their tags, or the key of their console")
-  func listed() throws {
+  @Test("reads node names and host keys from tags, and falls back to the console for keys")
+  func namesAndKeys() throws {
     let found = try machines(
       tags: #"{"Key": "helix-node", "Value": "pilot-server-1"}, "#
         + #"{"Key": "helix-host-key", "Value": "ssh-ed25519 AAAA"}"#)
@@ -94,16 +94,18 @@ struct TextToAWSTests {
         + #"{"Key": "helix-host-key", "Value": ""}"#)
     #expect(found.all.map(\.isSetUp) == [false, false])
     var booting = found
-    let why = try #require(throws: Diagnostic.self) { try booting.naming("pilot", region: "r") }
+    let why = try #require(throws: Diagnostic.self) {
+      try booting.assignNames("pilot", region: "r")
+    }
     #expect(why.summary == "the SSH host key of instance i-0a is unknown")
     found.all[0].hostKey = "ssh-ed25519 AAAA"
-    let script = try found.naming("pilot", region: "r")
+    let script = try found.assignNames("pilot", region: "r")
     let call = try #require(script?.split(separator: "\n").first { $0.contains("i-0a") })
     #expect(call.contains("pilot-server-7") && call.contains("ssh-ed25519 AAAA"))
   }
 
   @Test(
-    "a tag that holds more than its value adds no machine, and is named",
+    "rejects a tag with an invalid or injected value, and names the tag",
     arguments: [
       (
         "helix-host-key",
@@ -112,14 +114,14 @@ struct TextToAWSTests {
       ),
       ("helix-host-key", "ssh-rsa AAAA"), ("helix-node", #"s1: {}\n    evil"#),
     ])
-  func tagged(key: String, value: String) throws {
+  func invalidTag(key: String, value: String) throws {
     let why = try #require(throws: Diagnostic.self) {
       try machines(tags: #"{"Key": "\#(key)", "Value": "\#(value)"}"#)
     }
     #expect(why.summary.contains("in tag \(key) of instance i-0a"))
   }
 
-  @Test("what the CLI complains about is one message, whatever it quotes")
+  @Test("reports a CLI error with quotes and control characters as one message")
   func failures() throws {
     let fact = AWSAccount.fact(region: "eu-central-1")
     let answer = try run(
@@ -131,9 +133,9 @@ struct TextToAWSTests {
 
   // MARK: - Requests
 
-  @Test("names and records are the same text again in what the CLI gets")
+  @Test("passes names and DNS records with special characters to the CLI unchanged")
   func requests() throws {
-    // AWS's names hold no NUL, and a shell gives none on.
+    // NUL is not tested: AWS names and shell arguments cannot contain it.
     for text in awkwardTexts(tries(60), seed: 8) where !text.isEmpty {
       var machines = TargetMachines(
         stage: nil,
@@ -141,7 +143,7 @@ struct TextToAWSTests {
           TargetMachine(
             role: .server, id: text, publicName: "", publicAddress: "", hostKey: text)
         ])
-      let script = try machines.naming(text, region: text)
+      let script = try machines.assignNames(text, region: text)
       let naming = try #require(script)
       let calls = [
         (
@@ -153,16 +155,18 @@ struct TextToAWSTests {
         let answer = try run(
           script, aws: #"case "$*" in *wait*) ;; *) printf '%s\0' "$@" >"${0%/*}/words" ;; esac"#)
         #expect(answer.status == 0)
-        let said = try Data(contentsOf: URL(filePath: folder.file("words"))).split(separator: 0)
-          .map { String(decoding: $0, as: UTF8.self) }
-        var found = said.filter { ExactText($0) == ExactText(text) }
-        for word in said where word.hasPrefix("[{") || word.hasPrefix("{\"") {
+        let arguments = try Data(contentsOf: URL(filePath: folder.file("words"))).split(
+          separator: 0
+        )
+        .map { String(decoding: $0, as: UTF8.self) }
+        var found = arguments.filter { ExactText($0) == ExactText(text) }
+        for word in arguments where word.hasPrefix("[{") || word.hasPrefix("{\"") {
           if let read = try? JSONReader.read(word) { found += texts(in: read) }
         }
-        for one in expected {
+        for value in expected {
           #expect(
-            found.contains { ExactText($0) == ExactText(one) },
-            "\(one.debugDescription) in \(said)")
+            found.contains { ExactText($0) == ExactText(value) },
+            "\(value.debugDescription) in \(arguments)")
         }
       }
     }
@@ -173,7 +177,7 @@ struct TextToAWSTests {
       + (node.mapping?.entries ?? []).flatMap { texts(in: $0.value) }
   }
 
-  @Test("a template has the instance type, image and key that aws.yaml names")
+  @Test("preserves special characters in a template's instance type, image and SSH key")
   func templates() throws {
     let texts = awkwardTexts(tries(200), seed: 9)
     var written: [String] = []
@@ -185,7 +189,7 @@ struct TextToAWSTests {
       written.append(template(ecs).template.text)
     }
     let input = try folder.write(JSONText.write(.list(written.map(node))), to: "templates.json")
-    // CloudFormation's own tags, as its short forms are.
+    // The loader accepts CloudFormation's short-form tags, such as !Ref.
     let program = """
       import json, sys, yaml
       class Loader(yaml.SafeLoader): pass
@@ -203,11 +207,11 @@ struct TextToAWSTests {
               found += [container["Image"]]
       json.dump(found, sys.stdout)
       """
-    let said = try TestSupport.run("/usr/bin/python3", ["-c", program, input])
-    try #require(said.status == 0, "\(said.all)")
-    let found = try JSONDecoder().decode([String].self, from: Data(said.output.utf8))
+    let result = try TestSupport.run("/usr/bin/python3", ["-c", program, input])
+    try #require(result.status == 0, "\(result.all)")
+    let found = try JSONDecoder().decode([String].self, from: Data(result.output.utf8))
     #expect(found.map { ExactText($0) } == texts.flatMap { [$0, $0, $0] }.map { ExactText($0) })
   }
 
-  private func node(_ text: String) -> YAMLNode { YAMLNode(.text(text), at: Self.place) }
+  private func node(_ text: String) -> YAMLNode { YAMLNode(.text(text), at: Self.location) }
 }

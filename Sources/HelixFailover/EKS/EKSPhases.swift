@@ -1,0 +1,161 @@
+import Foundation
+import HelixApp
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The phases of a move or a drill at an EKS target, which all run on this machine.
+struct EKSPhases {
+  let site: EKSSite
+  let runner: PhaseRunner
+
+  private var target: FailoverTarget { site.target }
+  private var home: Site { site.home }
+  private var name: SiteName { target.name }
+  private var commands: EKSCommands { EKSCommands(target: target) }
+
+  private func apply(_ title: String, reason: String, _ instructions: [Instruction]) async throws {
+    guard !instructions.isEmpty else { return }
+    try await runner.apply(
+      PhaseChange(
+        type: "eks", title: title, host: .aws, reason: reason, instructions: instructions), at: home
+    )
+  }
+
+  /// Updates the stack, and starts the fixed nodes with the add-ons that need them.
+  ///
+  /// - Throws: a `Failure` if a namespace to restore exists already, unless the site resumes with its own data.
+  func start(resuming: Bool) async throws {
+    // An update of a running node group would be deferred.
+    if try await site.state().nodes == 0 {
+      try await runner.apply("update the stack of \(name)", StartMachines(target: target), at: home)
+    }
+    // Verify access to the API before starting nodes, which are billed.
+    let objects = try await site.objects()
+    let leftovers = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)
+    guard resuming || leftovers.isEmpty else {
+      throw Failure(.refused, leftoversRefusal(leftovers))
+    }
+    let state = try await site.state()
+    // A running group keeps its size, because its stack is not updated to a changed `agents`.
+    let count = target.template.fixedNodeCount
+    let size = state.nodes == 0 ? count : max(1, min(count, state.fixedNodes))
+    // Velero starts with the nodes, and an overdue schedule would back up the empty cluster.
+    var instructions = resuming ? [] : WorkloadPause(objects: objects).backups
+    if state.use == nil { instructions.append(commands.setUse(.restoring, state)) }
+    try await apply(
+      "start the nodes of \(name)", reason: "nodes are needed to run the workloads",
+      instructions + commands.startNodes(awaiting: size) + commands.addons)
+  }
+
+  /// Applies the target's manifests, and keeps their Velero from writing to its locations.
+  func install() async throws {
+    try await apply(
+      "apply the manifests of \(name)", reason: "they install Velero",
+      commands.storageClasses + commands.manifests(inventory: home.path))
+    let objects = try await site.objects()
+    let created = (target.target.restore?.namespaces ?? []).filter(objects.namespaces.contains)
+    guard created.isEmpty else { throw Failure(.refused, leftoversRefusal(created)) }
+    if let problem = objects.nodeAgentProblem(for: target.target) {
+      throw Failure(.refused, problem)
+    }
+    try await apply(
+      "pause the backups of \(name)", reason: "the namespaces are not restored yet",
+      WorkloadPause(objects: objects).backups)
+  }
+
+  private func leftoversRefusal(_ namespaces: [String]) -> Diagnostic {
+    Diagnostic(
+      "target \(name) already has the namespace \(namespaces.joined(separator: ", "))",
+      reason: "Velero skips existing objects and volumes, so the restore would keep their old data",
+      remedy:
+        "remove the namespace from the target's manifests; if it is left from an earlier restore,"
+        + " save what you need and delete it, using the kubeconfig \(target.kubeconfig)",
+      at: target.target.name.location)
+  }
+
+  /// Restores and verifies the namespaces; a drill passes the workloads that must not run.
+  func restore(_ backup: String, stopping workloads: [PausableObject]?) async throws {
+    func restore(_ objects: ClusterObjects) -> NamespaceRestore? {
+      target.target.restore.flatMap {
+        NamespaceRestore(objects, $0, backup: backup, excludedWorkloads: workloads)
+      }
+    }
+    guard var current = restore(try await site.objects()) else { throw target.missingRestore }
+    // The site has not served traffic, so deleting an earlier attempt loses no data.
+    if !current.canContinue, !current.objects.velero.restores.isEmpty {
+      try await deleteRestoredNamespaces(current.objects)
+      // The operator may have corrected the manifests.
+      try await install()
+      current = restore(try await site.objects()) ?? current
+    }
+    try await runner.apply(current.change(at: Int(Date().timeIntervalSince1970)), at: home)
+    if let failure = (restore(try await site.objects()) ?? current).failure { throw failure }
+    try await apply(
+      "mark \(name) as restored", reason: "the restore is verified",
+      [commands.setUse(.restored, site.state())])
+  }
+
+  /// Deletes only the namespaces that helix-infra has restored, and waits for their EBS volumes.
+  private func deleteRestoredNamespaces(_ objects: ClusterObjects) async throws {
+    let namespaces = objects.velero.restores.flatMap(\.namespaces).uniqued()
+    guard !namespaces.isEmpty else { return }
+    let api = objects.api
+    let deleted = Wait(
+      "the restored namespaces and their volumes are deleted",
+      script: renderScript(
+        PackageResources.eks_namespaces_deleted_sh,
+        ["namespaces": namespaces.joined(separator: " ")],
+        using: [api.kubectl]), timeout: 1800, interval: 3)
+    // The EBS driver needs a node. The namespaces are deleted first, so that their pods do not start on it.
+    let deletion = api.run(
+      ["delete", "namespaces", "--ignore-not-found", "--wait=false"] + namespaces,
+      titled: "delete \(namespaces.joined(separator: ", "))")
+    // Reset the tag first, so that the emptied cluster does not count as restored after a record repair.
+    var instructions = [commands.setUse(.restoring, try await site.state())]
+    instructions += WorkloadPause(objects: objects).backups + [deletion]
+    instructions += commands.startNodes(awaiting: 1) + [.wait(deleted)]
+    instructions += api.patching(objects.velero.expiryOfRestores, titled: "forget the restore")
+    try await apply(
+      "delete the restored namespaces at \(name)", reason: "the next restore must not find them",
+      instructions)
+  }
+
+  func startAutoscaling(_ group: ElasticGroup) async throws {
+    // The elastic group's taint keeps the autoscaler on a fixed node.
+    let minor = target.target.version?.value.split(separator: ".").last.flatMap { Int($0) } ?? 0
+    try await apply(
+      "start the elastic group", reason: "aws.yaml sets autoscale",
+      [
+        target.api.apply(
+          group.autoscalerObjects(minor: minor, onServers: false),
+          titled: "apply cluster-autoscaler"),
+        commands.scale(ElasticGroup.name, to: .atLeast(group.minimum)),
+      ])
+  }
+
+  /// Terminates all nodes; the objects and the EBS volumes remain.
+  func stop() async throws {
+    try await apply(
+      "stop the nodes of \(name)", reason: "cluster must not run at this site", commands.stopNodes
+    )
+  }
+
+  /// Deletes what a failover or a drill has restored, and terminates the nodes.
+  func cleanUp() async throws {
+    let state = try await site.state()
+    guard state.use != nil else { return }
+    do {
+      try await deleteRestoredNamespaces(site.objects())
+    } catch {
+      // The tag stays, so that the next run deletes the namespaces.
+      try await stop()
+      throw error
+    }
+    try await stop()
+    try await apply(
+      "mark \(name) as unused", reason: "it has no restored namespaces",
+      [commands.setUse(nil, state)])
+  }
+}

@@ -1,0 +1,55 @@
+import HelixModel
+
+/// The machines of an EC2 target.
+extension K3sSite {
+  /// The site's target in aws.yaml; the primary site has none.
+  var target: FailoverTarget {
+    get throws { try FailoverTarget(name, in: home.inventory) }
+  }
+
+  var access: FailoverNotice.Access { .hostsFile(home.hostsFile(of: name).path) }
+
+  private func listMachines() async throws -> TargetMachines {
+    try await home.read(target.machinesFact, of: target)
+  }
+
+  func cloudState() async throws -> (machines: TargetMachines, cluster: EKSState?) {
+    (try await listMachines(), nil)
+  }
+
+  /// Returns the addresses of the fixed agents, or of the servers if there is no agent.
+  func addresses() async throws -> [String] {
+    let machines = try await listMachines().all
+    let agents = machines.filter { $0.role == .agent }
+    return (agents.isEmpty ? machines : agents).map(\.publicAddress)
+  }
+
+  func startMachines(for purpose: TargetHostsFile.Purpose, in move: FailoverSites) async throws {
+    let wereStopped = try await listMachines().stopped > 0
+    try await move.runner.apply(
+      "start the instances of \(name)", StartMachines(target: target), at: home)
+    var machines = try await listMachines().all
+    if !machines.allSatisfy(\.isSetUp) {
+      try await move.runner.apply(
+        "wait for the SSH host keys of \(name)", AwaitHostKeys(target: target), at: home)
+      try await move.runner.apply(
+        "assign node names to the instances of \(name)", NameMachines(target: target), at: home)
+      machines = try await listMachines().all
+    }
+    try home.hostsFile(of: name).write(machines, for: purpose)
+    // sshd is running by the time a new machine prints its keys, but a restarted machine is still booting.
+    try await logIn(within: wereStopped ? .seconds(300) : .zero)
+  }
+
+  func startAutoscaling(_ group: ElasticGroup, in move: FailoverSites) async throws {
+    try await move.runner.apply(
+      "start the elastic group", StartElasticAgents(group: group), at: hosts(),
+      skipsUnreachableHosts: true)
+  }
+
+  func terminateMachines(in move: FailoverSites) async throws {
+    try await move.runner.apply(
+      "terminate the instances of \(name)", TerminateMachines(target: target), at: home)
+    home.hostsFile(of: name).remove()
+  }
+}

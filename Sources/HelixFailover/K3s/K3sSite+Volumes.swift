@@ -1,0 +1,82 @@
+import HelixModel
+import HelixSpec
+
+/// The restore of node-bound volumes into replaced claims.
+extension K3sSite {
+  func awaitsRestore() async throws -> Bool {
+    let site = try hosts()
+    do {
+      return try await site.restoreMark() != nil
+    } catch is Diagnostic {
+      // A dead first server must not prevent a move. The others show whether workloads are paused.
+      let objects = try? await site.objects()
+      return objects?.pausable.contains { $0.resumePatch != nil } ?? false
+    }
+  }
+
+  func restoreVolumes(from backup: String, in move: FailoverSites) async throws {
+    let (site, restore) = (try hosts(), try move.requiredRestore())
+    let objects = try await site.objects()
+    if !objects.volumes(for: restore).isEmpty {
+      switch restore.method {
+      case .velero: try await restoreWithVelero(backup, objects, at: site, in: move)
+      case .commands(let command, _):
+        let replaced = try await replaceClaims(objects, at: site, in: move)
+        try await move.run(command, "restore backup \(backup)", backup, replaced, at: name)
+        let restored = try await site.objects()
+        if let failure = restored.interference(with: restore) { throw failure }
+        try requireBoundClaims(restored, restore, in: move)
+      }
+    }
+    guard let server = site.firstServer else { return }
+    try await move.runner.apply(RestoreMark.change(to: nil, on: server), at: site)
+  }
+
+  private func restoreWithVelero(
+    _ backup: String, _ objects: ClusterObjects, at site: Site, in move: FailoverSites
+  ) async throws {
+    let restore = try move.requiredRestore()
+    let continues =
+      try move.velero(objects).canContinue(restoring: backup)
+      && objects.interference(with: restore) == nil
+    let current = continues ? objects : try await replaceClaims(objects, at: site, in: move)
+    try await move.runner.apply(move.velero(current).restore(backup), at: site)
+    let restored = try await site.objects()
+    let phases = try move.velero(restored)
+    if let failure = restored.interference(with: restore) ?? phases.failure(restoring: backup) {
+      throw failure
+    }
+    try await move.runner.apply(phases.cleanup, at: site)
+  }
+
+  /// Replaces the claims with empty claims, and returns the updated objects.
+  private func replaceClaims(
+    _ objects: ClusterObjects, at site: Site, in move: FailoverSites
+  ) async throws -> ClusterObjects {
+    let restore = try move.requiredRestore()
+    // An earlier attempt may have removed the mark.
+    if let server = site.firstServer, try await site.restoreMark() == nil {
+      try await move.runner.apply(RestoreMark.change(to: .paused, on: server), at: site)
+    }
+    try await move.runner.apply(objects.claimReplacement(for: restore), at: site)
+    let kept = objects.volumes(for: restore).flatMap { volume in
+      volume.volumes.map { (claim: "\(volume.claim)", place: $0.place) }
+    }
+    move.ui.show(.keptVolumes(kept))
+    return try await site.objects()
+  }
+
+  /// Throws if a claim is unbound, which means that no pod has mounted it to restore its data.
+  private func requireBoundClaims(
+    _ objects: ClusterObjects, _ restore: AWSSpec.Restore, in move: FailoverSites
+  ) throws {
+    let unbound = objects.volumes(for: restore).filter { !$0.isBound }.map { "\($0.claim)" }
+    guard !unbound.isEmpty else { return }
+    throw Diagnostic(
+      "the restore command did not restore \(unbound.joined(separator: ", "))",
+      reason: "the command succeeded, but no pod has mounted "
+        + (unbound.count == 1 ? "this claim" : "these claims"),
+      remedy: "restore every claim in $HELIX_CLAIMS; or, to continue without their data, list the"
+        + " claims under restore.exclude", at: move.target.target.name.location)
+  }
+}

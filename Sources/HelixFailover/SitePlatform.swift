@@ -1,0 +1,51 @@
+import HelixModel
+import HelixSpec
+
+/// The queries and phases that differ between a site that runs k3s and an EKS target.
+///
+/// `ClusterSites` documents the phases. `move` provides the phase runner, and the phases that all platforms share.
+protocol SitePlatform {
+  // MARK: - All sites
+
+  /// Whether the site restores an etcd snapshot, instead of only some namespaces from a backup.
+  var hasEtcd: Bool { get }
+
+  /// Returns the inventory with which the site's phases are applied.
+  func hosts() throws -> Site
+  func objects() async throws -> ClusterObjects
+  func awaitsRestore() async throws -> Bool
+  /// Writes the local files with which the operator manages the site.
+  func connect(to cluster: String, _ survey: SiteSurvey, _ ui: any FailoverInterface) async throws
+
+  func prepare(in move: FailoverSites) async throws
+  func install(in move: FailoverSites) async throws
+  func stop(movedTo destination: SiteName, in move: FailoverSites) async throws
+  func restoreVolumes(from backup: String, in move: FailoverSites) async throws
+
+  // MARK: - Failover targets only
+
+  var access: FailoverNotice.Access { get }
+  /// The platform's additional checks for `failover status`, each of which throws the problem that it finds.
+  var readinessChecks: [() async throws -> Void] { get }
+
+  /// Returns the target's machines, and the state of its cluster if AWS manages the control plane.
+  func cloudState() async throws -> (machines: TargetMachines, cluster: EKSState?)
+  /// Returns the addresses that receive the target's traffic.
+  func addresses() async throws -> [String]
+
+  func startAutoscaling(_ group: ElasticGroup, in move: FailoverSites) async throws
+  func terminateMachines(in move: FailoverSites) async throws
+  /// Starts an isolated copy of the cluster, and restores its data.
+  func startDrill(_ snapshot: ClusterRecord.Snapshot, in move: FailoverSites) async throws
+}
+
+extension Site {
+  /// Returns the platform of a site; the receiver must be the primary site.
+  func platform(of site: SiteName) -> any SitePlatform {
+    guard let target = try? FailoverTarget(site, in: inventory), target.target.platform == .eks
+    else {
+      return K3sSite(name: site, home: self)
+    }
+    return EKSSite(target: target, home: self)
+  }
+}

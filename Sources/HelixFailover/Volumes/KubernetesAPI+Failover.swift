@@ -1,0 +1,23 @@
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+extension KubernetesAPI {
+  /// Creates the API of an EKS cluster, which is called from this machine.
+  init(kubeconfig: String) {
+    self.init(
+      host: .aws,
+      kubectl: ScriptLibrary(
+        "kubectl.sh", PackageResources.eks_kubectl_sh, ["helix_kubeconfig": kubeconfig]))
+  }
+
+  var isEKS: Bool { host == .aws }
+
+  /// Returns the instruction that applies patches in order; none if there is no patch.
+  func patching(_ patches: [ObjectPatch], titled title: String) -> [Instruction] {
+    guard !patches.isEmpty else { return [] }
+    let lines = patches.map { "\($0.type) \($0.name.namespace) \($0.name.name) \($0.json)\n" }
+    let script = renderScript(PackageResources.patch_objects_sh, using: [kubectl])
+    return [.feed(StdinScript(title, script: script, input: TemplateText(lines.joined())))]
+  }
+}
