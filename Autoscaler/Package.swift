@@ -2,9 +2,9 @@
 
 import PackageDescription
 
-// A package of its own, so that building helix-infra never compiles gRPC.
+// This is a separate package, so that building helix-infra never compiles gRPC.
 
-/// The flags of ../Package.swift.
+/// The same compiler settings as in ../Package.swift.
 let strict: [SwiftSetting] = [
   .enableUpcomingFeature("ExistentialAny"),
   .enableUpcomingFeature("InternalImportsByDefault"),
@@ -15,7 +15,7 @@ let package = Package(
   name: "helix-autoscaler",
   products: [.executable(name: "helix-autoscaler", targets: ["helix-autoscaler"])],
   dependencies: [
-    // Named, as a clone's folder may be called anything.
+    // The name is explicit, because the checkout directory can have any name.
     .package(name: "helix-infra", path: ".."),
     .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
     .package(url: "https://github.com/apple/swift-certificates", exact: "1.21.1"),

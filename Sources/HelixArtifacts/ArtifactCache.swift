@@ -2,27 +2,27 @@ internal import Foundation
 internal import HelixModel
 internal import HelixSystem
 
-/// The cache folder for downloads: files by their checksum, lists by mirror and release.
+/// The download cache, which stores files by checksum, and checksum lists by mirror and release.
 struct ArtifactCache: Sendable {
   let folder: String
 
-  /// The place of a verified file.
+  /// Returns the path of a verified file.
   func file(_ sum: String) -> String { "\(folder)/sha256/\(sum)" }
 
-  /// The place of a file that is still coming in.
+  /// Returns the path of a partial download.
   func part(_ sum: String) -> String { file(sum) + ".part" }
 
-  /// The place of the lock that lets one process at a time bring a file in.
+  /// Returns the path of the lock that prevents concurrent downloads of a file.
   func lock(_ sum: String) -> String { "\(folder)/locks/\(sum)" }
 
-  /// The place of a release's list.
+  /// Returns the path of a release's checksum list.
   ///
-  /// Two mirrors may give one tag to different builds, so each has its lists for itself.
+  /// Lists are cached per mirror, because two mirrors may serve different builds under the same tag.
   func list(_ name: String, release: String, mirror: String) -> String {
     "\(folder)/releases/\(percentEncoded(mirror))/\(release)/\(name)"
   }
 
-  /// Makes the folders that a path stands in.
+  /// Creates the missing parent directories of a path.
   func createParentFolder(for path: String) throws {
     let parent = (path as NSString).deletingLastPathComponent
     do {
@@ -33,7 +33,7 @@ struct ArtifactCache: Sendable {
     }
   }
 
-  /// The place of a file whose bytes are right; one whose bytes are not is removed.
+  /// Returns the path of a cached file if its checksum matches; a corrupt file is deleted.
   func verified(_ sum: String) async -> String? {
     let path = file(sum)
     guard let found = await blocking({ fileDigest(path) }) else { return nil }
@@ -42,7 +42,7 @@ struct ArtifactCache: Sendable {
     return nil
   }
 
-  /// Puts a finished file in its place, on disk before it has its name.
+  /// Flushes a completed download to disk, and then renames it to `path`.
   func adopt(_ draft: String, as path: String) async throws {
     let result = await blocking {
       Result { () throws(SystemError) in try LocalFile.publish(draft, as: path, mode: 0o644) }

@@ -4,19 +4,18 @@ internal import HelixSystem
 
 /// A release's list of checksums, as `sha256sum` writes it.
 struct ChecksumList: Sendable, Equatable {
-  /// What is wrong with a text that should be a list.
+  /// A syntax error in a checksum list.
   struct Malformed: Error, Equatable {
-    /// One-based.
+    /// The line number, starting at 1.
     let line: Int
   }
 
   private let sums: [String: String]
 
-  /// Reads a whole list strictly: a line that is not understood makes all of it worthless, because
-  /// half a list is how a cut download looks.
+  /// Parses a list; any invalid line rejects the whole list, because it may indicate a truncated download.
   init(_ text: String) throws(Malformed) {
     var lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-    // A list ends with a newline; without one its last name may be cut.
+    // Without a final newline, the last file name may be truncated.
     guard let last = lines.popLast(), last.isEmpty, !lines.isEmpty else {
       throw Malformed(line: max(lines.count, 1))
     }
@@ -33,10 +32,10 @@ struct ChecksumList: Sendable, Equatable {
   /// The checksum of a file, in lower-case hex.
   subscript(file: String) -> String? { sums[file] }
 
-  /// The files that the list names, in order.
+  /// The listed file names, sorted.
   var files: [String] { sums.keys.sorted() }
 
-  /// 64 hex digits, a space, a space or the `*` of binary mode, and a file name.
+  /// Parses one line: 64 hex digits, a space, a second space or `*` for binary mode, and a file name.
   private static func entry(_ line: Substring) -> (name: String, sum: String)? {
     let bytes = Array(line.utf8)
     guard bytes.count > 66, bytes[..<64].allSatisfy("0123456789abcdef".utf8.contains),
@@ -50,7 +49,7 @@ struct ChecksumList: Sendable, Equatable {
   }
 }
 
-/// The SHA-256 of a file in lower-case hex, read in pieces; nil when it cannot be read.
+/// Returns the SHA-256 of a file in lower-case hex, reading it in chunks; nil if it is unreadable.
 func fileDigest(_ path: String) -> String? {
   let descriptor = open(path, O_RDONLY | O_CLOEXEC)
   guard descriptor >= 0 else { return nil }

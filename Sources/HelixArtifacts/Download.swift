@@ -9,25 +9,24 @@ struct Download: Sendable {
   let sum: String
   let cache: ArtifactCache
   let caFile: CAFile?
-  /// How long a server may say nothing, in seconds.
+  /// The seconds without data after which a request times out.
   let idleTimeout: Int
-  /// Where the list that gave the sum is kept, to name it when the two do not fit.
+  /// The path of the cached checksum list, for the error message after a mismatch.
   let list: String
 
-  /// No release file comes near this; a mirror that sends on and on must not fill the disk.
+  /// A size limit far above any release file, which prevents an endless response from filling the disk.
   private static let largest = 8 << 30
-  /// The size of the range that one request asks for.
-  private static let piece = 32 << 20
-  /// How often one run goes on after a connection broke, each time from where it stopped.
-  private static let restarts = 5
+  /// The number of bytes per range request.
+  private static let rangeSize = 32 << 20
+  /// The maximum number of times that one run resumes an interrupted download.
+  private static let maximumRestarts = 5
 
-  /// No longer than a slow download of another run would take.
+  /// The time to wait for the lock, which allows for a slow download by another run.
   private static let longestWait = Duration.seconds(3600)
 
-  /// The cached file.
+  /// Downloads the file unless it is cached, and returns its path.
   ///
-  /// Another process may be bringing the same file: the lock lets one work, and the others find
-  /// what it brought.
+  /// If several processes need the same file, the one with the lock downloads it and the others use the cached copy.
   func run() async throws -> String {
     let (file, part, lock) = (cache.file(sum), cache.part(sum), cache.lock(sum))
     for path in [file, lock] { try cache.createParentFolder(for: path) }
@@ -45,13 +44,13 @@ struct Download: Sendable {
     }
   }
 
-  /// Fills the part until it has the right bytes.
+  /// Completes the partial download and verifies its checksum.
   private func bring(to part: String) async throws {
     if size(of: part) > 0, await blocking({ fileDigest(part) }) == sum { return }
-    let isPieced = try await fill(part)
+    let wasResumed = try await fill(part)
     var found = await blocking { fileDigest(part) }
-    if found != sum, isPieced {
-      // The pieces may be of two different files; only a whole one tells what the mirror has.
+    if found != sum, wasResumed {
+      // A resumed download may mix two versions of the file, so download it again from the start.
       unlink(part)
       _ = try await fill(part)
       found = await blocking { fileDigest(part) }
@@ -62,24 +61,25 @@ struct Download: Sendable {
     }
   }
 
-  /// Fetches until the file is whole; says whether something was in the way, so that what is there
-  /// may not be of one make.
+  /// Downloads the remaining ranges, and returns whether an interrupted download was resumed.
   private func fill(_ part: String) async throws -> Bool {
-    var isPieced = size(of: part) > 0
+    var wasResumed = size(of: part) > 0
     var restarts = 0
     while true {
       let before = size(of: part)
       do {
-        let isWhole = try await Transfer.fetch(
-          source.url, into: part, piece: Self.piece, caFile: caFile, idleTimeout: idleTimeout,
+        let isComplete = try await Transfer.fetch(
+          source.url, into: part, piece: Self.rangeSize, caFile: caFile, idleTimeout: idleTimeout,
           limit: Self.largest)
-        if isWhole { return isPieced }
+        if isComplete { return wasResumed }
         guard size(of: part) > before else { throw TransferFailure.staleRange }
-      } catch TransferFailure.staleRange where restarts < Self.restarts {
+      } catch TransferFailure.staleRange where restarts < Self.maximumRestarts {
         unlink(part)
         restarts += 1
-      } catch TransferFailure.broken where size(of: part) > before && restarts < Self.restarts {
-        isPieced = true
+      } catch TransferFailure.broken
+        where size(of: part) > before && restarts < Self.maximumRestarts
+      {
+        wasResumed = true
         restarts += 1
       } catch let failure as TransferFailure {
         throw Problem.transfer(failure, of: artifact.file, from: source, into: part)

@@ -10,7 +10,7 @@ struct HTTPGet {
   let url: URL
   let headers: [String]
   let caFile: CAFile?
-  /// The seconds for which the server may send nothing.
+  /// The seconds without data after which the request times out.
   let idleTimeout: Int
 
   /// The status and the `Content-Range` of the final response.
@@ -19,7 +19,7 @@ struct HTTPGet {
     var range = ""
   }
 
-  /// What the C callbacks share with `run`.
+  /// The state that the C callbacks share with `run`.
   private final class Receiver {
     var head = Head()
     var lastActivity = ContinuousClock.now
@@ -43,7 +43,7 @@ struct HTTPGet {
   /// - Throws: a `TransferFailure`, `CancellationError`, or the error of `receive`.
   func run(isCancelled: () -> Bool, receive: (Head, [UInt8]) throws -> Void) throws {
     guard Self.isInitialized, let multi = curl_multi_init(), let handle = curl_easy_init() else {
-      throw Self.broken(CURLE_FAILED_INIT)
+      throw Self.connectionFailure(CURLE_FAILED_INIT)
     }
     let receiver = Receiver()
     let list = headers.reduce(nil as UnsafeMutablePointer<curl_slist>?) {
@@ -63,13 +63,13 @@ struct HTTPGet {
     while true {
       guard !isCancelled() else { throw CancellationError() }
       guard curl_multi_perform(multi, &count) == CURLM_OK else {
-        throw Self.broken(CURLE_FAILED_INIT)
+        throw Self.connectionFailure(CURLE_FAILED_INIT)
       }
       if !receiver.body.isEmpty { try receive(receiver.head, receiver.body) }
       receiver.body.removeAll(keepingCapacity: true)
       guard count > 0 else { break }
       guard receiver.lastActivity.duration(to: .now) < .seconds(idleTimeout) else {
-        throw Self.broken(CURLE_OPERATION_TIMEDOUT)
+        throw Self.connectionFailure(CURLE_OPERATION_TIMEDOUT)
       }
       curl_multi_poll(multi, nil, 0, 50, nil)
     }
@@ -111,12 +111,12 @@ struct HTTPGet {
   private func failure(_ result: CURLcode, _ head: Head) -> TransferFailure {
     if result == CURLE_SSL_CACERT_BADFILE, let caFile { return .badCAFile(caFile) }
     let isRefusedRedirect = [CURLE_UNSUPPORTED_PROTOCOL, CURLE_TOO_MANY_REDIRECTS].contains(result)
-    // The head may also be a proxy's response to CONNECT.
+    // The status may also come from a proxy's response to CONNECT.
     return head.status >= (isRefusedRedirect ? 300 : 400)
-      ? .status(head.status) : Self.broken(result)
+      ? .status(head.status) : Self.connectionFailure(result)
   }
 
-  private static func broken(_ result: CURLcode) -> TransferFailure {
+  private static func connectionFailure(_ result: CURLcode) -> TransferFailure {
     let code: URLError.Code =
       switch result {
       case CURLE_COULDNT_RESOLVE_HOST: .cannotFindHost
@@ -136,7 +136,7 @@ struct CAFile: Sendable {
   let variable: String
   let path: String
 
-  /// Returns nil if neither variable is set; their order is that of curl(1).
+  /// Reads `CURL_CA_BUNDLE`, then `SSL_CERT_FILE`, as curl(1) does; returns nil if neither is set.
   init?(environment: [String: String]) {
     let isSet = { (name: String) in environment[name]?.isEmpty == false }
     guard let variable = ["CURL_CA_BUNDLE", "SSL_CERT_FILE"].first(where: isSet),

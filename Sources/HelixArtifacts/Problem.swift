@@ -80,12 +80,12 @@ extension Problem {
     _ failure: TransferFailure, of file: String, from source: RemoteFile, into path: String
   ) -> Diagnostic {
     switch failure {
-    case .status(let code): answered(code, file, source)
+    case .status(let code): httpError(code, file, source)
     case .staleRange:
       Diagnostic(
         "\(source.shown) returned a different range than requested",
         remedy: "use another mirror, or \(airgap)")
-    case .broken(let error): broken(error, file, source)
+    case .broken(let error): connectionError(error, file, source)
     case .badCAFile(let file):
       Diagnostic(
         "cannot read CA certificates from \(file.path)",
@@ -102,7 +102,7 @@ extension Problem {
   private static let airgap =
     "download the file elsewhere and set artifacts: { folder: DIR } in cluster.yaml"
 
-  private static func answered(_ code: Int, _ file: String, _ source: RemoteFile) -> Diagnostic {
+  private static func httpError(_ code: Int, _ file: String, _ source: RemoteFile) -> Diagnostic {
     let summary = "cannot download \(source.shown): the server returned HTTP \(code)"
     return switch code {
     case 404, 410:
@@ -124,7 +124,7 @@ extension Problem {
     }
   }
 
-  private static func broken(
+  private static func connectionError(
     _ error: URLError, _ file: String, _ source: RemoteFile
   ) -> Diagnostic {
     let (reason, remedy): (String, String) =

@@ -2,10 +2,9 @@ internal import Foundation
 package import HelixModel
 internal import HelixSystem
 
-/// Provides release files from a mirror or a folder, verified against the release's checksums.
+/// Provides release files from a mirror or a directory, verified against the release's checksums.
 ///
-/// A mirror's files are kept in a cache by their checksum, and its lists too, since a release never
-/// changes: what was fetched once needs no network again.
+/// Releases are immutable, so downloaded files and checksum lists are cached and later used without network access.
 package struct ReleaseArtifactStore: ArtifactStore {
   private enum Origin {
     case mirror(ReleaseMirror)
@@ -20,11 +19,11 @@ package struct ReleaseArtifactStore: ArtifactStore {
   private let files = SharedWork<String>()
 
   /// - Parameters:
-  ///   - origin: where release files come from.
-  ///   - cache: the folder that keeps them; see `defaultCache(environment:)`.
-  ///   - idleTimeout: how long a server may say nothing, in seconds.
-  ///   - environment: the variables that may name a CA file.
-  /// - Throws: a `Diagnostic` when the mirror's address is not one.
+  ///   - origin: The source of release files.
+  ///   - cache: The cache directory; see `defaultCache(environment:)`.
+  ///   - idleTimeout: The seconds without data after which a request times out.
+  ///   - environment: The environment variables, which may specify a CA file.
+  /// - Throws: a `Diagnostic` if the mirror URL is invalid.
   package init(
     origin: ArtifactOrigin, cache: String, idleTimeout: Int = 30,
     environment: [String: String] = ProcessInfo.processInfo.environment
@@ -39,10 +38,10 @@ package struct ReleaseArtifactStore: ArtifactStore {
     caFile = CAFile(environment: environment)
   }
 
-  /// The user's cache folder, as the XDG base directory specification places it.
+  /// Returns the cache directory according to the XDG Base Directory Specification.
   package static func defaultCache(environment: [String: String]) -> String {
     let named = environment["XDG_CACHE_HOME"] ?? ""
-    // The specification has relative paths ignored.
+    // The specification requires relative paths to be ignored.
     let base = named.hasPrefix("/") ? named : "\(home(environment))/.cache"
     return "\(base)/helix-infra/artifacts"
   }
@@ -82,7 +81,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
     "\(artifact.release)/\(artifact.checksums)/\(artifact.file)"
   }
 
-  /// The names become parts of paths.
+  /// Rejects names that are unsafe as path components.
   private func checkNames(_ artifact: ArtifactReference) throws(Diagnostic) {
     for name in [artifact.release, artifact.file, artifact.checksums] {
       guard !name.isEmpty, !name.hasPrefix("."),
@@ -92,14 +91,14 @@ package struct ReleaseArtifactStore: ArtifactStore {
   }
 }
 
-// MARK: - A mirror's lists
+// MARK: - Checksum lists from a mirror
 
 extension ReleaseArtifactStore {
   private func listPath(_ artifact: ArtifactReference, _ mirror: ReleaseMirror) -> String {
     cache.list(artifact.checksums, release: artifact.release, mirror: mirror.shown)
   }
 
-  /// The checksum from the cached list if that is whole and names the file, else from the mirror.
+  /// Returns the checksum from the cached list, or from the mirror if that list is invalid or lacks the file.
   private func mirroredSum(
     _ artifact: ArtifactReference, _ mirror: ReleaseMirror
   ) async throws -> String {
@@ -113,11 +112,11 @@ extension ReleaseArtifactStore {
     return try await freshSum(artifact, source, keptAs: path)
   }
 
-  /// Fetches the list; it is kept only when it can be read.
+  /// Downloads the checksum list, caches it if it is valid, and returns the artifact's checksum.
   private func freshSum(
     _ artifact: ArtifactReference, _ source: RemoteFile, keptAs path: String
   ) async throws -> String {
-    // Runs that fetch one list at once each write their own draft, and the last rename stands.
+    // Concurrent runs each write their own temporary file, and the last rename wins.
     let draft = "\(path).\(getpid()).\(UInt32.random(in: .min ... .max))"
     try cache.createParentFolder(for: draft)
     defer { unlink(draft) }
@@ -151,7 +150,7 @@ extension ReleaseArtifactStore {
   }
 }
 
-// MARK: - A folder
+// MARK: - Local directory
 
 extension ReleaseArtifactStore {
   private func folderSum(
@@ -161,7 +160,7 @@ extension ReleaseArtifactStore {
     return try sum(of: artifact, in: readList(path, shown: path), shown: path)
   }
 
-  /// The folder's own file; it is not copied, but it is verified.
+  /// Verifies a file in the artifacts directory and returns its path, without copying it.
   private func folderFile(
     _ artifact: ArtifactReference, _ folder: String, sum: String
   ) async throws -> String {
@@ -189,8 +188,8 @@ extension ReleaseArtifactStore {
 
 /// Shares one task among callers that need the same result, and caches the result.
 ///
-/// A failure is told to all who waited and then forgotten. A caller who is cancelled waits on while
-/// others want the work; when the last one leaves, the work itself is cancelled.
+/// An error is thrown to all waiting callers and is not cached. A cancelled caller keeps waiting while others need the
+/// result; the task is cancelled once all callers are.
 actor SharedWork<Value: Sendable> {
   private struct Entry {
     let task: Task<Value, any Error>
@@ -199,7 +198,7 @@ actor SharedWork<Value: Sendable> {
 
   private var entries: [String: Entry] = [:]
 
-  /// The value of a key, worked out by the first caller who asks for it.
+  /// Returns the value for a key; only the first caller's `work` runs.
   func value(
     _ key: String, _ work: @escaping @Sendable () async throws -> Value
   ) async throws -> Value {
@@ -232,7 +231,7 @@ actor SharedWork<Value: Sendable> {
     entry.waiting -= 1
     entries[key] = entry
     guard entry.waiting == 0 else { return }
-    // Whoever asks from now on must not be given the cancelled work.
+    // Remove the entry, so that later callers do not join the cancelled task.
     entries[key] = nil
     task.cancel()
   }

@@ -1,17 +1,17 @@
 internal import Foundation
 internal import HelixModel
 
-/// A file at a mirror: where to fetch it, and how to name that place to people.
+/// The URL of a file on a mirror.
 struct RemoteFile: Sendable {
   let url: URL
-  /// The address without the user and password that it may hold.
+  /// The URL without credentials, for display.
   let shown: String
 }
 
-/// A mirror's base address, checked once.
+/// The validated base URL of a mirror.
 struct ReleaseMirror: Sendable {
   private let base: String
-  /// The base address without user and password.
+  /// The base URL without credentials, for display.
   let shown: String
 
   init(_ text: String) throws(Diagnostic) {
@@ -27,7 +27,7 @@ struct ReleaseMirror: Sendable {
     shown = parts.string ?? "the mirror"
   }
 
-  /// Where a release's file is found, as GitHub lays out release downloads.
+  /// Returns the URL of a release file, in the layout of GitHub release downloads.
   func address(of file: String, in release: String) throws(Diagnostic) -> RemoteFile {
     let path = "/\(percentEncoded(release))/\(percentEncoded(file))"
     guard let url = URL(string: base + path) else { throw Self.notAMirror(shown) }
@@ -35,7 +35,7 @@ struct ReleaseMirror: Sendable {
   }
 
   private static func notAMirror(_ text: String) -> Diagnostic {
-    // A password may stand before "@", and what is not a URL cannot be taken apart.
+    // A password may precede "@", and cannot be removed reliably from an invalid URL.
     let shown = text.contains("@") ? "(hidden because it may contain a password)" : "\"\(text)\""
     return Diagnostic(
       "invalid mirror URL \(shown)",
@@ -47,8 +47,7 @@ struct ReleaseMirror: Sendable {
   private static let example = "https://github.com/k3s-io/k3s/releases/download"
 }
 
-/// Text as one segment of a URL's path; the `+` of a k3s release becomes `%2B`, because servers
-/// that read paths like forms take a bare one for a space.
+/// Percent-encodes one URL path segment, including the `+` in a k3s version, which some servers decode as a space.
 func percentEncoded(_ segment: String) -> String {
   let plain = CharacterSet(
     charactersIn: "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~")

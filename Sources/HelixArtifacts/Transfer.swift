@@ -3,13 +3,13 @@ internal import FoundationNetworking
 internal import HelixSystem
 private import Synchronization
 
-/// Why one request did not bring its whole body.
+/// The reason that a download request failed.
 enum TransferFailure: Error {
-  /// The server answered with something else than a file.
+  /// The server returned an unexpected HTTP status.
   case status(Int)
-  /// The server cannot go on from where the file ends.
+  /// The server cannot resume at the end of the partial file.
   case staleRange
-  /// No answer, or the answer broke off.
+  /// The connection failed or was interrupted.
   case broken(URLError)
   case badCAFile(CAFile)
   case cannotWrite(Int32)
@@ -35,10 +35,10 @@ struct Transfer {
     size = start
   }
 
-  /// Fetches a file, or its next piece after what is there already.
+  /// Downloads a file, or only its next `piece` bytes.
   ///
-  /// - Returns: whether the file is whole now.
-  /// - Throws: a `TransferFailure`, or `CancellationError`; what came is kept in the file.
+  /// - Returns: whether the file is now complete.
+  /// - Throws: a `TransferFailure` or `CancellationError`; the bytes received so far stay in the file.
   static func fetch(
     _ url: URL, into path: String, piece: Int? = nil, caFile: CAFile? = nil, idleTimeout: Int,
     limit: Int
@@ -48,7 +48,7 @@ struct Transfer {
     defer { close(descriptor) }
     let start = Int(lseek(descriptor, 0, SEEK_END))
     guard start >= 0 else { throw TransferFailure.cannotWrite(errno) }
-    // Sums and ranges count the file's own bytes.
+    // Disable compression, because checksums and ranges refer to the uncompressed bytes.
     let headers =
       ["Accept-Encoding: identity", "User-Agent: helix-infra"]
       + (piece.map { ["Range: bytes=\(start)-\(start + $0 - 1)"] } ?? [])
@@ -61,7 +61,7 @@ struct Transfer {
           try request.run(
             isCancelled: { isCancelled.load(ordering: .relaxed) },
             receive: { try transfer.store($1, of: $0) })
-          return transfer.isWhole
+          return transfer.isComplete
         }
       }.get()
     } onCancel: {
@@ -69,8 +69,8 @@ struct Transfer {
     }
   }
 
-  /// Without a total, only a piece that is shorter than requested is known to be the last.
-  private var isWhole: Bool {
+  /// Whether the file is complete; if its size is unknown, a range shorter than requested marks the end.
+  private var isComplete: Bool {
     if let total { return size >= total }
     return piece.map { size - start < $0 } ?? true
   }
@@ -87,7 +87,7 @@ struct Transfer {
     }
   }
 
-  /// Checks that the body is the file, and determines where in the file it begins.
+  /// Validates the response status and range, and determines the offset at which to write the body.
   private mutating func accept(_ head: HTTPGet.Head) throws(TransferFailure) {
     switch head.status {
     case 206:
@@ -95,7 +95,7 @@ struct Transfer {
       guard piece != nil, head.range.hasPrefix("bytes \(start)-") else { throw .staleRange }
       total = head.range.split(separator: "/").last.flatMap { Int($0) }
     case 200:
-      // A server without range support sends the whole file, which ends with the transfer.
+      // A server without range support sends the whole file, so discard the partial download.
       guard ftruncate(descriptor, 0) == 0, lseek(descriptor, 0, SEEK_SET) == 0 else {
         throw .cannotWrite(errno)
       }

@@ -1,17 +1,17 @@
 internal import HelixModel
 
-/// The machines of all pools as Linode and the cluster listed them, and what was done since.
+/// The pool machines as last listed by Linode and the cluster, updated with this process's later changes.
 struct KnownMachines: Sendable {
   private(set) var machines: [LinodeMachine]
-  /// Names that a new machine cannot have.
+  /// Names that are already in use.
   private let takenNames: Set<String>
-  /// The sizes that the cluster keeps.
+  /// The desired pool sizes that are stored in the cluster.
   var sizes: [String: Int]
   /// Machines that are being deleted, though Linode may still list them.
   private(set) var leaving: Set<Int>
   /// The nodes of all pools.
   private let nodes: [PoolNode]
-  /// Those whose machines Linode does not list: deleted by hand, or of another account.
+  /// The nodes whose machines Linode does not list, because they were deleted manually or belong to another account.
   private(set) var lost: [PoolNode]
 
   struct PoolNode: Sendable {
@@ -22,12 +22,12 @@ struct KnownMachines: Sendable {
   }
 
   /// - Parameters:
-  ///   - machines: Those of this cluster.
-  ///   - takenNames: Names of other machines, and of nodes.
-  ///   - sizes: Of pools, by name.
-  ///   - leaving: Machines that do not count any more.
-  ///   - nodes: Of the pools.
-  ///   - listed: The provider ids of machines that are there, or were deleted from here.
+  ///   - machines: The machines of this cluster.
+  ///   - takenNames: The names of other machines and of nodes.
+  ///   - sizes: The desired sizes, by pool name.
+  ///   - leaving: The IDs of machines that are being deleted.
+  ///   - nodes: The nodes of all pools.
+  ///   - listed: The provider IDs of machines that exist, or that this process deleted.
   init(
     machines: [LinodeMachine], takenNames: Set<String>, sizes: [String: Int], leaving: Set<Int>,
     nodes: [PoolNode], listed: Set<String>
@@ -48,23 +48,23 @@ struct KnownMachines: Sendable {
     machines.filter { $0.pool == pool && !isLeaving($0) }
   }
 
-  /// The pool of a machine or node; one whose machine is gone keeps it until it is gone itself.
+  /// Returns the pool for a provider ID; a node stays in its pool even if its machine no longer exists.
   func pool(of id: String) -> String? {
     machines.first { $0.providerID == id }?.pool ?? nodes.first { $0.id == id }?.pool
   }
 
-  /// How many machines and nodes of a pool there are.
+  /// Returns the number of machines in a pool, plus its nodes without a machine.
   func count(of pool: String) -> Int {
     members(of: pool).count + lost.count { $0.pool == pool }
   }
 
-  /// A machine that is there counts, whatever size was asked for: cluster-autoscaler must know it.
+  /// Returns the target size, which is at least the current size so that cluster-autoscaler sees every machine.
   func target(_ pool: PoolConfiguration.Pool) -> Int {
     let name = pool.template.pool
     return max(min(sizes[name] ?? 0, pool.maximum), count(of: name))
   }
 
-  /// The names of machines that are wanted and not there yet.
+  /// Returns the names of the machines that still have to be created.
   func pending(_ pool: PoolConfiguration.Pool) -> [String] {
     let name = pool.template.pool
     return MachineTemplate.names(
@@ -84,9 +84,9 @@ struct KnownMachines: Sendable {
   }
 }
 
-/// What is missing, and since when.
+/// Tracks how long items have been missing.
 struct Absences<ID: Hashable> {
-  /// How long something may be missing.
+  /// The grace period after which a missing item is overdue.
   let limit: Duration
   private var since: [ID: ContinuousClock.Instant] = [:]
   private var lastReading = ContinuousClock.now
@@ -95,10 +95,10 @@ struct Absences<ID: Hashable> {
     self.limit = limit
   }
 
-  /// Takes all that is missing now, and returns what has been so for too long, in at least two readings.
+  /// Records the missing items, and returns those that have been missing for `limit` and in at least two readings.
   mutating func overdue(_ missing: [ID]) -> [ID] {
     let now = ContinuousClock.now
-    // Nobody knows what happened while there was no answer.
+    // Restart the timers after a long gap, during which the items may have been present.
     if now - lastReading > .seconds(120) { since = [:] }
     lastReading = now
     let before = since
@@ -107,13 +107,13 @@ struct Absences<ID: Hashable> {
   }
 }
 
-/// What was done to the machines of pools since the start, by pool, as Prometheus reads it.
+/// The Prometheus counters of machine operations since the process started, by pool.
 struct PoolCounts {
   var created: [String: Int] = [:]
   var deleted: [String: Int] = [:]
   var failed: [String: Int] = [:]
 
-  /// With the sizes of now.
+  /// Returns the counters, and gauges for the current pool sizes.
   func metrics(of pools: [PoolConfiguration.Pool], _ known: KnownMachines?) -> [Metric] {
     func values(_ value: (PoolConfiguration.Pool) -> Int) -> [String: Int] {
       Dictionary(pools.map { ($0.template.pool, value($0)) }) { first, _ in first }

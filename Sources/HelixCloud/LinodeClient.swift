@@ -2,17 +2,17 @@ internal import Foundation
 internal import FoundationNetworking
 package import HelixModel
 
-/// The calls of Linode's API that pools need.
+/// A client for the parts of the Linode API that pools need.
 ///
-/// Shapes are those of Linode's OpenAPI document (linode/linode-api-docs).
+/// The schemas follow Linode's OpenAPI document (linode/linode-api-docs).
 package struct LinodeClient: Sendable {
   private static let address = "https://api.linode.com"
-  /// The most that a page can have.
+  /// The maximum page size of the API.
   private static let pageSize = 500
 
   private let http: LinodeHTTP
 
-  /// Linode's API, or the one that `LINODE_URL` names, as for Linode's own tools.
+  /// Creates a client; as in Linode's own tools, `LINODE_URL` overrides the endpoint.
   package init(environment: [String: String] = [:], token: SecretValue) throws(Diagnostic) {
     let address = environment["LINODE_URL"].flatMap { $0.isEmpty ? nil : $0 }
     http = try LinodeHTTP(address ?? Self.address, token: token)
@@ -22,7 +22,7 @@ package struct LinodeClient: Sendable {
 // MARK: - Machines
 
 extension LinodeClient {
-  /// The machines of a cluster's pools, and the labels like theirs that others have, read together.
+  /// Lists a cluster's pool machines and, in the same query, the labels of other instances that could conflict.
   package func machines(
     cluster: String, pools: [String]
   ) async throws -> (machines: [LinodeMachine], others: [String]) {
@@ -37,10 +37,10 @@ extension LinodeClient {
     return (machines, instances.filter { !ours.contains($0.id) }.map(\.label))
   }
 
-  /// Creates a machine; one of that name that belongs to the same pool is as good as a new one.
+  /// Creates a machine and returns its ID, or reuses an existing machine with the same name in the same pool.
   ///
-  /// There is no key against doing it twice. Labels are unique in an account, so after an answer that
-  /// was lost the name tells whether the machine is there.
+  /// The API has no idempotency key. Labels are unique in an account, so after a lost response, a lookup by label shows
+  /// whether the machine was created.
   @discardableResult
   package func create(
     _ name: String, from template: MachineTemplate, cluster: String, userData: SecretValue
@@ -76,9 +76,9 @@ extension LinodeClient {
         }
         if refusal.isSettled, !refusal.isLabelTaken { throw refusal.diagnostic }
         // A machine that is being deleted keeps its label until it is gone.
-        if let there = try await instance(named: name), there.status != "deleting" {
-          guard Tags(there.tags).isSame(as: body.tags) else { throw taken(name) }
-          return there.id
+        if let existing = try await instance(named: name), existing.status != "deleting" {
+          guard Tags(existing.tags).isSame(as: body.tags) else { throw taken(name) }
+          return existing.id
         }
         attempt += 1
         guard attempt <= 5 else { throw refusal.diagnostic }
@@ -87,7 +87,7 @@ extension LinodeClient {
     }
   }
 
-  /// Deletes a machine; one that is gone already is no error.
+  /// Deletes a machine; succeeds if it no longer exists.
   package func deleteMachine(_ id: Int) async throws {
     do {
       _ = try await http.send(LinodeRequest(method: "DELETE", path: "linode/instances/\(id)"))
@@ -113,7 +113,7 @@ extension LinodeClient {
 // MARK: - Types, images and firewalls
 
 extension LinodeClient {
-  /// What a type is and costs in a region.
+  /// Returns the specifications of an instance type and its price in a region.
   package func type(_ id: String, region: String) async throws -> LinodeType {
     struct Price: Decodable {
       let id: String?
@@ -163,20 +163,20 @@ extension LinodeClient {
     return found.first
   }
 
-  /// Creates a firewall, or updates the rules of the one with its label and enables it.
+  /// Creates a firewall, or updates and enables the existing firewall with the same label.
   package func write(_ firewall: LinodeFirewall) async throws {
     let rules = FirewallRules(firewall)
     do {
-      if let there = try await self.firewall(firewall.label) {
+      if let existing = try await self.firewall(firewall.label) {
         _ = try await http.send(
           LinodeRequest(
-            method: "PUT", path: "networking/firewalls/\(there.id)/rules",
+            method: "PUT", path: "networking/firewalls/\(existing.id)/rules",
             body: try JSONEncoder().encode(rules)))
-        guard !there.isEnabled else { return }
-        // OpenAPI, put-firewall. This comes last, so that outdated rules never take effect.
+        guard !existing.isEnabled else { return }
+        // Enable the firewall last, so that outdated rules never take effect (OpenAPI, put-firewall).
         _ = try await http.send(
           LinodeRequest(
-            method: "PUT", path: "networking/firewalls/\(there.id)",
+            method: "PUT", path: "networking/firewalls/\(existing.id)",
             body: try JSONEncoder().encode(["status": "enabled"])))
       } else {
         _ = try await http.send(
@@ -185,7 +185,7 @@ extension LinodeClient {
             body: try JSONEncoder().encode(NewFirewall(label: firewall.label, rules: rules))))
       }
     } catch let refusal as LinodeRefusal {
-      // One that was made although its answer was lost is found by the next run.
+      // If the firewall was created but the response was lost, the next run finds it.
       throw refusal.diagnostic
     }
   }
@@ -194,7 +194,7 @@ extension LinodeClient {
 // MARK: - Lists
 
 extension LinodeClient {
-  /// All pages of a list, in order of ids: else an element could move between two pages.
+  /// Fetches all pages of a list, ordered by ID so that elements do not move between pages.
   private func all<Element: Decodable & Identifiable>(
     _ path: String, filter: String
   ) async throws -> [Element] where Element.ID == Int {
@@ -202,7 +202,7 @@ extension LinodeClient {
     var seen: Set<Int> = []
     var number = 1
     var pages = 1
-    // The order is part of the filter.
+    // The API takes the sort order in the filter.
     let ordered = filter.dropLast() + #","+order_by":"id"}"#
     while number <= pages {
       let request = LinodeRequest(
@@ -226,10 +226,10 @@ extension LinodeClient {
   }
 }
 
-/// A text in a filter.
+/// Returns a JSON string literal for use in a filter.
 private func quoted(_ text: String) -> String { JSONText.write(.text(text)) }
 
-/// What was created.
+/// The response to a create request.
 private struct Created: Decodable { let id: Int }
 
 /// One page of a list.
@@ -272,7 +272,7 @@ extension LinodeClient {
   }
 }
 
-/// Linode's types of machines, each asked for once.
+/// A cache of Linode instance types.
 actor MachineTypes {
   private let client: LinodeClient
   private var types: [String: LinodeType] = [:]
@@ -289,12 +289,13 @@ actor MachineTypes {
     return type
   }
 
-  /// What lets cluster-autoscaler take the cheapest pool that fits, by Linode's own prices: its priority
-  /// expander takes the highest number (cluster-autoscaler/expander/priority/readme.md).
+  /// Returns the priority expander configuration that makes cluster-autoscaler prefer the cheapest suitable pool.
+  ///
+  /// The highest number wins (cluster-autoscaler/expander/priority/readme.md).
   func priorities(of templates: [MachineTemplate]) async -> String {
     var prices: [String: Int] = [:]
     for template in templates {
-      // One without a price grows last.
+      // A pool whose price is unknown gets the lowest priority.
       prices[template.pool] = (try? await type(of: template).price) ?? .max
     }
     let ranks = prices.map { name, price in

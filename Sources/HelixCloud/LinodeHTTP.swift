@@ -2,30 +2,30 @@ internal import Foundation
 internal import FoundationNetworking
 internal import HelixModel
 
-/// Sends requests to Linode's API, and waits where Linode asks for it.
+/// Sends requests to the Linode API, with retries and rate limit handling.
 ///
-/// techdocs.akamai.com/linode-api/reference/rate-limits; which answers may be asked for again is what
-/// Linode's own client does (linodego, retries.go).
+/// See techdocs.akamai.com/linode-api/reference/rate-limits. The retryable responses are the same as in Linode's own
+/// client (linodego, retries.go).
 struct LinodeHTTP: Sendable {
-  /// How often one request is sent, and how often when nothing answers.
+  /// The maximum number of attempts after server errors; `attemptsWithoutResponse` applies if there is no response.
   ///
-  /// All of it together ends before cluster-autoscaler's own limit of 30 s, so that it learns the reason.
+  /// All attempts finish within cluster-autoscaler's 30 s timeout, so that it receives the actual error.
   private static let attempts = 4
-  private static let silentAttempts = 2
-  /// Seconds that one request may wait for its turn in all.
+  private static let attemptsWithoutResponse = 2
+  /// The maximum total retry delay of one request, in seconds.
   private static let longestWait = 600.0
 
   private let base: URL
   private let token: SecretValue
-  /// For requests without a body.
+  /// The shared session, used only for requests without a body.
   ///
-  /// When a server has closed a connection that is used again, libcurl sends the request once more, and
-  /// Foundation cannot give it the body a second time: the request would hang until its time is up.
+  /// If the server has closed a reused connection, libcurl resends the request. Foundation cannot rewind a body, so a
+  /// request with one would hang until it times out.
   private let session: URLSession
 
-  /// The API at an address as `LINODE_URL` has it: with or without the version.
+  /// Creates a client for a base URL, with or without the API version, as in `LINODE_URL`.
   ///
-  /// - Throws: a `Diagnostic` when it is none.
+  /// - Throws: a `Diagnostic` if the URL is invalid.
   init(_ address: String, token: SecretValue) throws(Diagnostic) {
     var text = address
     while text.hasSuffix("/") { text.removeLast() }
@@ -45,23 +45,23 @@ struct LinodeHTTP: Sendable {
     URLSession(configuration: .ephemeral, delegate: NoRedirects(), delegateQueue: nil)
   }
 
-  /// The answer's body.
+  /// Sends a request with retries, and returns the response body.
   ///
   /// - Throws: a `LinodeRefusal`, or `CancellationError`.
   func send(_ request: LinodeRequest) async throws -> Data {
     var waited = 0.0
     for attempt in 1... {
-      let (data, answer): (Data, HTTPURLResponse)
+      let (data, response): (Data, HTTPURLResponse)
       do {
-        (data, answer) = try await once(request)
+        (data, response) = try await once(request)
       } catch let refusal as LinodeRefusal {
-        guard request.isRepeatable, attempt < Self.silentAttempts else { throw refusal }
-        try await Task.sleep(for: .seconds(Self.pause(attempt)))
+        guard request.isRepeatable, attempt < Self.attemptsWithoutResponse else { throw refusal }
+        try await Task.sleep(for: .seconds(Self.backoff(attempt)))
         continue
       }
-      if (200..<300).contains(answer.statusCode) { return data }
-      let refusal = Self.refusal(of: request, answer, data)
-      guard let pause = Self.pause(after: refusal, answer, attempt),
+      if (200..<300).contains(response.statusCode) { return data }
+      let refusal = Self.refusal(of: request, response, data)
+      guard let pause = Self.retryDelay(after: refusal, response, attempt),
         waited + pause < Self.longestWait
       else { throw refusal }
       waited += pause
@@ -76,7 +76,7 @@ struct LinodeHTTP: Sendable {
     var message = URLRequest(url: url, cachePolicy: .reloadIgnoringLocalCacheData)
     message.httpMethod = request.method
     message.httpBody = request.body
-    // cluster-autoscaler waits 30 s for an answer; a machine may take its time to be created.
+    // Stay within cluster-autoscaler's 30 s timeout, except for creation requests, which can be slow.
     message.timeoutInterval = request.isRepeatable ? 12 : 60
     if !request.isAnonymous {
       message.setValue(
@@ -89,8 +89,8 @@ struct LinodeHTTP: Sendable {
     let session = request.body == nil ? session : Self.newSession()
     defer { if request.body != nil { session.finishTasksAndInvalidate() } }
     do {
-      let (data, answer) = try await session.data(for: message)
-      if let answer = answer as? HTTPURLResponse { return (data, answer) }
+      let (data, response) = try await session.data(for: message)
+      if let response = response as? HTTPURLResponse { return (data, response) }
       throw URLError(.badServerResponse)
     } catch {
       try Task.checkCancellation()
@@ -101,42 +101,42 @@ struct LinodeHTTP: Sendable {
   }
 
   private static func refusal(
-    of request: LinodeRequest, _ answer: HTTPURLResponse, _ data: Data
+    of request: LinodeRequest, _ response: HTTPURLResponse, _ data: Data
   ) -> LinodeRefusal {
     struct Errors: Decodable { let errors: [LinodeRefusal.Reason] }
-    let scopes = answer.value(forHTTPHeaderField: "X-OAuth-Scopes").flatMap { held in
-      answer.value(forHTTPHeaderField: "X-Accepted-OAuth-Scopes").map { (held, $0) }
+    let scopes = response.value(forHTTPHeaderField: "X-OAuth-Scopes").flatMap { held in
+      response.value(forHTTPHeaderField: "X-Accepted-OAuth-Scopes").map { (held, $0) }
     }
-    // Answers of machines on the way are HTML.
+    // Proxies return their errors as HTML, so decoding may fail.
     let reasons = (try? JSONDecoder().decode(Errors.self, from: data))?.errors ?? []
     return LinodeRefusal(
-      request: request, status: answer.statusCode, reasons: reasons, scopes: scopes)
+      request: request, status: response.statusCode, reasons: reasons, scopes: scopes)
   }
 
-  /// How many seconds to wait before asking again; nil when that is in vain or not safe.
-  private static func pause(
-    after refusal: LinodeRefusal, _ answer: HTTPURLResponse, _ attempt: Int
+  /// Returns the retry delay in seconds; nil if a retry is pointless or unsafe.
+  private static func retryDelay(
+    after refusal: LinodeRefusal, _ response: HTTPURLResponse, _ attempt: Int
   ) -> Double? {
     let isBusy = refusal.reasons.first?.reason == "Linode busy."
-    switch answer.statusCode {
-    // These were turned away before anything was done.
+    switch response.statusCode {
+    // These requests were rejected before they had any effect, so a retry is always safe.
     case 429,
       400 where isBusy:
-      let asked = answer.value(forHTTPHeaderField: "Retry-After").flatMap(Double.init)
-      return min(max(asked ?? pause(attempt), 0.1), 120)
+      let retryAfter = response.value(forHTTPHeaderField: "Retry-After").flatMap(Double.init)
+      return min(max(retryAfter ?? backoff(attempt), 0.1), 120)
     case 408, 500, 502, 503, 504,
-      // Linode's proxy answers so, in HTML, while the API behind it is away.
+      // Linode's proxy returns 400 with an HTML body while the API is down.
       400 where refusal.reasons.isEmpty:
-      return refusal.request.isRepeatable && attempt < attempts ? pause(attempt) : nil
+      return refusal.request.isRepeatable && attempt < attempts ? backoff(attempt) : nil
     default: return nil
     }
   }
 
-  /// Longer with each attempt.
-  private static func pause(_ attempt: Int) -> Double { min(0.5 * Double(1 << attempt), 15) }
+  /// Returns the exponential backoff delay in seconds.
+  private static func backoff(_ attempt: Int) -> Double { min(0.5 * Double(1 << attempt), 15) }
 }
 
-/// Linode's API redirects nobody, and the token would go along to wherever an answer leads.
+/// Rejects redirects, which the Linode API never sends and which could leak the token.
 private final class NoRedirects: NSObject, URLSessionTaskDelegate {
   func urlSession(
     _ session: URLSession, task: URLSessionTask,
@@ -148,44 +148,44 @@ private final class NoRedirects: NSObject, URLSessionTaskDelegate {
 /// One request to Linode's API.
 struct LinodeRequest: Sendable {
   var method = "GET"
-  /// Below the version: `linode/instances`.
+  /// The path after the API version: `linode/instances`.
   var path: String
   var query: [URLQueryItem] = []
-  /// What Linode selects by, as JSON: the header X-Filter.
+  /// The JSON value of the X-Filter header.
   var filter: String?
   var body: Data?
   /// Whether the request is sent without the token.
   var isAnonymous = false
 
-  /// Whether asking twice does what asking once does.
+  /// Whether the request is idempotent.
   var isRepeatable: Bool { method != "POST" }
 }
 
-/// An answer that is not what was asked for.
+/// A failed Linode API request.
 struct LinodeRefusal: Error {
-  /// One entry of the `errors` that every refusal has.
+  /// One entry in the `errors` array of an error response.
   struct Reason: Decodable {
     let field: String?
     let reason: String
   }
 
   let request: LinodeRequest
-  /// Nil when nothing was answered, so that nobody knows what was done.
+  /// The HTTP status; nil if there was no response, in which case the request may have taken effect.
   let status: Int?
   let reasons: [Reason]
-  /// The scopes that the token has, and those that one would need.
+  /// The token's OAuth scopes, and the scopes that the request requires.
   var scopes: (held: String, needed: String)?
 
-  /// Whether the request was certainly not carried out.
+  /// Whether the request definitely had no effect.
   var isSettled: Bool {
     guard let status, (400..<500).contains(status), status != 408 else { return false }
-    // A 400 without reasons is of a proxy.
+    // A 400 without reasons comes from a proxy.
     return status != 400 || !reasons.isEmpty
   }
 
-  /// Labels of machines are unique in an account, and Linode has no other words for it.
+  /// Whether another machine in the account already has the label.
   ///
-  /// The field is optional, so only the text counts, as in cluster-api-provider-linode.
+  /// Linode has no error code for this and `field` is optional, so match the text, as cluster-api-provider-linode does.
   var isLabelTaken: Bool {
     status == 400 && reasons.contains { $0.reason.contains("must be unique") }
   }

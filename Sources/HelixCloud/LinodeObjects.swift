@@ -1,16 +1,16 @@
 internal import Foundation
 internal import HelixModel
 
-/// A machine as the API answers it.
+/// A Linode instance in an API response.
 struct Instance: Decodable, Identifiable {
   let id: Int
   let label: String
   let status: String
-  /// UTC, without saying so: `2018-01-02T03:04:05`.
+  /// The creation time in UTC, without a zone suffix: `2018-01-02T03:04:05`.
   let created: String
   let tags: [String]
 
-  /// The machine; nil when its tags do not say which pool it is part of.
+  /// The instance as a pool machine; nil if it lacks the pool tags.
   var machine: LinodeMachine? {
     let tags = Tags(self.tags)
     guard let pool = tags.pool, let cluster = tags.caHash, let template = tags.template else {
@@ -24,7 +24,7 @@ struct Instance: Decodable, Identifiable {
   private var secondsSince1970: Int { UTCTimestamp.seconds(created) ?? 0 }
 }
 
-/// What tags say of a machine; each may have 50 characters.
+/// The tags that identify a machine's cluster, pool and template; each is limited to 50 characters.
 struct Tags {
   let texts: [String]
 
@@ -53,7 +53,7 @@ struct Tags {
   }
 }
 
-/// A machine to create.
+/// The request body that creates an instance.
 struct NewInstance: Encodable {
   private struct Metadata: Encodable { let user_data: String }
 
@@ -86,7 +86,7 @@ struct NewInstance: Encodable {
     region = template.region
     type = template.type
     image = template.image
-    // Nobody is to know it; Linode wants one that is strong.
+    // Linode requires a strong root password. This one is random and never stored.
     let random = (0..<24).map { _ in UInt8.random(in: .min ... .max) }
     root_pass = "aA1!" + Base64.encode(random)
     authorized_keys = template.authorizedKeys
@@ -106,7 +106,7 @@ struct NewInstance: Encodable {
   }
 }
 
-/// A firewall as the API answers it.
+/// A firewall in an API response.
 struct Firewall: Decodable, Identifiable {
   let id: Int
   let status: String
@@ -121,7 +121,7 @@ struct NewFirewall: Encodable {
   let rules: FirewallRules
 }
 
-/// What a firewall lets through.
+/// The inbound and outbound rules of a firewall.
 struct FirewallRules: Codable {
   private struct Rule: Codable {
     struct Addresses: Codable {
@@ -136,7 +136,7 @@ struct FirewallRules: Codable {
     var addresses: Addresses?
   }
 
-  /// A rule may have so many addresses.
+  /// The maximum number of addresses per rule.
   private static let mostAddresses = 255
   private static let protocols = ["TCP", "UDP", "ICMP", "IPENCAP"]
 
@@ -166,7 +166,7 @@ struct FirewallRules: Codable {
     }
   }
 
-  /// The networks that are let in; nil when the rules say anything else.
+  /// The allowed source networks; nil if the rules differ from those that helix-infra writes.
   var networks: [String]? {
     let found = (inbound ?? []).flatMap { rule in
       (rule.addresses?.ipv4 ?? []) + (rule.addresses?.ipv6 ?? [])

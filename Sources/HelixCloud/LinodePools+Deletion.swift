@@ -92,7 +92,7 @@ extension LinodePools {
     if let node = member.node {
       try await cluster.deleteNode(node)
     } else if let machine = member.machine {
-      // k3s would refuse the next machine of this name.
+      // Delete the node password, or k3s would reject the next machine with this name.
       try await cluster.deletePassword(of: machine.name)
     }
   }

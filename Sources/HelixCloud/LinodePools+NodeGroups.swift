@@ -1,4 +1,4 @@
-/// The requests of cluster-autoscaler, which calls pools node groups.
+/// The handlers for cluster-autoscaler's requests, in which a pool is called a node group.
 ///
 /// Its externalgrpc provider specifies each response (cloudprovider/externalgrpc in kubernetes/autoscaler).
 extension LinodePools {
@@ -98,8 +98,9 @@ extension LinodePools {
     }
   }
 
-  /// Saves the priorities that the expander needs at startup, before the certificate without which its pod cannot
-  /// start.
+  /// Saves the pool priorities, which cluster-autoscaler's expander needs at startup.
+  ///
+  /// They are saved before the certificate, because the pod can start as soon as the certificate exists.
   func savePriorities() async throws(NodeGroupError) {
     try await cluster.savePriorities(
       await types.priorities(of: configuration.pools.map(\.template)))

@@ -106,8 +106,7 @@ extension LinodePools {
 
   /// Runs `work` after all earlier calls have finished.
   ///
-  /// cluster-autoscaler deletes machines concurrently, one call each, and each call needs the size that the last one
-  /// left.
+  /// cluster-autoscaler sends concurrent delete calls, and each must see the pool size that the previous one saved.
   func serialized<Value: Sendable>(
     _ work: @escaping @Sendable (isolated LinodePools) async throws(NodeGroupError) -> Value
   ) async throws(NodeGroupError) -> Value {

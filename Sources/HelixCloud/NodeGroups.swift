@@ -1,13 +1,13 @@
-// These types are public because `helix-autoscaler`, which serves them over gRPC, is a package of its own.
+// These types are public because `helix-autoscaler`, which serves them over gRPC, is a separate package.
 
-/// A pool with its limits.
+/// A pool with its size limits.
 public struct NodeGroup: Hashable, Sendable {
   public let id: String
   public let minimum: Int
   public let maximum: Int
 }
 
-/// A node as cluster-autoscaler names it.
+/// A node in a cluster-autoscaler request.
 public struct NodeReference: Hashable, Sendable {
   public let name: String
   public let providerID: String
@@ -17,7 +17,7 @@ public struct NodeReference: Hashable, Sendable {
     self.providerID = providerID
   }
 
-  /// Whether this is how cluster-autoscaler names a machine that is no node.
+  /// Returns whether this refers to an unregistered machine, which cluster-autoscaler names by its provider ID.
   func isUnregistered(_ id: String) -> Bool { providerID == id && name == id }
 }
 
@@ -25,19 +25,19 @@ public struct NodeReference: Hashable, Sendable {
 public struct GroupInstance: Hashable, Sendable {
   public enum State: Sendable { case creating, running, deleting }
 
-  /// Why a machine could not be created.
+  /// The reason that a machine could not be created.
   public struct Failure: Hashable, Sendable {
     public let code: String
     public let message: String
   }
 
-  /// The node's provider id, letter for letter.
+  /// The provider ID, which must match the node's exactly.
   public let id: String
   public let state: State
   public internal(set) var failure: Failure?
 }
 
-/// What a new node of a group would be.
+/// The labels, taints and capacity that a new node of a group would have.
 public struct NodeTemplate: Hashable, Sendable {
   public struct Taint: Hashable, Sendable {
     public let key: String
@@ -48,30 +48,30 @@ public struct NodeTemplate: Hashable, Sendable {
   public let name: String
   public let labels: [String: String]
   public let taints: [Taint]
-  /// Quantities as Kubernetes writes them: `cpu`, `memory`, `pods`, `ephemeral-storage`.
+  /// The Kubernetes quantities for `cpu`, `memory`, `pods` and `ephemeral-storage`.
   public let capacity: [String: String]
   public let allocatable: [String: String]
 }
 
-/// One value for Prometheus.
+/// A Prometheus metric.
 public struct Metric: Hashable, Sendable {
   public enum Kind: String, Sendable { case counter, gauge }
 
   public let name: String
   public let help: String
   public let kind: Kind
-  /// Values by the pool's name.
+  /// The values by pool name.
   public let values: [String: Int]
 }
 
-/// Why a call about a group could not be answered.
+/// An error in a node group operation.
 public struct NodeGroupError: Error, Hashable, Sendable {
   public enum Kind: Sendable {
     /// There is no such group.
     case unknownGroup
-    /// What was asked is against the group's limits, or the node is not in it.
+    /// The request violates the group's size limits, or the node is not in the group.
     case refused
-    /// The provider or the cluster did not answer.
+    /// The provider or the cluster did not respond.
     case unavailable
   }
 

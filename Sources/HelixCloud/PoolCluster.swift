@@ -2,27 +2,27 @@ internal import Foundation
 internal import HelixModel
 internal import HelixSystem
 
-/// What a server's own kubectl is asked about pools, and does for them.
+/// Reads and updates the pools' Kubernetes objects through the server's local kubectl.
 struct PoolCluster: Sendable {
-  /// In which its programs run.
+  /// The environment of child processes.
   let environment: [String: String]
 
   struct Node: Sendable {
     let name: String
     let providerID: String?
-    /// The pool that its label names.
+    /// The value of the node's pool label.
     let pool: String?
     let isReady: Bool
-    /// Whether helix-infra is draining it to delete its machine.
+    /// Whether helix-infra is draining the node in order to delete its machine.
     let isBeingRemoved: Bool
 
-    /// The provider id of a Linode; a host may bear a pool's label as well.
+    /// The provider ID if the node is a Linode; an inventory host can also have a pool label.
     var linodeID: String? { providerID.flatMap { $0.hasPrefix("linode://") ? $0 : nil } }
   }
 
   private static let priorities = "cluster-autoscaler-priority-expander"
 
-  /// The sizes that pools are to have, in which helix-infra and all servers share.
+  /// Returns the desired pool sizes, which helix-infra and all servers share.
   func sizes() async throws(NodeGroupError) -> [String: Int] {
     let found = try await get(
       DataObject<String>.self, "-n", "kube-system", "configmap", PoolSizes.name)
@@ -33,7 +33,7 @@ struct PoolCluster: Sendable {
     _ = try await run(["sh", "-c", PoolSizes.script(pool: pool, size: size)])
   }
 
-  /// Saves what cluster-autoscaler's priority expander reads; without it no pool grows.
+  /// Saves the ConfigMap of cluster-autoscaler's priority expander, without which no pool scales up.
   func savePriorities(_ text: String) async throws(NodeGroupError) {
     let saved = try await get(
       DataObject<String>.self, "-n", "kube-system", "configmap", Self.priorities)
@@ -48,29 +48,29 @@ struct PoolCluster: Sendable {
     _ = try await kubectl("apply", "-f", "-", input: Array(object.utf8))
   }
 
-  /// All nodes of the cluster, those of no pool as well.
+  /// Returns all nodes of the cluster, including those outside pools.
   func nodes() async throws(NodeGroupError) -> [Node] {
     try await get(NodeList.self, "nodes")?.items.map(\.node) ?? []
   }
 
-  /// Deletes a node and the password that its machine had.
+  /// Deletes a node and its k3s node password.
   func deleteNode(_ name: String) async throws(NodeGroupError) {
     _ = try await kubectl("delete", "node", "--ignore-not-found", "--", name)
     try await deletePassword(of: name)
   }
 
-  /// Deletes the password of a machine, which may have one before it is a node.
+  /// Deletes a machine's k3s node password, which can exist before the node registers.
   func deletePassword(of machine: String) async throws(NodeGroupError) {
     _ = try await kubectl(
       "-n", "kube-system", "delete", "secret", "--ignore-not-found", "--",
       "\(machine).node-password.k3s")
   }
 
-  /// A new token that lets agents join for an hour.
+  /// Creates an agent join token that is valid for one hour.
   func joinToken() async throws(NodeGroupError) -> String {
     let output = try await run(
       ["k3s", "token", "create", "--ttl", "1h", "--description", "helix-autoscaler"])
-    // One line, with nothing around it (k3s's pkg/cli/token). It becomes a part of a script.
+    // k3s prints only the token (pkg/cli/token). Validate it strictly, because it is inserted into a script.
     let form = /([A-Za-z0-9:.]+)\n?/.matchingSemantics(.unicodeScalar)
     guard let token = output.wholeMatch(of: form)?.1 else {
       throw NodeGroupError(.unavailable, "k3s token create: the output is not a valid token")
@@ -78,7 +78,7 @@ struct PoolCluster: Sendable {
     return String(token)
   }
 
-  /// Nil when there is no such object.
+  /// Runs `kubectl get` and decodes the result; returns nil if the object does not exist.
   func get<Object: Decodable>(
     _ type: Object.Type, _ arguments: String...
   ) async throws(NodeGroupError) -> Object? {
@@ -88,7 +88,7 @@ struct PoolCluster: Sendable {
     do {
       return try JSONDecoder().decode(type, from: Data(text.utf8))
     } catch {
-      // Without the error, which may quote a secret.
+      // Omit the decoding error, because it may contain a secret.
       let call = arguments.joined(separator: " ")
       throw NodeGroupError(.unavailable, "k3s kubectl get \(call): cannot parse the output")
     }
@@ -107,9 +107,9 @@ struct PoolCluster: Sendable {
   ) async throws(NodeGroupError) -> String {
     let environment = environment.map { "\($0)=\($1)" }
     let result = await withCheckedContinuation { continuation in
-      // A program is waited for, which no thread of Swift's own may do.
+      // Waiting for a process blocks, which is not allowed on Swift's cooperative thread pool.
       DispatchQueue.global().async {
-        // Which looks for the program where this environment says, not that of this process.
+        // env(1) looks up the program in the child's PATH instead of this process's.
         let program = Program(
           ["/usr/bin/env"] + arguments, environment: environment, input: .bytes(input),
           outputLimit: 1 << 26)
@@ -132,7 +132,7 @@ struct PoolCluster: Sendable {
   }
 }
 
-// MARK: - Kubernetes' objects, as far as pools need them
+// MARK: - Kubernetes objects
 
 /// A ConfigMap, whose values are strings, or a Secret, whose values are data.
 struct DataObject<Value: Decodable>: Decodable {
@@ -179,8 +179,9 @@ public struct TLSKeyPair: Hashable, Sendable {
 }
 
 extension LinodePools {
-  /// The certificate by which cluster-autoscaler and `helix-autoscaler` know each other, on all servers;
-  /// the given one when the cluster has none yet, which keeps it from then on.
+  /// Returns the mutual TLS certificate that cluster-autoscaler and `helix-autoscaler` share on all servers.
+  ///
+  /// If the cluster has no certificate yet, `new` is stored and returned.
   public func certificate(orNew new: TLSKeyPair) async throws(NodeGroupError) -> TLSKeyPair {
     try await savePriorities()
     return try await cluster.certificate(orNew: new)
@@ -191,14 +192,14 @@ extension PoolCluster {
   fileprivate func certificate(
     orNew new: TLSKeyPair
   ) async throws(NodeGroupError) -> TLSKeyPair {
-    if let there = try await certificate() { return there }
+    if let existing = try await certificate() { return existing }
     do throws(NodeGroupError) {
-      // On standard input, as everybody on a host sees the arguments of its programs.
+      // Pass the Secret on stdin, because every user on the host can read process arguments.
       _ = try await kubectl("create", "-f", "-", input: Array(new.secret.utf8))
       return new
     } catch {
-      // Another server was faster.
-      if let there = try await certificate() { return there }
+      // Another server may have created the Secret first.
+      if let existing = try await certificate() { return existing }
       throw error
     }
   }

@@ -2,16 +2,16 @@ internal import Foundation
 internal import HelixModel
 internal import HelixSystem
 
-/// What the role `helix.infra.linode_pool` writes on servers for `helix-autoscaler`.
+/// The `pools.json` file that the role `helix.infra.linode_pool` writes on servers for `helix-autoscaler`.
 ///
-/// `pools.json` is this; beside it lie `cluster`, with the hash of the cluster's CA, `token`, with Linode's
-/// API token, and `POOL.user-data` for each pool, in which the join token has yet to be filled in.
+/// The same directory contains `cluster` (the CA hash), `token` (the Linode API token) and, for each pool,
+/// `POOL.user-data` with a placeholder for the join token.
 struct PoolConfiguration: Decodable {
   struct Pool: Decodable {
     let minimum: Int
     let maximum: Int
     let labels: [String: String]
-    /// As `key=value:Effect`.
+    /// The taints, as `key=value:Effect`.
     let taints: [String]
     let template: MachineTemplate
   }
@@ -27,7 +27,7 @@ struct PoolConfiguration: Decodable {
     }
   }
 
-  /// The one word that a file holds.
+  /// Returns the contents of a file without whitespace and control characters.
   static func word(in path: String) throws(NodeGroupError) -> [UInt8] {
     try bytes(of: path).filter { $0 > UInt8(ascii: " ") }
   }
@@ -43,15 +43,16 @@ struct PoolConfiguration: Decodable {
   }
 }
 
-// MARK: - For cluster-autoscaler
+// MARK: - Node groups
 
 extension PoolConfiguration.Pool {
   var group: NodeGroup {
     NodeGroup(id: template.pool, minimum: minimum, maximum: maximum)
   }
 
-  /// What the kubelet would report: the kernel keeps a part of the memory, and k3s's kubelet nothing
-  /// (k3s pkg/daemons/agent, `eviction-hard`).
+  /// Returns the node that the kubelet would report on an instance of this type.
+  ///
+  /// The kernel reserves some memory, but the k3s kubelet reserves none (k3s pkg/daemons/agent, `eviction-hard`).
   func node(_ type: LinodeType) -> NodeTemplate {
     let name = "\(template.pool)-template"
     let memory = type.memory * 94 / 100
@@ -71,7 +72,7 @@ extension PoolConfiguration.Pool {
 }
 
 extension NodeTemplate.Taint {
-  /// Reads `key=value:Effect`, or `key:Effect`.
+  /// Parses `key=value:Effect` or `key:Effect`.
   fileprivate init?(_ text: String) {
     let halves = text.split(separator: ":").map(String.init)
     guard halves.count == 2 else { return nil }

@@ -1,5 +1,5 @@
 extension Array where Element: Hashable {
-  /// The elements without repeats, the first ones kept.
+  /// Returns the first occurrence of each element, in order.
   package func uniqued() -> [Element] {
     guard count > 1 else { return self }
     var seen: Set<Element> = []

@@ -9,7 +9,6 @@ package enum Base64 {
     return values
   }()
 
-  /// The text of some bytes.
   package static func encode(_ bytes: [UInt8], isPadded: Bool = true) -> String {
     var text: [UInt8] = []
     text.reserveCapacity(bytes.count * 4 / 3 + 4)
@@ -20,22 +19,23 @@ package enum Base64 {
   package static func append(
     _ bytes: UnsafeRawBufferPointer, to text: inout [UInt8], isPadded: Bool
   ) {
-    var place = 0
+    var position = 0
     alphabet.withUnsafeBufferPointer { letters in
-      while place + 3 <= bytes.count {
-        let word = Int(bytes[place]) << 16 | Int(bytes[place + 1]) << 8 | Int(bytes[place + 2])
+      while position + 3 <= bytes.count {
+        let word =
+          Int(bytes[position]) << 16 | Int(bytes[position + 1]) << 8 | Int(bytes[position + 2])
         text.append(letters[word >> 18])
         text.append(letters[word >> 12 & 63])
         text.append(letters[word >> 6 & 63])
         text.append(letters[word & 63])
-        place += 3
+        position += 3
       }
-      switch bytes.count - place {
+      switch bytes.count - position {
       case 1:
-        let word = Int(bytes[place]) << 4
+        let word = Int(bytes[position]) << 4
         text += [letters[word >> 6], letters[word & 63]] + (isPadded ? [0x3d, 0x3d] : [])
       case 2:
-        let word = Int(bytes[place]) << 10 | Int(bytes[place + 1]) << 2
+        let word = Int(bytes[position]) << 10 | Int(bytes[position + 1]) << 2
         text += [letters[word >> 12], letters[word >> 6 & 63], letters[word & 63]]
         if isPadded { text.append(0x3d) }
       default: break
@@ -43,7 +43,7 @@ package enum Base64 {
     }
   }
 
-  /// The bytes of a text without whitespace; nil when it is not the one spelling of any.
+  /// Decodes text without whitespace; returns nil if it is not canonical base64.
   package static func decode(_ text: some StringProtocol, isPadded: Bool = true) -> [UInt8]? {
     var text = String(text)
     return text.withUTF8 { decode(UnsafeRawBufferPointer($0), isPadded: isPadded) }
@@ -58,7 +58,7 @@ package enum Base64 {
     return decoded.map { _ in bytes }
   }
 
-  /// The same into memory with room for three bytes for each four letters; returns how many came.
+  /// Decodes into a buffer with room for three bytes per four characters, and returns the number of bytes written.
   package static func decode(
     _ text: UnsafeRawBufferPointer, isPadded: Bool = true,
     into memory: UnsafeMutableRawBufferPointer
@@ -67,37 +67,37 @@ package enum Base64 {
     let padding = isPadded ? text.suffix(2).reversed().prefix { $0 == 0x3d }.count : 0
     let end = text.count - padding
     guard end % 4 != 1 else { return nil }
-    var (place, count) = (0, 0)
-    // Bits that no value has are collected, so that the loop needs no branch for them.
-    var strange: UInt8 = 0
+    var (position, count) = (0, 0)
+    // An invalid character maps to 255. ORing all values detects one without a branch in the loop.
+    var combinedBits: UInt8 = 0
     return values.withUnsafeBufferPointer { values in
       func value(_ offset: Int) -> Int {
-        let value = values[Int(text[place + offset])]
-        strange |= value
+        let value = values[Int(text[position + offset])]
+        combinedBits |= value
         return Int(value)
       }
-      while place + 4 <= end {
+      while position + 4 <= end {
         let word = value(0) << 18 | value(1) << 12 | value(2) << 6 | value(3)
         memory[count] = UInt8(truncatingIfNeeded: word >> 16)
         memory[count + 1] = UInt8(truncatingIfNeeded: word >> 8)
         memory[count + 2] = UInt8(truncatingIfNeeded: word)
-        (place, count) = (place + 4, count + 3)
+        (position, count) = (position + 4, count + 3)
       }
-      // The last letter must not have bits that are not used.
-      var spare = 0
-      switch end - place {
+      // The unused bits of the last character must be zero.
+      var unusedBits = 0
+      switch end - position {
       case 2:
         let word = value(0) << 6 | value(1)
         memory[count] = UInt8(truncatingIfNeeded: word >> 4)
-        (count, spare) = (count + 1, word & 15)
+        (count, unusedBits) = (count + 1, word & 15)
       case 3:
         let word = value(0) << 12 | value(1) << 6 | value(2)
         memory[count] = UInt8(truncatingIfNeeded: word >> 10)
         memory[count + 1] = UInt8(truncatingIfNeeded: word >> 2)
-        (count, spare) = (count + 2, word & 3)
+        (count, unusedBits) = (count + 2, word & 3)
       default: break
       }
-      return strange < 64 && spare == 0 ? count : nil
+      return combinedBits < 64 && unusedBits == 0 ? count : nil
     }
   }
 }

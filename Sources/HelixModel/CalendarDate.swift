@@ -1,7 +1,7 @@
 /// A day of the Gregorian calendar.
 ///
-/// It is counted in years that begin in March, so that the leap day is the last of its year, and in
-/// eras of 400 years, all of which have as many days.
+/// The conversions use years that begin in March, so that the leap day comes last, and 400-year eras, which all have
+/// the same number of days.
 package struct CalendarDate: Hashable, Sendable {
   package let year, month, day: Int
 

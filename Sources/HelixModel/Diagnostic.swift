@@ -1,17 +1,17 @@
-/// What went wrong or is noteworthy, why, how to fix it, and where.
+/// An error, warning or note, with its reason, suggested fix and location.
 package struct Diagnostic: Error, Hashable, Sendable, Codable {
   package enum Severity: String, Hashable, Sendable, Codable {
     case error, warning, note
   }
 
-  /// Where the trouble is: in a text, on a machine, or at a resource.
+  /// The source location, host or resource that a diagnostic refers to.
   package enum Place: Hashable, Sendable {
     case source(SourceLocation)
     case host(HostName, address: String?)
     case resource(ResourceAddress)
   }
 
-  /// What a command that failed left behind; already redacted.
+  /// A failed command with its exit status and last output lines, already redacted.
   package struct Evidence: Hashable, Sendable, Codable {
     package var command: String
     package var status: Int?
@@ -24,29 +24,29 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
     }
   }
 
-  /// Whether `ansible-playbook` can do what this version cannot.
+  /// Whether delegating the play to `ansible-playbook` avoids the problem.
   package enum Delegation: Hashable, Sendable {
     case never, always
-    /// Where it runs earlier plays as well: they may define the variable.
+    /// Only if Ansible also runs earlier plays, which may define the missing variable.
     case afterOthers
   }
 
   package var severity: Severity
-  /// One line: what, lower case, no full stop.
+  /// The problem in one line, in lower case and without a full stop.
   package var summary: String
-  /// Why it is so or why it matters.
+  /// The cause or impact, printed after `why:`.
   package var reason: String?
-  /// What the reader can do.
+  /// The suggested action, printed after `fix:`.
   package var remedy: String?
   package var place: Place?
   package var evidence: Evidence?
-  /// Only of interest while playbooks are read, so that it is not stored.
+  /// Used only while playbooks are parsed; not stored.
   package var delegation = Delegation.never
-  /// Whether the host key check, the login or sudo failed, which is no sign of a lost host; not stored.
+  /// Whether host key verification, login or sudo failed, which does not indicate a lost host; not stored.
   package var isAccessDenied = false
   /// The entries of a list below the summary; not stored.
   package var items: [String] = []
-  /// Whether an earlier message has covered it, so that the console omits it; not stored.
+  /// Whether an earlier message has reported the problem, so that the console omits this one; not stored.
   package var isReported: Bool = false
 
   private enum CodingKeys: CodingKey { case severity, summary, reason, remedy, place, evidence }
@@ -73,20 +73,20 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
 }
 
 extension Diagnostic {
-  /// The same, of something that `ansible-playbook` can do.
+  /// Returns a copy marked as a problem that delegation to `ansible-playbook` avoids.
   package func delegated(_ delegation: Delegation = .always) -> Diagnostic {
     var diagnostic = self
     diagnostic.delegation = delegation
     return diagnostic
   }
 
-  /// The place in a text, if that is where it is.
+  /// The source location; nil if the diagnostic does not refer to a file.
   package var location: SourceLocation? {
     if case .source(let location) = place { location } else { nil }
   }
 }
 
-/// All independent mistakes of one reading, in order of their places.
+/// Independent errors that are reported together, sorted by source location.
 package struct Diagnostics: Error, Sendable {
   package let all: [Diagnostic]
 
@@ -105,7 +105,7 @@ package struct Diagnostics: Error, Sendable {
     all = [one]
   }
 
-  /// What any error says; one that is not ours gets a place.
+  /// Wraps any error; `location` applies only if the error is not already a diagnostic.
   package init(of error: any Error, at location: SourceLocation? = nil) {
     all =
       (error as? Diagnostics)?.all ?? [
@@ -130,31 +130,31 @@ extension Diagnostic.Place: EnumCodable {
   }
 
   package static func decodeCase(
-    _ word: AnyCodingKey, from container: KeyedDecodingContainer<AnyCodingKey>
+    _ caseName: AnyCodingKey, from container: KeyedDecodingContainer<AnyCodingKey>
   ) throws -> Diagnostic.Place? {
-    switch word.stringValue {
-    case "source": return .source(try container.decode(SourceLocation.self, forKey: word))
+    switch caseName.stringValue {
+    case "source": return .source(try container.decode(SourceLocation.self, forKey: caseName))
     case "host":
-      let place = try container.decode(HostPlace.self, forKey: word)
+      let place = try container.decode(HostPlace.self, forKey: caseName)
       return .host(place.name, address: place.address)
-    case "resource": return .resource(try container.decode(ResourceAddress.self, forKey: word))
+    case "resource": return .resource(try container.decode(ResourceAddress.self, forKey: caseName))
     default: return nil
     }
   }
 }
 
-/// A place in a text file that a person can jump to.
+/// A position in a text file.
 package struct SourceLocation: Hashable, Sendable, Codable {
   /// The path as the user wrote or would write it, never made absolute.
   package let file: String
-  /// One-based.
+  /// The line number, starting at 1.
   package let line: Int
-  /// One-based, in characters.
+  /// The column in characters, starting at 1.
   package let column: Int
-  /// How many characters the marker underlines.
+  /// The number of characters to underline.
   package let length: Int
 
-  /// Without a line and a column, the file as a whole.
+  /// Creates a location; omit the line and column to refer to the whole file.
   package init(file: String, line: Int = 1, column: Int = 1, length: Int = 1) {
     self.file = file
     self.line = line
@@ -173,7 +173,7 @@ extension SourceLocation: CustomStringConvertible {
   package var description: String { "\(file):\(line):\(column)" }
 }
 
-/// A value and the place where it was written.
+/// A value with its source location.
 package struct Located<Wrapped: Sendable>: Sendable {
   package var value: Wrapped
   package var location: SourceLocation

@@ -1,4 +1,4 @@
-/// A coding key that is any word.
+/// A coding key for an arbitrary string.
 package struct AnyCodingKey: CodingKey, Hashable {
   package let stringValue: String
   package var intValue: Int? { nil }
@@ -7,15 +7,15 @@ package struct AnyCodingKey: CodingKey, Hashable {
   package init?(intValue: Int) { nil }
 }
 
-/// A choice that is coded as an object with one key, the case's word: `{"write": {…}}`.
+/// An enum that is encoded as an object whose only key is the case name: `{"write": {…}}`.
 ///
-/// The compiler's own form puts payloads under `_0`, which is no name to document.
+/// Synthesized conformances put payloads under `_0`, which is unsuitable for a documented format.
 package protocol EnumCodable: Codable {
-  /// Encodes the payload of the case under its word.
+  /// Encodes the payload with the case name as its key.
   func encodeCase(into container: inout KeyedEncodingContainer<AnyCodingKey>) throws
-  /// The case with a word; nil when there is none.
+  /// Decodes the case with the given name; returns nil if the name is unknown.
   static func decodeCase(
-    _ word: AnyCodingKey, from container: KeyedDecodingContainer<AnyCodingKey>
+    _ caseName: AnyCodingKey, from container: KeyedDecodingContainer<AnyCodingKey>
   ) throws -> Self?
 }
 
@@ -27,8 +27,8 @@ extension EnumCodable {
 
   package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: AnyCodingKey.self)
-    guard let word = container.allKeys.first, container.allKeys.count == 1,
-      let choice = try Self.decodeCase(word, from: container)
+    guard let caseName = container.allKeys.first, container.allKeys.count == 1,
+      let choice = try Self.decodeCase(caseName, from: container)
     else {
       throw DecodingError.dataCorrupted(
         DecodingError.Context(
@@ -39,15 +39,15 @@ extension EnumCodable {
 }
 
 extension KeyedEncodingContainer<AnyCodingKey> {
-  /// Encodes a payload under a case's word.
-  package mutating func encode(_ payload: some Encodable, as word: String) throws {
-    try encode(payload, forKey: AnyCodingKey(stringValue: word))
+  /// Encodes a payload with a case name as its key.
+  package mutating func encode(_ payload: some Encodable, as caseName: String) throws {
+    try encode(payload, forKey: AnyCodingKey(stringValue: caseName))
   }
 }
 
-/// A value that is coded as the text it is written as.
+/// A value that is encoded as its `description`.
 package protocol StringCodable: LosslessStringConvertible, Codable {
-  /// What such a text should have been, for people: `an address`.
+  /// The name of the type in decoding errors, such as `an address`.
   static var noun: String { get }
 }
 

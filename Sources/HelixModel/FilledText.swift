@@ -1,15 +1,16 @@
-/// Text with its secrets and learned parts in place, for the moment in which it is written.
+/// A `TemplateText` whose secrets and learned values are resolved, ready to be written.
 package struct FilledText: Sendable {
   package var value: SecretValue
-  /// A part that nobody has found out yet, and that is left out.
+  /// The first learned value that is not known yet; `value` omits such parts.
   package var missing: LearnedName?
 }
 
 extension SecretStore {
-  /// Fills a text in; every secret is looked up even when a learned part is missing, so that an
-  /// unknown name is told in the plan and not later.
+  /// Resolves the secrets and learned values in a template.
   ///
-  /// - Throws: a `Diagnostic` when a secret is unknown, or not one that its coding can be applied to.
+  /// All secrets are looked up even if a learned value is missing, so that an unknown secret is reported at plan time.
+  ///
+  /// - Throws: a `Diagnostic` if a secret is unknown, or is not valid input for its coding.
   package func fill(
     _ text: TemplateText, learned: [LearnedName: String] = [:]
   ) throws(Diagnostic) -> FilledText {
@@ -49,7 +50,7 @@ extension SecretStore {
     } catch let problem as Diagnostic {
       throw problem
     } catch {
-      // The error is not quoted: nothing says that it keeps the value to itself.
+      // Omit the underlying error, because it may contain the secret.
       throw Diagnostic("cannot read the secret \"\(name.rawValue)\"")
     }
   }
@@ -75,7 +76,7 @@ extension SecretStore {
 }
 
 extension SecretName.Coding {
-  /// The bytes in this coding; nil when they are not what it can be applied to.
+  /// Applies the coding to bytes; returns nil if they are not valid input.
   package func applied(to bytes: [UInt8]) -> [UInt8]? {
     if self == .encodedInBase64 { return Array(Base64.encode(bytes).utf8) }
     guard let text = String(validating: bytes, as: UTF8.self) else { return nil }
@@ -83,7 +84,7 @@ extension SecretName.Coding {
     return applied(to: text).map { Array($0.utf8) }
   }
 
-  /// The text in this coding; nil when it is not one that the coding can be applied to.
+  /// Applies the coding to text; returns nil if it is not valid input.
   package func applied(to text: String) -> String? {
     switch self {
     case .encodedInBase64: Base64.encode(Array(text.utf8))
@@ -100,7 +101,7 @@ extension SecretName.Coding {
     }
   }
 
-  /// Jinja2's `urlencode` for text: what may stand in a path is left alone.
+  /// Percent-encodes text like Jinja2's `urlencode`, which keeps slashes and unreserved characters.
   private static func percentEncoded(_ text: String) -> String {
     text.utf8.map { byte in
       let scalar = Unicode.Scalar(byte)
@@ -111,7 +112,7 @@ extension SecretName.Coding {
     }.joined()
   }
 
-  /// Python's `json.dumps` for text: ASCII only.
+  /// Quotes text like Python's `json.dumps`, which escapes all non-ASCII characters.
   private static func quotedForJSON(_ text: String) -> String {
     var quoted = ""
     for scalar in JSONText.write(.text(text)).unicodeScalars {
@@ -124,7 +125,7 @@ extension SecretName.Coding {
     return quoted
   }
 
-  /// Text in YAML's double quotation marks; of an emoji JSON would make two halves that YAML refuses.
+  /// Returns a double-quoted YAML scalar; JSON quoting would escape an emoji as a surrogate pair, which YAML rejects.
   private static func quotedForYAML(_ text: String) -> String {
     var quoted = "\""
     for scalar in text.unicodeScalars {
@@ -140,7 +141,7 @@ extension SecretName.Coding {
     return quoted + "\""
   }
 
-  /// Python's `shlex.quote`, which leaves a few characters more alone than `shellQuoted`.
+  /// Quotes text like Python's `shlex.quote`, which treats more characters as safe than `shellQuoted` does.
   private static func quotedForShell(_ text: String) -> String {
     let plain = text.unicodeScalars.allSatisfy { scalar in
       isWordCharacter(scalar) || "@%+=:,./-".unicodeScalars.contains(scalar)

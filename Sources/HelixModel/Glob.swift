@@ -30,17 +30,17 @@ package struct Glob: Hashable, Sendable {
     self.pieces = pieces
   }
 
-  /// Whether a text is a pattern rather than a plain name.
+  /// Returns whether the text contains a wildcard.
   package static func isPattern(_ text: some StringProtocol) -> Bool {
     text.contains { $0 == "*" || $0 == "?" || $0 == "[" }
   }
 
-  /// The set that begins after a `[`; nil when it is never closed.
+  /// Parses the character set after a `[`; returns nil if the closing bracket is missing.
   private static func set(in text: Substring) -> (Piece, Substring)? {
     var rest = text
     let isNegated = rest.first == "!"
     if isNegated { rest.removeFirst() }
-    // A "]" that comes first belongs to the set.
+    // A leading "]" is a member of the set.
     guard let end = rest.dropFirst().firstIndex(of: "]") else { return nil }
     let members = Array(rest[..<end].unicodeScalars)
     var ranges: [ClosedRange<Unicode.Scalar>] = []
@@ -59,12 +59,12 @@ package struct Glob: Hashable, Sendable {
     return (.among(ranges, negated: isNegated), rest[rest.index(after: end)...])
   }
 
-  /// Whether the whole name fits.
+  /// Returns whether the pattern matches the whole name.
   package func matches(_ name: String) -> Bool {
     let name = Array(name.unicodeScalars)
     var piece = 0
     var position = 0
-    // Where to go on when the run of the last "*" has to grow.
+    // The backtracking point: after a mismatch, the last "*" consumes one more character.
     var retry: (piece: Int, position: Int)?
     while position < name.count {
       if piece < pieces.count, pieces[piece] == .anyRun {

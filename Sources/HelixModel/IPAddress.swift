@@ -4,9 +4,9 @@ package enum IPFamily: String, Sendable, CaseIterable {
   case ipv6 = "IPv6"
 }
 
-/// An IPv4 or IPv6 address, as bits.
+/// A parsed IPv4 or IPv6 address.
 package struct IPAddress: Hashable, Sendable {
-  /// Four bytes or sixteen.
+  /// Four bytes for IPv4, or sixteen for IPv6.
   package let bytes: [UInt8]
 
   package var family: IPFamily { bytes.count == 4 ? .ipv4 : .ipv6 }
@@ -25,7 +25,7 @@ package struct IPAddress: Hashable, Sendable {
     let parts = text.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count == 4 else { return nil }
     let bytes = parts.compactMap { part -> UInt8? in
-      // A leading zero would be octal to some readers and decimal to others.
+      // Reject a leading zero, which some parsers read as octal and others as decimal.
       guard part.count == 1 || part.first != "0", part.allSatisfy(\.isASCIIDigit) else {
         return nil
       }
@@ -66,7 +66,7 @@ package struct IPAddress: Hashable, Sendable {
   }
 }
 
-/// A network: an address and how many of its first bits count.
+/// An IP network: a base address and a prefix length.
 package struct CIDR: Hashable, Sendable, CustomStringConvertible {
   package let base: IPAddress
   package let length: Int
@@ -82,7 +82,7 @@ package struct CIDR: Hashable, Sendable, CustomStringConvertible {
     description = String(text)
   }
 
-  /// Reads a network, or an address as the network that contains only it.
+  /// Parses a network, or a single address as a /32 or /128 network.
   package init?(addressOrNetwork text: some StringProtocol) {
     self.init(text.contains("/") ? String(text) : "\(text)/\(text.contains(":") ? 128 : 32)")
   }
@@ -95,7 +95,7 @@ package struct CIDR: Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// Two networks share addresses when the wider one holds the other's base.
+  /// Returns whether the two networks have any address in common.
   package func overlaps(_ other: CIDR) -> Bool {
     length <= other.length ? contains(other.base) : other.contains(base)
   }

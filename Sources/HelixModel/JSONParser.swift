@@ -9,7 +9,7 @@ package struct JSONParser {
     }
 
     package let kind: Kind
-    /// Includes the quotes of a string.
+    /// The token's byte range, including the quotes of a string.
     package let range: Range<Int>
   }
 

@@ -1,5 +1,4 @@
-/// Writes values as JSON text with sorted keys and four blanks per level, byte for byte as
-/// `ansible-inventory` prints them.
+/// Serializes values as JSON exactly as `ansible-inventory` does, with sorted keys and four-space indentation.
 package enum JSONText {
   package static func write(_ value: Value) -> String {
     write(YAMLNode(value, at: SourceLocation(file: "")))
@@ -14,10 +13,10 @@ package enum JSONText {
   private static func write(_ node: YAMLNode, indent: Int, to text: inout String) {
     switch node.value {
     case .null: text += "null"
-    case .bool(let truth): text += truth ? "true" : "false"
+    case .bool(let flag): text += flag ? "true" : "false"
     case .integer(let number): text += String(number)
     case .number(let number): text += self.number(number)
-    // An unquoted time is a text that was written otherwise; in JSON Python puts a T into it.
+    // An unquoted YAML timestamp has `written` set. Python's JSON output separates its date and time with "T".
     case .text(let string) where node.written != nil:
       quote(string.replacing(" ", with: "T", maxReplacements: 1), to: &text)
     case .text(let string): quote(string, to: &text)
@@ -27,7 +26,7 @@ package enum JSONText {
         write(element, indent: indent + 1, to: &text)
       }
     case .mapping(let mapping):
-      // Python sorts keys by code point, Swift's strings by what they look like.
+      // Sort by code point, as Python does; Swift's string comparison normalizes first.
       let sorted = mapping.entries.sorted {
         $0.key.unicodeScalars.lexicographicallyPrecedes($1.key.unicodeScalars)
       }

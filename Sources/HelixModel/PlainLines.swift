@@ -9,8 +9,7 @@ package func plainLines(_ text: String) -> [String] {
   return lines
 }
 
-/// Removes terminal escape sequences and control characters; a carriage return ends a line, as a
-/// progress bar means it.
+/// Removes terminal escape sequences and control characters; the carriage returns of progress bars become newlines.
 private func withoutEscapes(_ text: String) -> String {
   var plain = String.UnicodeScalarView()
   var scalars = text.unicodeScalars.makeIterator()
@@ -26,14 +25,14 @@ private func withoutEscapes(_ text: String) -> String {
   return String(plain)
 }
 
-/// Reads past what follows an ESC: a control sequence, an operating system command, or one letter.
+/// Skips the rest of an escape sequence: a control sequence, an operating system command, or a single character.
 private func skipEscape(_ scalars: inout String.UnicodeScalarView.Iterator) {
   switch scalars.next() {
   case "[":
     while let scalar = scalars.next(), !("@"..."~").contains(scalar) {}
   case "]":
     while let scalar = scalars.next(), scalar != "\u{7}" {
-      // ESC \ ends it too; the backslash is the second of the two.
+      // ESC \ also terminates the command, so consume the backslash.
       if scalar == "\u{1B}" {
         _ = scalars.next()
         return

@@ -1,4 +1,4 @@
-/// A host's name as the inventory writes it.
+/// A host's name in the inventory.
 package struct HostName: Hashable, Sendable, Codable, RawRepresentable {
   package let rawValue: String
 
@@ -7,9 +7,9 @@ package struct HostName: Hashable, Sendable, Codable, RawRepresentable {
 
   /// The machine helix-infra itself runs on, reached through a local shell.
   package static let controller = HostName("localhost")
-  /// The same machine for Ansible, with the user's whole environment.
+  /// The local machine when it runs Ansible, which gets the user's full environment.
   package static let ansible = HostName("ansible-playbook")
-  /// The same for commands that the inventory names; with a space, which the name of no real host has.
+  /// The local machine when it runs commands from the inventory; the space prevents a clash with a real host name.
   package static let here = HostName("this machine")
 }
 
@@ -23,18 +23,18 @@ extension HostName: Comparable, CustomStringConvertible, ExpressibleByStringLite
 
 /// The name of one resource: `master-1/file:/etc/hosts`, `cluster/kubeconfig`.
 package struct ResourceAddress: Hashable, Sendable {
-  /// Whom the resource belongs to.
+  /// The host, cluster or provider that a resource belongs to.
   package enum Scope: Hashable, Sendable {
     case host(HostName)
     case cluster
-    /// A cloud or another provider, by one of `providerNames`.
+    /// A provider such as a cloud, identified by one of `providerNames`.
     case provider(String)
   }
 
   package let scope: Scope
-  /// The kind's word, as the catalogue has it.
+  /// The resource type, as the catalogue names it.
   package let kind: String
-  /// What tells it from others of its kind in the scope; empty where there can be only one.
+  /// The name among the resources of the same type and scope; empty for a singleton.
   package let name: String
 
   package init(_ scope: Scope, kind: String, name: String = "") {
@@ -47,7 +47,7 @@ package struct ResourceAddress: Hashable, Sendable {
     self.init(.host(host), kind: kind, name: name)
   }
 
-  /// The host the resource lives on, if it lives on one.
+  /// The resource's host; nil for a cluster or provider resource.
   package var host: HostName? {
     if case .host(let host) = scope { host } else { nil }
   }
@@ -56,12 +56,12 @@ package struct ResourceAddress: Hashable, Sendable {
 }
 
 extension ResourceAddress.Scope {
-  /// How an address begins.
+  /// The part of an address before the slash.
   package var name: String {
     switch self {
     case .host(let host): host.rawValue
     case .cluster: ResourceAddress.clusterPrefix
-    case .provider(let word): word
+    case .provider(let prefix): prefix
     }
   }
 }
@@ -79,24 +79,24 @@ extension ResourceAddress: CustomStringConvertible, Comparable {
 extension ResourceAddress: StringCodable {
   package static let noun = "an address"
 
-  /// Words that stand for a provider rather than a host; no host may be called so.
+  /// The scope names of providers, which are not allowed as host names.
   package static let providerNames: Set<String> = ["aws", "linode"]
-  /// The word that stands for the cluster rather than a host.
+  /// The scope name of cluster-wide resources.
   package static let clusterPrefix = "cluster"
 
   package init?(_ text: String) {
     guard let slash = text.firstIndex(of: "/"), slash != text.startIndex else { return nil }
-    let word = String(text[..<slash])
+    let prefix = String(text[..<slash])
     let rest = text[text.index(after: slash)...]
     let halves = rest.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
     guard let kind = halves.first, !kind.isEmpty else { return nil }
     let scope: Scope =
-      if word == Self.clusterPrefix {
+      if prefix == Self.clusterPrefix {
         .cluster
-      } else if Self.providerNames.contains(word) {
-        .provider(word)
+      } else if Self.providerNames.contains(prefix) {
+        .provider(prefix)
       } else {
-        .host(HostName(word))
+        .host(HostName(prefix))
       }
     self.init(scope, kind: String(kind), name: halves.count == 2 ? String(halves[1]) : "")
   }

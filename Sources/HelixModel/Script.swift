@@ -44,7 +44,7 @@ package func renderScript(
 
 /// Shell functions that scripts share; a short inline script interpolates them.
 package struct ScriptLibrary: Sendable, CustomStringConvertible {
-  /// The name of its file, by which scripts include it.
+  /// The file name by which scripts include the library.
   let name: String
   /// The rendered functions.
   package let description: String

@@ -1,4 +1,4 @@
-/// Text as one word of a POSIX shell, quoted only when it must be.
+/// Returns the text as a single POSIX shell word, quoted only if necessary.
 package func shellQuoted(_ text: String) -> String {
   let plain = text.utf8.allSatisfy { byte in
     switch byte {
@@ -17,8 +17,7 @@ package func shellQuoted(_ text: String) -> String {
     + "'"
 }
 
-/// Sixteen hex digits of a text (FNV-1a of 64 bits), the same everywhere: for names, and nothing to
-/// rely on where somebody might want two texts to collide.
+/// Returns a stable 64-bit FNV-1a hash as sixteen hex digits, for use in names; it is not collision resistant.
 package func shortDigest(_ text: String) -> String {
   let hash = text.utf8.reduce(0xcbf2_9ce4_8422_2325 as UInt64) {
     ($0 ^ UInt64($1)) &* 0x100_0000_01b3

@@ -1,4 +1,4 @@
-/// The known name nearest to an unknown one, within edit distance 3.
+/// Returns the known name closest to `name`; nil if none is within the edit distance `edits`.
 package func nearestName(
   to name: String, among known: some Sequence<String>, edits: Int = mostEdits
 ) -> String? {
@@ -6,7 +6,7 @@ package func nearestName(
   var best: (name: String, distance: Int)?
   for candidate in known where abs(candidate.utf8.count - wanted.count) <= edits {
     let distance = editDistance(wanted, Array(candidate.lowercased().utf8))
-    // A three-letter name is three edits from any other: demand that something is shared.
+    // Any two three-letter names are within three edits, so require at least one common character.
     guard distance <= edits, distance < max(wanted.count, candidate.utf8.count) else {
       continue
     }
@@ -16,21 +16,22 @@ package func nearestName(
   return best?.name
 }
 
+/// The largest edit distance at which a name is suggested.
 package let mostEdits = 3
 
-/// The remedy sentence for a misspelt name: the nearest one.
+/// Returns a "did you mean" hint for a misspelt name; nil if no known name is close.
 package func correction(of name: String, among known: some Sequence<String>) -> String? {
   nearestName(to: name, among: known).map { "did you mean \"\($0)\"?" }
 }
 
-/// The remedy sentence for an unknown name: the nearest one, or the whole list when it is short.
+/// Returns a hint for an unknown name: the closest known name, or else all known names if there are few.
 package func suggestion(for name: String, among known: some Collection<String>) -> String? {
   if let nearest = correction(of: name, among: known) { return nearest }
   guard !known.isEmpty, known.count <= 12 else { return nil }
   return "use one of: " + known.sorted().joined(separator: ", ")
 }
 
-/// Levenshtein's distance; anything above `mostEdits` once it is clear that it is above.
+/// Returns the Levenshtein distance, or stops early with `mostEdits + 1` once the distance exceeds that limit.
 private func editDistance(_ left: [UInt8], _ right: [UInt8]) -> Int {
   var previous = Array(0...right.count)
   var current = previous

@@ -6,42 +6,42 @@ package struct SecretName: Hashable, Sendable, Codable, RawRepresentable {
 
   private static let vaultPrefix = "ansible-vault "
 
-  /// A value that ansible-vault has encrypted among others.
+  /// Returns the name of an inline ansible-vault value.
   package static func vaulted(at place: SourceLocation) -> SecretName {
     SecretName("\(vaultPrefix)\(place)")
   }
-  /// A file that ansible-vault has encrypted as a whole.
+  /// Returns the name of a file that is entirely encrypted with ansible-vault.
   package static func vaulted(file: String) -> SecretName { SecretName(vaultPrefix + file) }
 
   package var isVaulted: Bool { rawValue.hasPrefix(Self.vaultPrefix) }
 
-  /// The file that ansible-vault has encrypted, or that has a value which it has; nil for other secrets.
+  /// The file that contains this ansible-vault secret; nil for other secrets.
   package var vaultedFile: String? {
     guard isVaulted else { return nil }
     let place = rawValue.dropFirst(Self.vaultPrefix.count)
     if let path = place.firstRange(of: "[\"") { return String(place[..<path.lowerBound]) }
     let parts = place.split(separator: ":", omittingEmptySubsequences: false)
-    let isPlaced = parts.count > 2 && parts.suffix(2).allSatisfy { Int($0) != nil }
-    return isPlaced ? parts.dropLast(2).joined(separator: ":") : String(place)
+    let hasLineAndColumn = parts.count > 2 && parts.suffix(2).allSatisfy { Int($0) != nil }
+    return hasLineAndColumn ? parts.dropLast(2).joined(separator: ":") : String(place)
   }
 }
 
-/// The name of something a step finds out while the plan is applied.
+/// The name of a learned value: one that is unknown at plan time, and that a step reads during apply.
 package struct LearnedName: Hashable, Sendable, Codable, RawRepresentable {
   package let rawValue: String
   package init(rawValue: String) { self.rawValue = rawValue }
   package init(_ name: String) { rawValue = name }
 }
 
-/// Text whose secret and not-yet-known parts stay named until the moment it is written.
+/// Text with placeholders for secrets and learned values, which are resolved only when it is written.
 ///
-/// `"token: \(secret: name)"` holds the name, never the value, so it may stand in plans and logs.
+/// `"token: \(secret: name)"` stores the name, never the value, so it is safe in plans and logs.
 package struct TemplateText: Hashable, Sendable {
   package enum Part: Hashable, Sendable {
     case literal(String)
     case secret(SecretName)
     case learned(LearnedName)
-    /// A text with a secret in it, written anew as a whole.
+    /// A nested template with a secret; the coding is applied to the whole template after it is resolved.
     case coded(TemplateText, SecretName.Coding)
   }
 
@@ -53,7 +53,7 @@ package struct TemplateText: Hashable, Sendable {
 
   package init(parts: [Part]) { self.parts = parts }
 
-  /// Parts one behind the other, neighbouring literals made one.
+  /// Concatenates parts, merging adjacent literals.
   package init(joining parts: some Sequence<Part>) {
     var joined: [Part] = []
     var literal = ""
@@ -73,7 +73,7 @@ package struct TemplateText: Hashable, Sendable {
     self.parts = joined
   }
 
-  /// The text, if nothing in it is secret or still to be learned.
+  /// The literal text; nil if the template has placeholders.
   package var plain: String? {
     var text = ""
     for part in parts {
@@ -83,7 +83,7 @@ package struct TemplateText: Hashable, Sendable {
     return text
   }
 
-  /// The text for people: secrets and unknown parts by name, in quotation marks of their own.
+  /// The text for display, with each placeholder shown by name in `‹…›`.
   package var shown: String {
     parts.map { part in
       switch part {
@@ -95,10 +95,9 @@ package struct TemplateText: Hashable, Sendable {
     }.joined()
   }
 
-  /// Whether writing it needs a secret.
   package var holdsSecret: Bool { !secrets.isEmpty }
 
-  /// The secrets that writing it needs, without their codings.
+  /// The secrets that the template refers to, without their codings.
   package var secrets: [SecretName] {
     parts.flatMap { part -> [SecretName] in
       switch part {
@@ -109,12 +108,12 @@ package struct TemplateText: Hashable, Sendable {
     }
   }
 
-  /// The text behind this one.
+  /// Returns this template with `other` appended.
   package func followed(by other: TemplateText) -> TemplateText {
     TemplateText(parts: parts + other.parts)
   }
 
-  /// The text written anew; nil when it is plain and not one that the coding can be applied to.
+  /// Returns the template with a coding applied; nil if it is literal text that is invalid for the coding.
   package func coded(_ coding: SecretName.Coding) -> TemplateText? {
     if let plain { return coding.applied(to: plain).map { TemplateText($0) } }
     if parts.count == 1, case .secret(let name) = parts[0] {
@@ -166,14 +165,14 @@ extension TemplateText.Part: EnumCodable {
   }
 
   package static func decodeCase(
-    _ word: AnyCodingKey, from container: KeyedDecodingContainer<AnyCodingKey>
+    _ caseName: AnyCodingKey, from container: KeyedDecodingContainer<AnyCodingKey>
   ) throws -> TemplateText.Part? {
-    switch word.stringValue {
-    case "literal": return .literal(try container.decode(String.self, forKey: word))
-    case "secret": return .secret(try container.decode(SecretName.self, forKey: word))
-    case "learned": return .learned(try container.decode(LearnedName.self, forKey: word))
+    switch caseName.stringValue {
+    case "literal": return .literal(try container.decode(String.self, forKey: caseName))
+    case "secret": return .secret(try container.decode(SecretName.self, forKey: caseName))
+    case "learned": return .learned(try container.decode(LearnedName.self, forKey: caseName))
     case "coded":
-      let coded = try container.decode(Coded.self, forKey: word)
+      let coded = try container.decode(Coded.self, forKey: caseName)
       return .coded(coded.text, coded.coding)
     default: return nil
     }

@@ -1,9 +1,9 @@
-// To Swift, a quotation mark with a joining mark behind it is one Character, and so is CR LF. Text from
-// files, hosts and people that is searched or cut by Character keeps such quotation marks and line ends
-// as they are: text then runs as a command, and a whole file is one line.
+// Swift treats CR LF as one Character, and likewise a quote followed by a combining mark. Searching or splitting
+// external text by Character misses such quotes and newlines: an unescaped quote allows shell injection, and a CR LF
+// file is read as a single line.
 //
-// These members stand before the standard library's of the same names wherever HelixModel is imported,
-// so that `text.split(separator: "\n")` does what it says: docs/decisions/0013-text-by-scalars.md.
+// These members operate on Unicode scalars instead. They shadow the standard library's members, such as
+// `split(separator:)`, wherever HelixModel is imported. See docs/decisions/0013-text-by-scalars.md.
 
 extension StringProtocol {
   @inlinable package var count: Int { unicodeScalars.count }
@@ -72,7 +72,7 @@ extension StringProtocol {
     where test: (Unicode.Scalar) throws -> Bool
   ) rethrows -> Index? { try unicodeScalars.lastIndex(where: test) }
 
-  /// Where another text stands first; an empty one stands at the start.
+  /// Returns the range of the first occurrence of `text`; empty text matches at the start.
   @inlinable package func firstRange(of text: some StringProtocol) -> Range<Index>? {
     guard let first = text.utf8.first else { return startIndex..<startIndex }
     var rest = utf8[...]
@@ -87,7 +87,7 @@ extension StringProtocol {
   }
 }
 
-// MARK: - Cutting
+// MARK: - Splitting and slicing
 
 extension StringProtocol {
   @inlinable package func split(
@@ -108,7 +108,7 @@ extension StringProtocol {
     ).map { self[$0.startIndex..<$0.endIndex] }
   }
 
-  /// A text with every occurrence of another one replaced.
+  /// Returns a copy with every occurrence of `text` replaced.
   @inlinable package func replacing(
     _ text: some StringProtocol, with replacement: some StringProtocol
   ) -> String {
@@ -155,12 +155,12 @@ extension StringProtocol {
     while test: (Unicode.Scalar) throws -> Bool
   ) rethrows -> SubSequence { self[(try unicodeScalars.drop(while: test).startIndex)...] }
 
-  /// With zeros in front, where it is shorter.
+  /// Returns the text padded to `length` with leading zeros.
   package func zeroPadded(to length: Int) -> String {
     String(repeating: "0", count: Swift.max(0, length - unicodeScalars.count)) + String(self)
   }
 
-  /// Without the blanks and line ends around it.
+  /// The text without leading and trailing whitespace, including newlines.
   package var trimmingBlanks: String {
     String(drop(while: \.isWhitespace).dropLast(while: \.isWhitespace))
   }
@@ -174,7 +174,7 @@ extension StringProtocol {
 }
 
 extension Substring {
-  /// Makes `text[index]` ambiguous, which would be a Character: write `text.unicodeScalars[index]`.
+  /// Makes `text[index]` ambiguous, so that it cannot return a Character by accident; use `unicodeScalars[index]`.
   @inlinable package subscript(index: Index) -> Unicode.Scalar { unicodeScalars[index] }
 
   @inlinable package func contains(_ text: some StringProtocol) -> Bool {
@@ -204,11 +204,11 @@ extension Substring {
 }
 
 extension String {
-  /// Makes `text[index]` ambiguous, which would be a Character: write `text.unicodeScalars[index]`.
+  /// Makes `text[index]` ambiguous, so that it cannot return a Character by accident; use `unicodeScalars[index]`.
   @inlinable package subscript(index: Index) -> Unicode.Scalar { unicodeScalars[index] }
 
-  // The standard library has hasPrefix and hasSuffix for String alone, too, which would go before those
-  // above; Foundation has a contains for every StringProtocol.
+  // These overloads must be declared on String to take precedence over the standard library's String.hasPrefix and
+  // String.hasSuffix, and over Foundation's StringProtocol.contains.
   @inlinable package func contains(_ text: some StringProtocol) -> Bool {
     firstRange(of: text) != nil
   }
@@ -233,7 +233,7 @@ extension String {
   }
 }
 
-/// Text that is equal to the same bytes alone; to Swift `é` is equal to `e` with an accent behind it.
+/// Text that is compared byte by byte, whereas `String` treats `é` and `e` with a combining accent as equal.
 package struct ExactText: Hashable, Sendable {
   package let text: String
 
@@ -249,7 +249,7 @@ package struct ExactText: Hashable, Sendable {
   }
 }
 
-// MARK: - What a scalar is
+// MARK: - Scalar properties
 
 extension Unicode.Scalar {
   @inlinable package var isWhitespace: Bool { properties.isWhitespace }

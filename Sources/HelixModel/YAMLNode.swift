@@ -1,10 +1,13 @@
-/// A located value as YAML, JSON and Jinja2 know values.
+/// A YAML, JSON or Jinja2 value with its source location.
 package struct YAMLNode: Hashable, Sendable {
   package var value: Value
   package var location: SourceLocation
-  /// A plain scalar as it stands in the file (`0644`, `1.29`, `yes`), where reading it as a number,
-  /// a truth value, a time or nothing loses how it was written; the ciphertext of a value that
-  /// ansible-vault has encrypted; text with template marks that is no template; nil for everything else.
+  /// The original source text; nil if `value` is sufficient.
+  ///
+  /// It is set for:
+  /// - an unquoted scalar that is parsed as a number, Boolean, timestamp or null (`0644`, `1.29`, `yes`);
+  /// - an ansible-vault value, where it is the ciphertext;
+  /// - text that contains template delimiters but is not a template.
   package var written: String?
 
   package init(_ value: Value, at location: SourceLocation, written: String? = nil) {
@@ -14,14 +17,14 @@ package struct YAMLNode: Hashable, Sendable {
   }
 }
 
-/// What a node holds.
+/// The content of a `YAMLNode`.
 package indirect enum Value: Hashable, Sendable {
   case null
   case bool(Bool)
   case integer(Int)
   case number(Double)
   case text(String)
-  /// Text of which a part is secret and stays named.
+  /// Text with placeholders for secrets.
   case sensitive(TemplateText)
   case list([YAMLNode])
   case mapping(Mapping)
@@ -42,7 +45,7 @@ extension Value {
     }
   }
 
-  /// The word error messages use for the sort of value this is.
+  /// The name of the value's type in error messages.
   package var typeName: String {
     switch self {
     case .null: "an empty value"
@@ -58,10 +61,10 @@ extension Value {
 }
 
 extension Value {
-  /// The secrets in it, however deep, each once.
+  /// The secrets in the value at any depth, without duplicates.
   package var secrets: [SecretName] { allSecrets.uniqued() }
 
-  /// Whether there is a secret in it, however deep.
+  /// Whether the value contains a secret at any depth.
   package var holdsSecret: Bool {
     switch self {
     case .null, .bool, .integer, .number, .text: false
@@ -82,7 +85,7 @@ extension Value {
 }
 
 extension YAMLNode {
-  /// The text of a text value; nil for one that is secret.
+  /// The string value; nil for other types and for text with secrets.
   package var text: String? {
     if case .text(let text) = value { text } else { nil }
   }
@@ -103,14 +106,14 @@ extension YAMLNode {
   }
 }
 
-/// An ordered mapping whose keys know their places too.
+/// An ordered mapping that records the source location of each key.
 package struct Mapping: Sendable {
-  /// A key, its place, and its value.
+  /// A key with its source location and value.
   package struct Entry: Hashable, Sendable {
     package var key: String
     package var keyLocation: SourceLocation
     package var value: YAMLNode
-    /// What a key without quotation marks is to Python, where that is no text: a number, a truth value.
+    /// The value of an unquoted key that Python parses as a non-string, such as a number or Boolean.
     package var plainKey: Value?
 
     package init(key: String, keyLocation: SourceLocation, value: YAMLNode) {
@@ -121,8 +124,7 @@ package struct Mapping: Sendable {
   }
 
   package private(set) var entries: [Entry] = []
-  /// A file of variables that ansible-vault has encrypted and nobody has decrypted: any name that is not
-  /// here may be there.
+  /// An ansible-vault variables file that was not decrypted, and so may define any key that is missing here.
   package var undecryptedFile: String?
   private var positions: [ExactText: Int] = [:]
 
@@ -132,12 +134,10 @@ package struct Mapping: Sendable {
     for entry in entries { set(entry) }
   }
 
-  /// The value under a key.
   package subscript(key: String) -> YAMLNode? {
     positions[ExactText(key)].map { entries[$0].value }
   }
 
-  /// The whole entry under a key.
   package func entry(_ key: String) -> Entry? {
     positions[ExactText(key)].map { entries[$0] }
   }
@@ -145,7 +145,7 @@ package struct Mapping: Sendable {
   package var keys: [String] { entries.map(\.key) }
   package var isEmpty: Bool { entries.isEmpty }
 
-  /// Adds an entry, or replaces the one with the same key where it stands.
+  /// Appends an entry, or replaces the entry with the same key in place.
   package mutating func set(_ entry: Entry) {
     if let position = positions[ExactText(entry.key)] {
       entries[position] = entry
@@ -155,7 +155,7 @@ package struct Mapping: Sendable {
     }
   }
 
-  /// The same keys with other values.
+  /// Returns a mapping with the same keys and transformed values.
   package func mapValues(_ transform: (Entry) -> YAMLNode) -> Mapping {
     var mapping = self
     for position in entries.indices {
@@ -164,7 +164,7 @@ package struct Mapping: Sendable {
     return mapping
   }
 
-  /// The entries of both, the other's winning, as Ansible merges variables (one level deep).
+  /// Returns a shallow merge in which `other` takes precedence, as Ansible merges variables.
   package func merging(_ other: Mapping) -> Mapping {
     var merged = self
     for entry in other.entries { merged.set(entry) }
@@ -174,7 +174,7 @@ package struct Mapping: Sendable {
 }
 
 extension YAMLNode {
-  /// Another node in the place of this one; mappings are joined key by key, however deep.
+  /// Returns a deep merge in which `other` takes precedence; values other than mappings are replaced.
   package func overlaid(by other: YAMLNode) -> YAMLNode {
     guard var joined = mapping, let others = other.mapping else { return other }
     for entry in others.entries {

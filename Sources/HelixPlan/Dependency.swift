@@ -4,19 +4,19 @@ package import HelixModel
 package struct Dependency: Sendable, Hashable {
   /// The condition that the target must meet.
   package enum Condition: Sendable, Hashable {
-    /// It is in its desired state. If it is deferred, refused or fails, the dependent is skipped.
-    /// It must be declared before the dependent.
+    /// The target reaches its desired state; if it is deferred, refused or fails, the dependent is skipped.
+    /// The target must be declared before the dependent.
     case succeeded
-    /// Its steps have succeeded, if the plan changes it. A deferred or refused target does not
-    /// block the dependent, and it may be declared later.
+    /// The target's steps have succeeded, if the plan changes it. A deferred or refused target does not block the
+    /// dependent. The target may be declared later.
     case succeededIfChanged
-    /// Its steps have succeeded, even if its change is detached.
+    /// The target's steps have succeeded, even if its change is detached.
     case succeededIfDetached
-    /// Its steps have finished, with any result. Cleanup uses this.
+    /// The target's steps have finished, successfully or not. Cleanup steps use this.
     case finished
-    /// It is neither deferred nor refused. It runs later and completes the dependent's change.
+    /// The target is neither deferred nor refused. It runs later and completes the dependent's change.
     case planned
-    /// No order: `--target` includes it, because the change may depend on it once facts are read.
+    /// No ordering; `--target` also selects the target, because the facts may reveal a dependency on it.
     case selected
   }
 
@@ -32,7 +32,7 @@ package struct Dependency: Sendable, Hashable {
 }
 
 extension [Dependency] {
-  /// Returns the targets that have a condition, in order.
+  /// Returns the targets of the dependencies with the given condition, in order.
   package func targets(_ condition: Dependency.Condition) -> [ResourceAddress] {
     compactMap { $0.condition == condition ? $0.target : nil }
   }

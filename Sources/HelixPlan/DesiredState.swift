@@ -6,24 +6,24 @@ package struct DesiredState: Sendable {
 
   package init(stages: [Stage]) { self.stages = stages }
 
-  /// Every question the resources ask, by host, each once, in order.
+  /// The facts that the resources need, by host, in order and without duplicates.
   package var requiredFacts: [HostName: [FactRequest]] {
     var seen: Set<FactQuery> = []
     var requiredFacts: [HostName: [FactRequest]] = [:]
     for resource in resources {
-      for question in resource.requiredFacts where seen.insert(question).inserted {
-        requiredFacts[question.host, default: []].append(question.request)
+      for query in resource.requiredFacts where seen.insert(query).inserted {
+        requiredFacts[query.host, default: []].append(query.request)
       }
     }
     return requiredFacts
   }
 
-  /// Whether any resource cannot be compared without root.
+  /// Whether comparing any of the resources requires root.
   package var requiresRoot: Bool {
     resources.contains { $0.requiredFacts.contains { !$0.request.isOptional } }
   }
 
-  /// The release files whose checksums the plan needs, given what the hosts answered.
+  /// Returns the release files whose checksums the plan needs, based on the observed facts.
   package func artifacts(
     _ observation: Observation, fingerprints: any Fingerprinter
   ) -> Set<ArtifactReference> {
@@ -31,7 +31,7 @@ package struct DesiredState: Sendable {
     return Set(resources.flatMap { $0.artifacts(&facts) })
   }
 
-  /// Whether a resource depends on what the age identities of this machine open.
+  /// Whether any resource requires verification of the local age identities.
   package var needsIdentityCheck: Bool { resources.contains { $0.needsIdentityCheck } }
 
   /// All resources in order.
@@ -40,7 +40,7 @@ package struct DesiredState: Sendable {
   }
 }
 
-/// One play: a stage begins only when everything of the stage before it has ended.
+/// The resources of one play, whose steps start only after the previous stage has finished.
 package struct Stage: Sendable {
   package var title: String
   package var items: [Item]
@@ -50,7 +50,7 @@ package struct Stage: Sendable {
     self.items = items
   }
 
-  /// One line of a play; on each host it waits for the line before it on that host.
+  /// The resources of one task or role; on each host, they depend on that host's previous item.
   package struct Item: Sendable {
     package var resources: [any Resource]
 
@@ -59,10 +59,9 @@ package struct Stage: Sendable {
 }
 
 extension DesiredState {
-  /// Only the resources whose address matches one of the globs, and what those name as standing
-  /// before them.
+  /// Returns only the resources whose address matches a glob, and their transitive dependencies.
   ///
-  /// - Throws: every glob that matches nothing, with the nearest address.
+  /// - Throws: a diagnostic for each glob that matches nothing, which suggests the closest address.
   package func targeting(_ globs: [String]) throws(Diagnostics) -> DesiredState {
     guard !globs.isEmpty else { return self }
     let known = Dictionary(
@@ -87,12 +86,12 @@ extension DesiredState {
     return keeping { wanted.contains($0.address) }
   }
 
-  private func keeping(_ belongs: (any Resource) -> Bool) -> DesiredState {
+  private func keeping(_ isIncluded: (any Resource) -> Bool) -> DesiredState {
     DesiredState(
       stages: stages.map { stage in
         Stage(
           title: stage.title,
-          items: stage.items.map { Stage.Item(resources: $0.resources.filter(belongs)) })
+          items: stage.items.map { Stage.Item(resources: $0.resources.filter(isIncluded)) })
       })
   }
 

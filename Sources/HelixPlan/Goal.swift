@@ -1,23 +1,23 @@
 package import HelixModel
 
-/// The purpose of a run, such as a rotation, with the sentence that reports each result in the last line.
+/// The purpose of a run, such as a rotation, with the final output message for each possible result.
 package struct Goal: Sendable {
   /// The resources whose changes reach the goal; nil for all resources of the plan.
   package var resources: [ResourceAddress]?
-  /// The sentence if all those changes were made; nil if there is nothing to report.
+  /// The message if all of the goal's changes were applied; nil if there is nothing to report.
   package var reached: String?
-  /// What the user does next, once the goal is reached.
+  /// The user's next step after the goal is reached.
   package var next: String?
-  /// The sentence if some of the changes remain.
+  /// The message if some of the goal's changes remain.
   package var incomplete: String?
-  /// The sentence that replaces `incomplete` if the run did not attempt the goal.
+  /// The message that replaces `incomplete` if the run did not attempt the goal.
   package var notStarted: NotStarted?
   /// Whether the changes of this plan are sufficient to reach the goal.
   package var isAttainable = true
   /// Whether the command could not do what was requested, even if no step fails.
   package var isFailure = false
 
-  /// The result of a run that attempted none of the steps that begin the work.
+  /// The message for a run that attempted no step that matches `isFirstStep`.
   package struct NotStarted: Sendable {
     package let sentence: String
     package let isFirstStep: @Sendable (StepID) -> Bool

@@ -4,7 +4,7 @@ package import HelixModel
 ///
 /// It is recognized by its ID, so this also works for the saved plans of earlier versions.
 package struct HookStep: Hashable, Sendable, CustomStringConvertible {
-  /// When a hook runs; the raw value is its key in cluster.yaml and its resource type.
+  /// The point at which a hook runs; the raw value is its key in cluster.yaml and its resource type.
   package enum Phase: String, Sendable {
     case beforeAll = "before-all"
     case before, after
@@ -17,7 +17,7 @@ package struct HookStep: Hashable, Sendable, CustomStringConvertible {
 
   private static let commandPrefix = "run-"
 
-  /// Returns nil for any other step.
+  /// Parses a step ID; returns nil if the step is not a hook command.
   package init?(_ id: StepID) {
     guard let phase = Phase(rawValue: id.address.kind), id.name.hasPrefix(Self.commandPrefix)
     else { return nil }

@@ -1,15 +1,15 @@
 package import HelixModel
 
-/// What is to be done and why, as data: what `plan` shows is what `apply` does.
+/// The changes that `plan` shows, and the steps with which `apply` makes them.
 package struct Plan: Sendable, Codable {
-  /// Rises when the saved form changes in a way that older readers would misread.
+  /// The version of the saved format; increment it for changes that older versions would misread.
   package static let currentFormat = 2
 
   package var format: Int
-  /// Every resource, in the order of the playbooks, those that need nothing included.
+  /// One entry per resource, in playbook order, including unchanged resources.
   package var changes: [Change]
   package var graph: StepGraph
-  /// How votes are counted before a step that may cost one; nil when no step does.
+  /// The check that runs before each step that may affect etcd quorum; nil if there is no such step.
   package var quorum: QuorumCheck?
   package var warnings: [Diagnostic]
   /// The name of the inventory's cluster; nil if it has none, and in the plans of older versions.
@@ -29,7 +29,7 @@ package struct Plan: Sendable, Codable {
   }
 }
 
-/// A host on which something is left for a later run, or the cluster.
+/// A host, or the cluster, with changes that are deferred to a later run.
 package struct LeftOut: Hashable, Sendable, Codable {
   package var host: String
   package var reason: String?
@@ -41,19 +41,19 @@ package struct LeftOut: Hashable, Sendable, Codable {
 }
 
 extension Diagnostic {
-  /// The summary of what is deferred for something else.
+  /// The summary for a change that is deferred only because of another resource.
   static let consequence = "deferred"
 
   fileprivate var isConsequence: Bool { summary == Self.consequence }
 }
 
 extension Plan {
-  /// The changes that are to be made, in order.
+  /// The changes to apply, in order.
   package var pending: [Change] {
     changes.filter { $0.action != .none && $0.status == .planned }
   }
 
-  /// Why the plan must not be applied as it is; empty when it may.
+  /// The reasons that the plan must not be applied; empty if it is safe to apply.
   package var refusals: [Diagnostic] {
     let refused = changes.compactMap { change -> Diagnostic? in
       if case .refused(let diagnostic) = change.status { diagnostic } else { nil }
@@ -61,16 +61,15 @@ extension Plan {
     return refused.uniqued()
   }
 
-  /// The hosts that are to be changed, in order, and the cluster.
+  /// The names of the scopes, such as hosts or the cluster, that have pending changes, in order.
   package var changedScopes: [String] { pending.map(\.address.scope.name).uniqued() }
 
-  /// The changes left for a later run.
+  /// The changes that are deferred to a later run.
   package var deferred: [Change] {
     changes.filter { if case .deferred = $0.status { true } else { false } }
   }
 
-  /// The hosts on which something is left for a later run, each with the reason where it is its own, and the
-  /// cluster.
+  /// The scopes with deferred changes; a scope that is only blocked by dependencies has no reason.
   package var leftOut: [LeftOut] {
     var reasons: [String: String] = [:]
     var hosts: [String] = []
@@ -83,12 +82,12 @@ extension Plan {
     return hosts.map { LeftOut(host: $0, reason: reasons[$0]) }
   }
 
-  /// How many changes of each sort are to be made.
+  /// The number of pending changes per action.
   package var counts: [Action: Int] {
     pending.reduce(into: [:]) { counts, change in counts[change.action, default: 0] += 1 }
   }
 
-  /// How many changes are deferred, and how many are refused.
+  /// The numbers of deferred and refused changes.
   package var exceptions: (deferred: Int, refused: Int) {
     (deferred.count, changes.count { if case .refused = $0.status { true } else { false } })
   }

@@ -5,8 +5,8 @@ struct ResourceComparison {
   let resource: any Resource
   let outcome: ComparisonOutcome
   let relied: [UsedFact]
-  /// Whether it was found on a host and not declared.
-  let isFound: Bool
+  /// Whether the resource was discovered on a host rather than declared.
+  let isDiscovered: Bool
 
   var address: ResourceAddress { resource.address }
   var change: ResourceChange? {
@@ -20,44 +20,44 @@ struct ResourceComparison {
 
   func with(_ change: ResourceChange) -> ResourceComparison {
     ResourceComparison(
-      resource: resource, outcome: .change(change), relied: relied, isFound: isFound)
+      resource: resource, outcome: .change(change), relied: relied, isDiscovered: isDiscovered)
   }
 }
 
-/// One play whose resources have been looked at, item by item.
+/// The comparison results of one play, grouped by item.
 struct ComparedStage {
   let title: String
   let items: [[ResourceComparison]]
 }
 
-/// Orders the results of the comparisons as changes and steps.
+/// Builds the changes and ordered steps of a plan from the comparison results.
 struct PlanBuilder {
-  /// In the order of the playbooks.
+  /// The changes, in playbook order.
   private(set) var changes: [Change] = []
   private(set) var steps: [Step] = []
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
-  /// Changes that are refused beside those that refuse themselves.
+  /// The refusals from the quorum forecast, in addition to those that resources return themselves.
   private let refusals: [ResourceAddress: Diagnostic]
-  /// For every resource laid out so far, the steps after which it is as it should be.
-  private var ends: [ResourceAddress: [StepID]] = [:]
+  /// The steps after which each resource added so far is in its desired state.
+  private var finalSteps: [ResourceAddress: [StepID]] = [:]
   /// The last steps of detached changes.
   private var detached: [ResourceAddress: [StepID]] = [:]
   /// The resource type that each hook surrounds.
   private var hooks: [ResourceAddress: String] = [:]
-  /// Resources that will not be as they should be after this plan, and why.
-  private var blocked: [ResourceAddress: Blockage] = [:]
-  /// Why changes of the present item are not made, as far as it is known before they are laid out.
-  private var obstacles: [ResourceAddress: Diagnostic] = [:]
-  /// Whether nobody looks at the plan before it is applied.
+  /// The resources that will not reach their desired state in this plan, with the cause.
+  private var blocked: [ResourceAddress: Blocker] = [:]
+  /// The reasons that changes of the current item are blocked, computed before the changes are added.
+  private var blockingReasons: [ResourceAddress: Diagnostic] = [:]
+  /// Whether the plan is applied without interactive approval.
   private let isUnattended: Bool
   /// The resources of the latest item on each host.
-  private var latest: [HostName: [ResourceAddress]] = [:]
+  private var previousItem: [HostName: [ResourceAddress]] = [:]
   /// The hosts with a step that can defer their change during the run.
-  private var deferrable: Set<HostName?> = []
+  private var deferrableHosts: Set<HostName?> = []
 
-  private struct Blockage {
-    let blame: ResourceAddress
+  private struct Blocker {
+    let cause: ResourceAddress
     let diagnostic: Diagnostic
   }
 
@@ -75,7 +75,7 @@ extension PlanBuilder {
   private mutating func add(_ stage: ComparedStage, number: Int) {
     let barrier = StepID(ResourceAddress(.cluster, kind: "play", name: String(number)), "begin")
     let before = steps.count
-    for item in stage.items { add(item, behind: before > 0 ? barrier : nil) }
+    for item in stage.items { add(item, afterBarrier: before > 0 ? barrier : nil) }
     guard before > 0, steps.count > before else { return }
     steps.insert(
       Step(
@@ -84,120 +84,127 @@ extension PlanBuilder {
       at: before)
   }
 
-  private mutating func add(_ item: [ResourceComparison], behind barrier: StepID?) {
-    obstacles = obstacles(in: item)
+  private mutating func add(_ item: [ResourceComparison], afterBarrier barrier: StepID?) {
+    blockingReasons = blockingReasons(in: item)
     let item = item.inRolloutOrder {
-      obstacles[$0.address] != nil && $0.change?.confirmationReason == nil
+      blockingReasons[$0.address] != nil && $0.change?.confirmationReason == nil
     }
     // The rollout order passes a host's confirmation reason on to later hosts.
-    if isUnattended { obstacles = obstacles(in: item) }
-    var laid: [Change?] = item.map { _ in nil }
-    for place in ItemOrder(of: item).order { laid[place] = lay(item[place], behind: barrier) }
-    changes += laid.compactMap(\.self)
+    if isUnattended { blockingReasons = blockingReasons(in: item) }
+    var itemChanges: [Change?] = item.map { _ in nil }
+    for index in ItemOrder(of: item).order {
+      itemChanges[index] = addResource(item[index], afterBarrier: barrier)
+    }
+    changes += itemChanges.compactMap(\.self)
     var onHost: [HostName: [ResourceAddress]] = [:]
-    for comparison in item where !comparison.isFound {
+    for comparison in item where !comparison.isDiscovered {
       if let host = comparison.address.host { onHost[host, default: []].append(comparison.address) }
     }
-    latest.merge(onHost) { _, new in new }
+    previousItem.merge(onHost) { _, new in new }
   }
 
-  /// - Returns: nil for what is declared twice.
-  private mutating func lay(_ comparison: ResourceComparison, behind barrier: StepID?) -> Change? {
+  /// Adds a resource's steps and returns its change; nil if the resource is a duplicate.
+  private mutating func addResource(_ comparison: ResourceComparison, afterBarrier barrier: StepID?)
+    -> Change?
+  {
     let address = comparison.address
-    guard ends[address] == nil else {
+    guard finalSteps[address] == nil else {
       problems.append(declaredTwice(comparison.resource))
       return nil
     }
-    let waits = waits(of: comparison.resource)
+    let waits = prerequisites(of: comparison.resource)
     var change = Change(address: address, action: .none, reason: "", relied: comparison.relied)
-    ends[address] = ends(of: waits)
+    finalSteps[address] = finalSteps(of: waits)
     switch comparison.outcome {
     case .unchanged(let reason, let warning):
       change.reason = reason
       if let warning, !warnings.contains(warning) { warnings.append(warning) }
-      // What it waits for may still be amiss, and so everything behind it.
-      blocked[address] = blockage(among: waits)
-    case .change(let wanted):
-      change.action = wanted.action
-      change.fields = wanted.fields
-      change.reason = wanted.reason
-      change.disruption = wanted.disruption
-      change.bundle = wanted.bundle
+      // An unchanged resource with a blocked dependency still blocks its own dependents.
+      blocked[address] = blocker(among: waits)
+    case .change(let proposed):
+      change.action = proposed.action
+      change.fields = proposed.fields
+      change.reason = proposed.reason
+      change.disruption = proposed.disruption
+      change.bundle = proposed.bundle
       let waits =
-        waits + declared(wanted.dependencies.targets(.succeeded), for: comparison.resource)
-      let earlier = wanted.dependencies.targets(.succeededIfChanged).filter { blocked[$0] == nil }
-      ends[address] = ends(of: waits + earlier)
-      lay(wanted, of: comparison.resource, into: &change, waits: waits, behind: barrier)
+        waits + requireDeclared(proposed.dependencies.targets(.succeeded), for: comparison.resource)
+      let earlier = proposed.dependencies.targets(.succeededIfChanged).filter { blocked[$0] == nil }
+      finalSteps[address] = finalSteps(of: waits + earlier)
+      addChange(
+        proposed, of: comparison.resource, into: &change, waits: waits, afterBarrier: barrier)
     case .deferred(let diagnostic):
-      block(&change, .deferred(diagnostic), Blockage(blame: address, diagnostic: diagnostic))
+      block(&change, .deferred(diagnostic), Blocker(cause: address, diagnostic: diagnostic))
     case .refused(let diagnostic):
-      block(&change, .refused(diagnostic), Blockage(blame: address, diagnostic: diagnostic))
+      block(&change, .refused(diagnostic), Blocker(cause: address, diagnostic: diagnostic))
     }
     return change
   }
 
-  /// Takes in a change, unless it is refused, waits for what is blocked, or leads to what is refused.
-  private mutating func lay(
-    _ wanted: ResourceChange, of resource: any Resource, into change: inout Change,
+  /// Adds the steps of a change, or marks the change as refused or deferred if it cannot run.
+  private mutating func addChange(
+    _ proposed: ResourceChange, of resource: any Resource, into change: inout Change,
     waits: [ResourceAddress],
-    behind barrier: StepID?
+    afterBarrier barrier: StepID?
   ) {
     if let refusal = refusals[change.address] {
-      let blockage = Blockage(blame: change.address, diagnostic: refusal)
-      block(&change, .refused(refusal), blockage)
-    } else if let blockage = blockage(among: waits) {
-      block(&change, .deferred(deferred("it depends on", blockage)), blockage)
-    } else if isUnattended, let reason = wanted.confirmationReason {
-      block(&change, .deferred(reason), Blockage(blame: change.address, diagnostic: reason))
-    } else if let next = wanted.dependencies.targets(.planned).first(where: { obstacles[$0] != nil }
+      let blocker = Blocker(cause: change.address, diagnostic: refusal)
+      block(&change, .refused(refusal), blocker)
+    } else if let blocker = blocker(among: waits) {
+      block(&change, .deferred(deferred("it depends on", blocker)), blocker)
+    } else if isUnattended, let reason = proposed.confirmationReason {
+      block(&change, .deferred(reason), Blocker(cause: change.address, diagnostic: reason))
+    } else if let next = proposed.dependencies.targets(.planned).first(where: {
+      blockingReasons[$0] != nil
+    }
     ),
-      let obstacle = obstacles[next]
+      let blockingReason = blockingReasons[next]
     {
-      let blockage = Blockage(blame: next, diagnostic: obstacle)
-      block(&change, .deferred(deferred("it requires", blockage)), blockage)
-    } else if let blockage = blockage(among: wanted.steps.flatMap(\.after).map(\.address)) {
-      // A step may wait for one step of another change, which is then not in the plan.
-      block(&change, .deferred(deferred("it depends on", blockage)), blockage)
+      let blocker = Blocker(cause: next, diagnostic: blockingReason)
+      block(&change, .deferred(deferred("it requires", blocker)), blocker)
+    } else if let blocker = blocker(among: proposed.steps.flatMap(\.after).map(\.address)) {
+      // A step can depend directly on a step of a blocked change, which is not in the plan.
+      block(&change, .deferred(deferred("it depends on", blocker)), blocker)
     } else {
-      take(wanted, of: resource, into: &change, requiring: waits, behind: barrier)
+      addSteps(proposed, of: resource, into: &change, requiring: waits, afterBarrier: barrier)
     }
   }
 
-  private mutating func take(
-    _ wanted: ResourceChange, of resource: any Resource, into change: inout Change,
-    requiring required: [ResourceAddress], behind barrier: StepID?
+  private mutating func addSteps(
+    _ proposed: ResourceChange, of resource: any Resource, into change: inout Change,
+    requiring required: [ResourceAddress], afterBarrier barrier: StepID?
   ) {
     let address = resource.address
-    if case .around(let type) = wanted.hook { hooks[address] = type }
-    let own = Set(wanted.steps.map(\.id))
+    if case .around(let type) = proposed.hook { hooks[address] = type }
+    let own = Set(proposed.steps.map(\.id))
     let waits =
-      (ends[address] ?? [])
-      + wanted.dependencies.targets(.succeededIfDetached).flatMap { detached[$0] ?? [] }
-    let follows = ends(of: wanted.dependencies.targets(.finished))
-    for warning in wanted.warnings + [wanted.confirmationReason].compactMap(\.self)
+      (finalSteps[address] ?? [])
+      + proposed.dependencies.targets(.succeededIfDetached).flatMap { detached[$0] ?? [] }
+    let follows = finalSteps(of: proposed.dependencies.targets(.finished))
+    for warning in proposed.warnings + [proposed.confirmationReason].compactMap(\.self)
     where !warnings.contains(warning) { warnings.append(warning) }
-    // As in a plan, a deferred change does not block those that only come after it in a rollout.
-    let tolerated = (ends[address] ?? []).filter {
-      deferrable.contains($0.address.host) && !ends(of: required).contains($0)
+    // A change that is deferred at run time, like one deferred at plan time, must not block later hosts in a rollout.
+    let tolerated = (finalSteps[address] ?? []).filter {
+      deferrableHosts.contains($0.address.host) && !finalSteps(of: required).contains($0)
     }
     var awaited: Set<StepID> = []
-    for var step in wanted.steps {
+    for var step in proposed.steps {
       if !step.after.contains(where: own.contains) {
         step.after = (step.after + waits).uniqued()
         if !tolerated.isEmpty { step.toleratesDeferralOf = tolerated }
         if let barrier { step.follows.append(barrier) }
         step.follows += follows.filter { !step.after.contains($0) }
       }
-      // The success of a step does not imply that of the steps whose deferral it tolerates.
+      // This step can succeed even though a tolerated dependency was deferred, so that dependency is not implied by it.
       let mayBeDeferred = step.toleratesDeferralOf ?? []
       awaited.formUnion(step.after.filter { !mayBeDeferred.contains($0) })
-      if step.mayDefer { deferrable.insert(address.host) }
+      if step.mayDefer { deferrableHosts.insert(address.host) }
       steps.append(step)
     }
-    change.steps = wanted.steps.map(\.id)
+    change.steps = proposed.steps.map(\.id)
     let last = change.steps.filter { !awaited.contains($0) }
     if !last.isEmpty {
-      if wanted.isDetached { detached[address] = last } else { ends[address] = last }
+      if proposed.isDetached { detached[address] = last } else { finalSteps[address] = last }
     }
   }
 }
@@ -206,41 +213,41 @@ extension PlanBuilder {
   private mutating func pruneUnusedHooks() {
     let types = Set(
       changes.filter { $0.action != .none && $0.status == .planned }.map(\.address.kind))
-    var left: Set<StepID> = []
-    for place in changes.indices {
-      guard let type = hooks[changes[place].address], !types.contains(type) else { continue }
-      left.formUnion(changes[place].steps)
-      changes[place] = Change(
-        address: changes[place].address, action: .none,
+    var pruned: Set<StepID> = []
+    for index in changes.indices {
+      guard let type = hooks[changes[index].address], !types.contains(type) else { continue }
+      pruned.formUnion(changes[index].steps)
+      changes[index] = Change(
+        address: changes[index].address, action: .none,
         reason: "no planned change triggers this hook",
-        relied: changes[place].relied)
+        relied: changes[index].relied)
     }
-    guard !left.isEmpty else { return }
-    steps.removeAll { left.contains($0.id) }
-    for place in steps.indices {
-      steps[place].after.removeAll(where: left.contains)
-      steps[place].follows.removeAll(where: left.contains)
+    guard !pruned.isEmpty else { return }
+    steps.removeAll { pruned.contains($0.id) }
+    for index in steps.indices {
+      steps[index].after.removeAll(where: pruned.contains)
+      steps[index].follows.removeAll(where: pruned.contains)
     }
   }
 }
 
-// MARK: - Waits
+// MARK: - Dependencies
 
 extension PlanBuilder {
-  private func ends(of addresses: [ResourceAddress]) -> [StepID] {
-    addresses.flatMap { ends[$0] ?? [] }.uniqued()
+  private func finalSteps(of addresses: [ResourceAddress]) -> [StepID] {
+    addresses.flatMap { finalSteps[$0] ?? [] }.uniqued()
   }
 
-  /// The resources it waits for: those it names, and the line before it on its host.
-  private mutating func waits(of resource: any Resource) -> [ResourceAddress] {
-    let onHost = resource.address.host.flatMap { latest[$0] } ?? []
-    return declared(resource.dependencies.targets(.succeeded), for: resource) + onHost
+  /// Returns a resource's declared dependencies, and the resources of the previous item on its host.
+  private mutating func prerequisites(of resource: any Resource) -> [ResourceAddress] {
+    let onHost = resource.address.host.flatMap { previousItem[$0] } ?? []
+    return requireDeclared(resource.dependencies.targets(.succeeded), for: resource) + onHost
   }
 
-  private mutating func declared(_ after: [ResourceAddress], for resource: any Resource)
+  private mutating func requireDeclared(_ after: [ResourceAddress], for resource: any Resource)
     -> [ResourceAddress]
   {
-    for address in after where ends[address] == nil {
+    for address in after where finalSteps[address] == nil {
       problems.append(
         Diagnostic(
           "\(resource.address) depends on \(address), which is not declared before it",
@@ -249,10 +256,10 @@ extension PlanBuilder {
     return after
   }
 
-  /// Why changes are not made, by themselves and for those they wait for or lead to.
-  private func obstacles(in item: [ResourceComparison]) -> [ResourceAddress: Diagnostic] {
+  /// Returns the reason for each change of an item that is blocked, directly or through its dependencies.
+  private func blockingReasons(in item: [ResourceComparison]) -> [ResourceAddress: Diagnostic] {
     var found: [ResourceAddress: Diagnostic] = [:]
-    for comparison in item { found[comparison.address] = obstacle(to: comparison) }
+    for comparison in item { found[comparison.address] = blockingReason(to: comparison) }
     var known = -1
     // Dependencies point in both directions, so one pass is not enough.
     while found.count > known {
@@ -268,33 +275,33 @@ extension PlanBuilder {
     return found
   }
 
-  /// Why what was compared is not changed.
-  private func obstacle(to comparison: ResourceComparison) -> Diagnostic? {
+  /// Returns the reason that a change is blocked, ignoring its dependencies; nil if it is not.
+  private func blockingReason(to comparison: ResourceComparison) -> Diagnostic? {
     if let refusal = refusals[comparison.address] { return refusal }
     return switch comparison.outcome {
     case .deferred(let why), .refused(let why): why
-    case .change(let wanted): isUnattended ? wanted.confirmationReason : nil
+    case .change(let proposed): isUnattended ? proposed.confirmationReason : nil
     case .unchanged: nil
     }
   }
 
-  private func blockage(among waits: [ResourceAddress]) -> Blockage? {
+  private func blocker(among waits: [ResourceAddress]) -> Blocker? {
     for address in waits {
-      if let blockage = blocked[address] { return blockage }
+      if let blocker = blocked[address] { return blocker }
     }
     return nil
   }
 
   private mutating func block(
-    _ change: inout Change, _ status: ChangeStatus, _ blockage: Blockage
+    _ change: inout Change, _ status: ChangeStatus, _ blocker: Blocker
   ) {
     change.status = status
-    blocked[change.address] = blockage
+    blocked[change.address] = blocker
   }
 
-  private func deferred(_ how: String, _ blockage: Blockage) -> Diagnostic {
-    var diagnostic = blockage.diagnostic
-    diagnostic.reason = "\(how) \(blockage.blame): \(diagnostic.summary)"
+  private func deferred(_ relation: String, _ blocker: Blocker) -> Diagnostic {
+    var diagnostic = blocker.diagnostic
+    diagnostic.reason = "\(relation) \(blocker.cause): \(diagnostic.summary)"
     diagnostic.summary = Diagnostic.consequence
     return diagnostic
   }

@@ -1,8 +1,8 @@
 package import HelixModel
 
-/// What resources report about a plan besides their changes.
+/// Information that resources add to a plan besides their changes.
 ///
-/// It is not saved: apply plans again before it runs a saved plan.
+/// The notes are not saved, because `apply` plans again before it runs a saved plan.
 package struct PlanNotes: Sendable {
   package var goals: [Goal] = []
   /// The changes that only accompany others, such as a hook or a restart for a new file.
@@ -12,7 +12,7 @@ package struct PlanNotes: Sendable {
 
   package init() {}
 
-  /// Adds the notes of a compared resource; it reads a copy of the facts, so that no change relies on them.
+  /// Adds the notes of a compared resource; it reads from a copy of `facts`, so that nothing is recorded as used.
   mutating func add(_ resource: any Resource, _ outcome: ComparisonOutcome, _ facts: FactReader) {
     var facts = facts
     let address = resource.address

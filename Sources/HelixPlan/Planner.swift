@@ -1,21 +1,20 @@
 package import HelixModel
 
-/// Turns desired state and observation into a plan; pure, so the same input gives the same bytes.
+/// Computes a plan from the desired state and the observed facts; the same input always produces an identical plan.
 ///
-/// Every resource is compared once. The steps of all changes are then simulated against the current
-/// voters of etcd: a change with a step that could never run without losing the quorum is refused, and
-/// the rest is ordered again without it.
+/// Every resource is compared once. The steps are then simulated against etcd's current voting members. A change with a
+/// step that could never run without losing quorum is refused, and the plan is rebuilt without it.
 package struct Planner {
   private var facts: FactReader
-  /// As the first resource told of it that has steps which cost a vote.
+  /// The etcd quorum, as reported by the first resource with a step that affects it.
   private var quorum: Quorum?
   private var notes = PlanNotes()
 
   private init(facts: FactReader) { self.facts = facts }
 
-  /// Makes the plan; what is in doubt is left out where nobody looks at it before it is applied.
+  /// Returns the plan; in an unattended run, changes that need interactive approval are deferred.
   ///
-  /// - Throws: resources declared twice, waits for unknown resources, cycles.
+  /// - Throws: diagnostics for duplicate resources, unknown dependencies and dependency cycles.
   package static func plan(
     _ desired: DesiredState, observation: Observation, fingerprints: any Fingerprinter,
     warnings: [Diagnostic] = [], isUnattended: Bool = false
@@ -27,18 +26,18 @@ package struct Planner {
     }
     var refusals: [ResourceAddress: Diagnostic] = [:]
     while true {
-      let layout = PlanBuilder(stages, refusals: refusals, isUnattended: isUnattended)
-      guard layout.problems.isEmpty else { throw Diagnostics(layout.problems) }
-      let graph = try StepGraph(layout.steps)
-      let found = planner.refusals(in: graph, of: layout.changes)
+      let builder = PlanBuilder(stages, refusals: refusals, isUnattended: isUnattended)
+      guard builder.problems.isEmpty else { throw Diagnostics(builder.problems) }
+      let graph = try StepGraph(builder.steps)
+      let found = planner.refusals(in: graph, of: builder.changes)
       guard found.isEmpty else {
         refusals.merge(found) { first, _ in first }
         continue
       }
       var plan = Plan(
-        changes: layout.changes, graph: graph,
-        quorum: layout.steps.contains { $0.spends != nil } ? planner.quorum?.counting : nil,
-        warnings: warnings + layout.warnings)
+        changes: builder.changes, graph: graph,
+        quorum: builder.steps.contains { $0.spends != nil } ? planner.quorum?.counting : nil,
+        warnings: warnings + builder.warnings)
       plan.notes = planner.notes
       return plan
     }
@@ -46,7 +45,7 @@ package struct Planner {
 }
 
 extension Planner {
-  /// Changes with a step that could never get the vote it costs, and why.
+  /// Returns a refusal for each change with a step that could never pass the quorum check.
   private func refusals(
     in graph: StepGraph, of changes: [Change]
   ) -> [ResourceAddress: Diagnostic] {
@@ -66,21 +65,25 @@ extension Planner {
   private mutating func compare(_ item: Stage.Item) -> [ResourceComparison] {
     var comparisons: [ResourceComparison] = []
     for resource in item.resources {
-      comparisons.append(compare(resource, isFound: false))
-      for found in found(by: resource) { comparisons.append(compare(found, isFound: true)) }
+      comparisons.append(compare(resource, isDiscovered: false))
+      for found in discovered(by: resource) {
+        comparisons.append(compare(found, isDiscovered: true))
+      }
     }
     return comparisons
   }
 
-  private mutating func compare(_ resource: any Resource, isFound: Bool) -> ResourceComparison {
+  private mutating func compare(_ resource: any Resource, isDiscovered: Bool) -> ResourceComparison
+  {
     let outcome = counted(outcome(of: resource), of: resource)
     if case .change(let change) = outcome { facts.expect(change, of: resource) }
     notes.add(resource, outcome, facts)
     return ResourceComparison(
-      resource: resource, outcome: outcome, relied: facts.takeUsedFacts(), isFound: isFound)
+      resource: resource, outcome: outcome, relied: facts.takeUsedFacts(),
+      isDiscovered: isDiscovered)
   }
 
-  /// Nothing that costs a vote comes into a plan whose votes nobody can count.
+  /// Loads the quorum for the first change that affects it, and refuses the change if the quorum is unknown.
   private mutating func counted(_ outcome: ComparisonOutcome, of resource: any Resource)
     -> ComparisonOutcome
   {
@@ -100,8 +103,8 @@ extension Planner {
         remedy: "report this as a bug in helix-infra", at: .resource(resource.address)))
   }
 
-  /// What cannot be read has been told by the resource's own verdict.
-  private mutating func found(by resource: any Resource) -> [any Resource] {
+  /// Returns the resources that `resource` discovers, ignoring errors, which its comparison has already reported.
+  private mutating func discovered(by resource: any Resource) -> [any Resource] {
     let found = (try? resource.discovered(&facts)) ?? []
     _ = facts.takeUsedFacts()
     return found
@@ -116,9 +119,9 @@ extension Planner {
   private mutating func compared(_ resource: any Resource) -> ComparisonOutcome {
     do throws(Diagnostic) {
       if let host = resource.address.host,
-        let silence = facts.observation.unreachableReason(of: host)
+        let reason = facts.observation.unreachableReason(of: host)
       {
-        return try resource.outcome(whenUnreachable: silence, &facts)
+        return try resource.outcome(whenUnreachable: reason, &facts)
       }
       return try resource.compare(&facts)
     } catch {

@@ -42,7 +42,7 @@ extension Step {
 }
 
 extension Instruction {
-  /// Returns a script that events and errors show by its title, which becomes its first comment.
+  /// Returns a `run` instruction whose script starts with `title` as a comment, which events and errors display.
   package static func run(titled title: String, _ script: String) -> Instruction {
     .run(script: "# \(singleSpaced(title))\n\(script)")
   }

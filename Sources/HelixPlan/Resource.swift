@@ -6,40 +6,41 @@ package import HelixModel
 /// returns the steps that remove the difference.
 package protocol Resource: Sendable {
   var address: ResourceAddress { get }
-  /// Where the user asked for it.
+  /// The source location of the declaration.
   var location: SourceLocation? { get }
   /// The dependencies that are known without facts: only `succeeded` and `selected` apply here.
   var dependencies: [Dependency] { get }
   /// Whether a refusal defers only this resource and its dependents instead of refusing the plan.
   var isRefusalLocal: Bool { get }
-  /// What must be known, by host.
+  /// The facts to gather before the comparison.
   var requiredFacts: [FactQuery] { get }
-  /// The release files whose checksums the comparison needs, once the hosts have answered.
+  /// Returns the release files whose checksums the comparison needs; called after facts are gathered.
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference]
-  /// Whether the age identities of this machine have to be proven before the comparison.
+  /// Whether the local age identities must be verified before the comparison.
   var needsIdentityCheck: Bool { get }
-  /// The votes of the cluster that its steps may cost; nil when they cost none.
+  /// Returns the etcd quorum that the resource's steps may affect; nil if they do not affect it.
   ///
   /// - Throws: a `Diagnostic` when a fact cannot be read; the change is then refused.
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum?
-  /// Compares the current with the desired state.
+  /// Compares the current state with the desired state.
   ///
   /// - Throws: a `Diagnostic` when a fact cannot be read; the change is then refused.
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome
-  /// Undeclared resources that its facts show on hosts: they follow this one in the plan, and read no
-  /// facts but its own.
+  /// Returns undeclared resources that the facts reveal on hosts.
+  ///
+  /// They follow this resource in the plan, and may read only its facts.
   func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource]
-  /// What to do about a resource whose own host is silent.
+  /// Returns the outcome if the resource's host is unreachable; the default is to defer the resource.
   ///
   /// - Throws: a `Diagnostic` when a fact cannot be read; the change is then refused.
   func outcome(
-    whenUnreachable silence: Diagnostic, _ facts: inout FactReader
+    whenUnreachable reason: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome
-  /// The goal that the last line of the run reports, given the result of the comparison.
+  /// Returns the goal to report at the end of the run, given the result of the comparison.
   ///
   /// - Throws: a `Diagnostic` when a fact cannot be read; there is then no goal.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal?
-  /// Whether its change only accompanies another one, and so is not drift.
+  /// Returns whether the change only accompanies another change, and so is not drift.
   func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool
 }
 
@@ -52,15 +53,15 @@ extension Resource {
   package func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? { nil }
   package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] { [] }
   package func outcome(
-    whenUnreachable silence: Diagnostic, _ facts: inout FactReader
-  ) throws(Diagnostic) -> ComparisonOutcome { .deferred(silence) }
+    whenUnreachable reason: Diagnostic, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome { .deferred(reason) }
   package func goal(
     _ outcome: ComparisonOutcome, _ facts: inout FactReader
   ) throws(Diagnostic) -> Goal? { nil }
   package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { false }
 }
 
-/// A fact to ask of a host.
+/// A request for a fact on a specific host.
 package struct FactQuery: Hashable, Sendable {
   package let host: HostName
   package let request: FactRequest
@@ -83,7 +84,7 @@ package struct FactQuery: Hashable, Sendable {
 
 /// The result of comparing a resource.
 package enum ComparisonOutcome: Sendable {
-  /// Already in the desired state, with the reason, and what is worth knowing all the same.
+  /// The resource is already in the desired state.
   case unchanged(reason: String, warning: Diagnostic? = nil)
   case change(ResourceChange)
   case deferred(Diagnostic)

@@ -2,11 +2,11 @@ package import HelixModel
 
 /// A change to make and the steps that make it.
 package struct ResourceChange: Sendable {
-  /// How a hook relates to the rollout that it surrounds.
+  /// The relation of a hook to its rollout.
   package enum Hook: Sendable, Hashable {
-    /// It is skipped unless the plan changes a resource of this type.
+    /// The hook is skipped unless the plan changes a resource of this type.
     case around(resourceType: String)
-    /// It completes an interrupted rollout, so it runs before any healthy host is changed.
+    /// The hook completes an interrupted rollout, so it runs before any healthy host is changed.
     case resumed
   }
 
@@ -18,20 +18,20 @@ package struct ResourceChange: Sendable {
   package var bundle: String?
   /// Dependencies that follow from the facts, in addition to those of the resource.
   package var dependencies: [Dependency]
-  /// The position of its host in a rollout; nil if all hosts change at once.
+  /// The host's position in a rollout; nil if all hosts change at once.
   package var rollout: RolloutPosition?
-  /// The steps to use instead if its host is the canary of the rollout.
+  /// The steps that replace `steps` if the host is the canary of the rollout.
   package var canarySteps: [Step]?
-  /// The fields to show in addition if its host is the canary.
+  /// Additional fields to show if the host is the canary.
   package var canaryFields: [FieldChange] = []
   /// The role of the change as a hook; nil for other changes.
   package var hook: Hook?
-  /// Whether dependents run without waiting for its steps, except those that ask for it.
+  /// Whether dependents run without waiting for the steps, unless they use `succeededIfDetached`.
   package var isDetached = false
   /// The reason this change needs interactive approval.
   package var confirmationReason: Diagnostic?
   package var warnings: [Diagnostic]
-  /// Whether the service that it belongs to applies it only after a restart.
+  /// Whether the change takes effect only after its service restarts.
   package var needsRestart: Bool
   /// The steps that make the change, which refer to each other by ID.
   package var steps: [Step]

@@ -1,11 +1,11 @@
 import HelixModel
 
-/// The position of a host in a group of hosts that are not changed all at once.
+/// The position of a host in a rollout, which changes a group of hosts gradually.
 ///
 /// The first healthy host of a group is its canary: all later hosts wait for it. If it may be deferred during the
 /// run, the next healthy host is a canary too.
 package struct RolloutPosition: Sendable, Hashable {
-  /// The hosts that roll out together: servers, agents.
+  /// The name of the group of hosts that roll out together, such as servers or agents.
   package var group: String
   /// The host's order in the group; the lowest index comes first.
   package var index: Int
@@ -39,7 +39,7 @@ extension [ResourceComparison] {
       guard var change = comparison.change, let position = change.rollout,
         let host = comparison.address.host, let group = groups[position.group]
       else { return comparison }
-      // Cleanup waits only for the changes that it cleans up after.
+      // A cleanup change already depends on the changes that it cleans up, and needs no rollout dependencies.
       if change.dependencies.targets(.finished).isEmpty {
         let earlier = group.changes(before: host, concurrency: position.concurrency)
         change.dependencies += Dependency.on(
@@ -108,7 +108,9 @@ private struct RolloutGroup {
     canaries = watched.map { order[$0].key }
   }
 
-  /// Returns the changes to wait for, with extra ones so that no host starts early if another is skipped later.
+  /// Returns the changes that a host waits for.
+  ///
+  /// Some are redundant, so that the host does not start early if an earlier host turns out to be skipped.
   func changes(before host: HostName, concurrency: Int) -> [ResourceAddress] {
     guard let index = indices[host], index > 0, concurrency < .max else { return [] }
     let nearest = index - concurrency

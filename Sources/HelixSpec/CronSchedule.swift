@@ -2,7 +2,7 @@ import HelixModel
 
 /// Computes how often a cron expression runs, in the syntax of `ParseStandard` (robfig/cron parser.go).
 package enum CronSchedule {
-  /// Returns the most seconds between two runs, ignoring daylight saving time.
+  /// Returns the longest interval between two runs in seconds, ignoring daylight saving time.
   ///
   /// The result is nil if the expression is not understood or matches no date.
   package static func longestInterval(of expression: String) -> Int? {

@@ -1,10 +1,10 @@
 package import Glibc
 
-/// Files of this machine; every call may block.
+/// Operations on local files; every call may block.
 package enum LocalFile {
-  /// The whole file; nil when there is none.
+  /// Returns the contents of a file; nil if it does not exist.
   ///
-  /// - Throws: What the system says, or `EFBIG` when it is larger than the limit.
+  /// - Throws: The system error, or `EFBIG` if the file is larger than `limit`.
   package static func read(_ path: String, limit: Int = .max) throws(SystemError) -> [UInt8]? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else {
@@ -15,7 +15,7 @@ package enum LocalFile {
     return try read(descriptor, limit: limit)
   }
 
-  /// All that is left to read of an open file.
+  /// Reads from a file descriptor until end of file.
   package static func read(
     _ descriptor: Int32, limit: Int = .max
   ) throws(SystemError) -> [UInt8] {
@@ -23,7 +23,7 @@ package enum LocalFile {
     let size = fstat(descriptor, &status) == 0 ? Int(status.st_size) : 0
     guard size <= limit else { throw SystemError(code: EFBIG) }
     var bytes: [UInt8] = []
-    // One more than there should be, so that the end shows at once.
+    // Use one byte more than the file size, so that the first read reaches end of file.
     var buffer = [UInt8](repeating: 0, count: max(4096, min(size + 1, 1 << 20)))
     bytes.reserveCapacity(size)
     while true {
@@ -36,7 +36,7 @@ package enum LocalFile {
     }
   }
 
-  /// Some bytes from a place in an open file; none at its end.
+  /// Reads up to `limit` bytes at an offset; returns no bytes at end of file.
   package static func chunk(
     of descriptor: Int32, at offset: Int, limit: Int
   ) throws(SystemError) -> [UInt8] {
@@ -66,7 +66,7 @@ package enum LocalFile {
     }
   }
 
-  /// Makes a file that was not there, flushed to the disk; nothing is left of one that fails.
+  /// Creates a new file and flushes it to disk; a partly written file is removed on failure.
   package static func create(
     _ path: String, _ bytes: some Collection<UInt8>, mode: mode_t = 0o600
   ) throws(SystemError) {
@@ -83,7 +83,7 @@ package enum LocalFile {
     flushFolder(of: path)
   }
 
-  /// Adds to the end of a file.
+  /// Appends to an existing file.
   package static func append(_ bytes: [UInt8], to path: String) throws(SystemError) {
     let descriptor = open(path, O_WRONLY | O_APPEND | O_CLOEXEC)
     guard descriptor >= 0 else { throw .current }
@@ -95,8 +95,7 @@ package enum LocalFile {
     guard unlink(path) == 0 else { throw .current }
   }
 
-  /// Replaces a file in one move: whoever reads it sees the old content or the new, and a failure
-  /// leaves the old.
+  /// Replaces a file atomically; a failure leaves the old content in place.
   package static func replace(
     _ path: String, with bytes: some Collection<UInt8>, mode: mode_t = 0o600
   ) throws(SystemError) {
@@ -110,7 +109,7 @@ package enum LocalFile {
     }
   }
 
-  /// Gives a finished file its mode and its name, on disk before it has that.
+  /// Sets the mode of a temporary file, flushes it to disk, and then renames it to `path`.
   package static func publish(
     _ draft: String, as path: String, mode: mode_t
   ) throws(SystemError) {
@@ -121,22 +120,22 @@ package enum LocalFile {
     try move(draft, to: path)
   }
 
-  /// Gives a file another name, over whatever has it, and has the disk know of it.
+  /// Renames a file, replacing any existing destination, and flushes the directory.
   package static func move(_ path: String, to other: String) throws(SystemError) {
     guard rename(path, other) == 0 else { throw .current }
     flushFolder(of: other)
   }
 
-  /// A name beside a file that nobody else takes.
+  /// Returns a random temporary path in the same directory as `path`.
   package static func sibling(of path: String, _ purpose: String) -> String {
     let (folder, name) = halves(of: path)
     let nonce = String(UInt32.random(in: .min ... .max), radix: 16)
     return "\(folder)/.\(name).helix-\(purpose)-\(nonce)"
   }
 
-  /// Makes a folder that only its owner may read, with the folders above it.
+  /// Creates a directory and its missing parents with mode 0700.
   ///
-  /// - Returns: whether it was not there yet.
+  /// - Returns: false if the directory already existed.
   @discardableResult
   package static func createFolder(_ path: String) throws(SystemError) -> Bool {
     if mkdir(path, 0o700) == 0 { return true }
@@ -157,7 +156,7 @@ package enum LocalFile {
     }
   }
 
-  /// The names of everything in a folder, unsorted; none when it cannot be read.
+  /// Returns the unsorted entry names of a directory; empty if it cannot be read.
   package static func names(in folder: String) -> [String] {
     guard let stream = opendir(folder) else { return [] }
     defer { closedir(stream) }
@@ -171,7 +170,7 @@ package enum LocalFile {
     return names.filter { $0 != "." && $0 != ".." }
   }
 
-  /// Where relative paths start.
+  /// The current working directory.
   package static var workingFolder: String {
     guard let path = getcwd(nil, 0) else { return "/" }
     defer { free(path) }
@@ -184,7 +183,7 @@ package enum LocalFile {
     return (folder, String(path[path.index(after: slash)...]))
   }
 
-  /// A name is on disk only when its folder is.
+  /// Flushes a file's parent directory, which makes a creation or rename durable.
   package static func flushFolder(of path: String) {
     let descriptor = open(halves(of: path).folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { return }
@@ -193,13 +192,13 @@ package enum LocalFile {
   }
 }
 
-/// What tells a file from an earlier state of it, and from another one in its place.
+/// File metadata that changes when the file is modified or replaced.
 package struct FileStamp: Hashable, Sendable {
   private let numbers: [Int]
 
   package var text: String { numbers.map(String.init).joined(separator: " ") }
 
-  /// Nil when there is no file.
+  /// Returns nil if the file does not exist.
   package init?(_ path: String) {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }
@@ -211,19 +210,19 @@ package struct FileStamp: Hashable, Sendable {
   }
 }
 
-/// A lock on a file among processes, by flock(2): the kernel gives it back when its holder dies.
+/// An inter-process lock based on flock(2), which the kernel releases when the holder exits.
 package enum FileLock {
-  /// Does something while no other process holds the lock.
+  /// Runs `body` while holding the lock exclusively.
   ///
-  /// The lock's file stays: to remove it would let two processes hold two files of one name.
+  /// The lock file is never removed, because two processes could then lock different files with the same path.
   ///
   /// - Parameters:
-  ///   - path: The lock's file, made if it is not there.
-  ///   - mode: The mode that it is made with.
-  ///   - limit: How long another process may have it.
-  ///   - body: Gets the open file, to write into it who holds the lock.
-  /// - Returns: Nil when another process still has it after the limit, or the task was cancelled.
-  /// - Throws: a `SystemError` when the file cannot be locked, or what the body throws.
+  ///   - path: The lock file, which is created if it is missing.
+  ///   - mode: The mode of a new lock file.
+  ///   - limit: The maximum time to wait for the lock.
+  ///   - body: Receives the file descriptor, so that it can record the holder in the file.
+  /// - Returns: The result of `body`; nil if the wait timed out or the task was cancelled.
+  /// - Throws: a `SystemError` if the file cannot be locked, or the error of `body`.
   package static func holding<Value>(
     _ path: String, mode: mode_t = 0o600, within limit: Duration = .zero,
     _ body: (_ file: Int32) async throws -> Value
@@ -231,8 +230,7 @@ package enum FileLock {
     let file = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, mode)
     guard file >= 0 else { throw SystemError.current }
     defer {
-      // A child that is just being started still shares the file: closing ours would leave the lock
-      // to it for a moment.
+      // Unlock explicitly: a child that is being spawned shares the descriptor, and would briefly keep the lock.
       _ = flock(file, LOCK_UN)
       close(file)
     }

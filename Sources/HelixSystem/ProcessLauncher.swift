@@ -2,18 +2,18 @@ private import CHelixSystem
 import Glibc
 package import HelixModel
 
-/// Starts a program of this machine with the descriptors that it is given and none of ours beside.
+/// Spawns a local process that inherits only the specified file descriptors.
 package struct ProcessLauncher {
-  /// What one of the program's descriptors is.
+  /// The target of one of the child's file descriptors.
   package enum Stream {
     case descriptor(Int32)
-    /// The same as here.
+    /// The parent's descriptor with the same number.
     case inherited
     /// `/dev/null`.
     case nothing
   }
 
-  /// POSIX_SPAWN_SETSID, which glibc's headers show only to GNU sources.
+  /// POSIX_SPAWN_SETSID, which glibc defines only with `_GNU_SOURCE`.
   private static let ownSession: Int16 = 0x80
 
   private let program: String
@@ -23,11 +23,11 @@ package struct ProcessLauncher {
   private let hasOwnSession: Bool
 
   /// - Parameters:
-  ///   - program: Looked for in `PATH` unless it has a slash.
-  ///   - arguments: The program's own name for itself comes first.
-  ///   - environment: `NAME=value`.
-  ///   - streams: The program's descriptors, from 0 on.
-  ///   - hasOwnSession: With a session of its own, neither the terminal nor its Ctrl-C reaches it.
+  ///   - program: The executable, which is looked up in `PATH` unless it contains a slash.
+  ///   - arguments: The arguments, including `argv[0]`.
+  ///   - environment: The variables, as `NAME=value`.
+  ///   - streams: The child's file descriptors, starting at 0.
+  ///   - hasOwnSession: Whether to start a new session, which detaches the child from the terminal and from Ctrl-C.
   package init(
     program: String, arguments: [String], environment: [String], streams: [Stream],
     hasOwnSession: Bool
@@ -39,9 +39,7 @@ package struct ProcessLauncher {
     self.hasOwnSession = hasOwnSession
   }
 
-  /// Starts it; whoever does so must wait for its end.
-  ///
-  /// - Returns: The process.
+  /// Spawns the process and returns its PID; the caller must reap it.
   package func run() throws(SystemError) -> Int32 {
     // An ignored SIGCHLD is inherited, and makes the kernel discard exit statuses: wait(2), NOTES.
     signal(SIGCHLD, SIG_DFL)
@@ -69,7 +67,7 @@ package struct ProcessLauncher {
       case .nothing: posix_spawn_file_actions_addopen(&actions, number, "/dev/null", O_RDWR, 0)
       }
     }
-    // Ours all close on exec; this is for those of whoever started us.
+    // Close descriptors inherited from our parent; the ones that we open are already close-on-exec.
     posix_spawn_file_actions_addclosefrom_np(&actions, Int32(streams.count))
     return actions
   }
@@ -77,7 +75,7 @@ package struct ProcessLauncher {
   private func attributes() -> posix_spawnattr_t {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
-    // Our threads block signals, and a child would go on doing so.
+    // Reset the signal mask, because our threads block signals and the child would inherit that.
     var signals = sigset_t()
     sigemptyset(&signals)
     posix_spawnattr_setsigmask(&attributes, &signals)
@@ -89,24 +87,24 @@ package struct ProcessLauncher {
   }
 }
 
-/// The exit status out of what `waitpid` tells: 128 + n when signal n ended the process.
+/// Converts a `waitpid` status to an exit status, which is 128 + n if signal n terminated the process.
 package func exitStatus(_ status: Int32) -> Int {
   let signal = Int(status & 0x7f)
   return signal == 0 ? Int(status >> 8) & 0xff : 128 + signal
 }
 
-/// Why the system refused something.
+/// The `errno` value of a failed system call.
 package struct SystemError: Error, Hashable, Sendable {
   package let code: Int32
 
   package init(code: Int32) { self.code = code }
 
-  /// What the last call of this thread failed with.
+  /// The calling thread's current `errno`.
   package static var current: SystemError { SystemError(code: errno) }
 
   package var reason: String { String(cString: strerror(code)).lowercased() }
 
-  /// The error for people, about this machine.
+  /// Returns a diagnostic for the local machine with this error as its reason.
   package func diagnostic(_ summary: String, remedy: String? = nil) -> Diagnostic {
     Diagnostic(summary, reason: reason, remedy: remedy, at: .host(.controller, address: nil))
   }

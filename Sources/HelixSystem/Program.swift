@@ -1,17 +1,17 @@
 import Glibc
 
-/// A program of this machine that is run to its end over pipes.
+/// Runs a local program to completion and captures its output.
 package struct Program {
   package enum Input {
     case bytes([UInt8])
     case file(path: String)
-    /// What somebody types, who sees the program's errors as well.
+    /// The user's terminal; the program's stderr is also shown to the user.
     case terminal
   }
 
-  /// How it ended, and what it wrote.
+  /// The exit status, stdout and stderr of a program.
   package struct Result {
-    /// 128 + n when signal n ended it.
+    /// The exit status; 128 + n if signal n terminated the program.
     package var status: Int
     package var output: [UInt8]
     package var errors: [UInt8]
@@ -31,11 +31,11 @@ package struct Program {
   private let hasOwnSession: Bool
 
   /// - Parameters:
-  ///   - arguments: The program, looked for in `PATH` unless it has a slash, and its arguments.
-  ///   - environment: `NAME=value`.
-  ///   - input: What it reads.
-  ///   - outputLimit: So many bytes of each stream are kept.
-  ///   - hasOwnSession: With a session of its own, neither the terminal nor its Ctrl-C reaches it.
+  ///   - arguments: The executable, which is looked up in `PATH` unless it contains a slash, and its arguments.
+  ///   - environment: The variables, as `NAME=value`.
+  ///   - input: The source of stdin.
+  ///   - outputLimit: The maximum number of bytes to keep per stream.
+  ///   - hasOwnSession: Whether to start a new session, which detaches the child from the terminal and from Ctrl-C.
   package init(
     _ arguments: [String], environment: [String], input: Input = .bytes([]),
     outputLimit: Int = .max, hasOwnSession: Bool = false
@@ -47,39 +47,39 @@ package struct Program {
     self.hasOwnSession = hasOwnSession
   }
 
-  /// Runs it, and blocks until it has ended; `onLine` gets each line of its output as it comes.
+  /// Runs the program and blocks until it exits; `onLine` receives each line of stdout as it arrives.
   package func run(
     until deadline: ContinuousClock.Instant? = nil, isCancelled: () -> Bool = { false },
     onLine: ((ArraySlice<UInt8>) -> Void)? = nil
   ) throws(Failure) -> Result {
-    var told = 0
+    var lineStart = 0
     var streams = try Streams(input)
     do throws(SystemError) {
       streams.process = try ProcessLauncher(
         program: arguments[0], arguments: arguments, environment: environment,
-        streams: streams.theirs.map { .descriptor($0) }, hasOwnSession: hasOwnSession
+        streams: streams.childDescriptors.map { .descriptor($0) }, hasOwnSession: hasOwnSession
       ).run()
     } catch {
       throw .cannotStart(error)
     }
-    streams.closeTheirs()
+    streams.closeChildDescriptors()
     streams.output.limit = outputLimit
     streams.errors.limit = outputLimit
     while true {
-      if isCancelled() { throw streams.end(hasOwnSession, .cancelled) }
+      if isCancelled() { throw streams.terminate(hasOwnSession, .cancelled) }
       if let deadline, ContinuousClock.now >= deadline {
-        throw streams.end(hasOwnSession, .timedOut)
+        throw streams.terminate(hasOwnSession, .timedOut)
       }
       streams.wait()
       streams.write()
-      // The order matters: what was written before the end was seen is then surely read after it.
-      let status = streams.reaped()
+      // Check for exit before reading, so that output written just before the exit is not lost.
+      let status = streams.reapIfExited()
       streams.output.read()
       streams.errors.read()
       if let onLine {
-        while let end = streams.output.bytes[told...].firstIndex(of: UInt8(ascii: "\n")) {
-          onLine(streams.output.bytes[told..<end])
-          told = end + 1
+        while let end = streams.output.bytes[lineStart...].firstIndex(of: UInt8(ascii: "\n")) {
+          onLine(streams.output.bytes[lineStart..<end])
+          lineStart = end + 1
         }
       }
       if let status {
@@ -89,15 +89,15 @@ package struct Program {
   }
 }
 
-/// Our ends of a program's standard streams.
+/// The parent's ends of a child's standard streams.
 private struct Streams: ~Copyable {
-  /// How often a running program is looked after when its pipes are quiet.
-  private static let heartbeat: Int32 = 50
-  /// What a program that was asked to end gets for doing so.
+  /// The polling interval in milliseconds while the pipes are idle.
+  private static let pollInterval: Int32 = 50
+  /// The grace period between SIGTERM and SIGKILL.
   private static let terminationTimeout: Duration = .seconds(2)
 
   var process: Int32 = 0
-  private(set) var theirs: [Int32] = []
+  private(set) var childDescriptors: [Int32] = []
   private var input: Int32 = -1
   private var unsent: ArraySlice<UInt8> = []
   var output = OutputPipe()
@@ -111,27 +111,27 @@ private struct Streams: ~Copyable {
         var ends: [Int32] = [-1, -1]
         let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
         guard socketpair(AF_UNIX, type, 0, &ends) == 0 else { throw .current }
-        (self.input, theirs) = (ends[0], [ends[1]])
+        (self.input, childDescriptors) = (ends[0], [ends[1]])
         _ = fcntl(self.input, F_SETFL, O_NONBLOCK)
         if unsent.isEmpty { closeInput() }
       case .file(let path):
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else { throw .current }
-        theirs = [descriptor]
+        childDescriptors = [descriptor]
       case .terminal:
         let terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC)
-        theirs = [terminal >= 0 ? terminal : open("/dev/null", O_RDONLY | O_CLOEXEC)]
+        childDescriptors = [terminal >= 0 ? terminal : open("/dev/null", O_RDONLY | O_CLOEXEC)]
       }
     } catch {
       if case .file(let path) = input { throw .cannotRead(path: path, error) }
       throw .cannotStart(error)
     }
     do throws(SystemError) {
-      theirs.append(try output.open())
+      childDescriptors.append(try output.open())
       if case .terminal = input {
-        theirs.append(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3))
+        childDescriptors.append(fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 3))
       } else {
-        theirs.append(try errors.open())
+        childDescriptors.append(try errors.open())
       }
     } catch {
       throw .cannotStart(error)
@@ -139,14 +139,15 @@ private struct Streams: ~Copyable {
   }
 
   deinit {
-    for descriptor in theirs + [input, output.descriptor, errors.descriptor] where descriptor >= 0 {
+    for descriptor in childDescriptors + [input, output.descriptor, errors.descriptor]
+    where descriptor >= 0 {
       close(descriptor)
     }
   }
 
-  mutating func closeTheirs() {
-    for descriptor in theirs { close(descriptor) }
-    theirs = []
+  mutating func closeChildDescriptors() {
+    for descriptor in childDescriptors { close(descriptor) }
+    childDescriptors = []
   }
 
   private mutating func closeInput() {
@@ -154,16 +155,16 @@ private struct Streams: ~Copyable {
     input = -1
   }
 
-  /// Until there is something to read or write, or for a moment.
+  /// Blocks until a stream is ready or the polling interval has passed.
   func wait() {
-    // poll(2) passes over negative descriptors, so closed ends may stay in the list.
+    // poll(2) ignores negative descriptors, so closed streams can stay in the list.
     var ends = [
       pollfd(fd: input, events: Int16(POLLOUT), revents: 0),
       pollfd(fd: output.descriptor, events: Int16(POLLIN), revents: 0),
       pollfd(fd: errors.descriptor, events: Int16(POLLIN), revents: 0),
     ]
-    let isMute = ends.allSatisfy { $0.fd < 0 }
-    _ = poll(&ends, nfds_t(ends.count), isMute ? 5 : Self.heartbeat)
+    let areAllClosed = ends.allSatisfy { $0.fd < 0 }
+    _ = poll(&ends, nfds_t(ends.count), areAllClosed ? 5 : Self.pollInterval)
   }
 
   mutating func write() {
@@ -173,24 +174,24 @@ private struct Streams: ~Copyable {
       }
       if sent < 0, errno == EINTR { continue }
       if sent < 0, errno == EAGAIN { return }
-      // A program that no longer reads has read all that it wants.
+      // If the program has closed its stdin, discard the remaining input.
       unsent = sent < 0 ? [] : unsent.dropFirst(sent)
       if unsent.isEmpty { closeInput() }
     }
   }
 
-  /// The exit status if the program has ended.
-  func reaped() -> Int? {
+  /// Reaps the program and returns its exit status; nil if it is still running.
+  func reapIfExited() -> Int? {
     var status: Int32 = 0
     return waitpid(process, &status, WNOHANG) == process ? exitStatus(status) : nil
   }
 
-  /// Ends the program, and everything in a session of its own, first politely.
-  func end(_ hasOwnSession: Bool, _ failure: Program.Failure) -> Program.Failure {
+  /// Terminates the program with SIGTERM and then SIGKILL, including its process group if it has its own session.
+  func terminate(_ hasOwnSession: Bool, _ failure: Program.Failure) -> Program.Failure {
     let target = hasOwnSession ? -process : process
     let deadline = ContinuousClock.now + Self.terminationTimeout
     _ = kill(target, SIGTERM)
-    while reaped() == nil {
+    while reapIfExited() == nil {
       if ContinuousClock.now >= deadline { _ = kill(target, SIGKILL) }
       _ = poll(nil, 0, 10)
     }
@@ -199,29 +200,29 @@ private struct Streams: ~Copyable {
   }
 }
 
-/// What a program writes to one of its streams.
+/// A pipe that buffers a program's stdout or stderr.
 private struct OutputPipe {
-  /// -1 once closed.
+  /// The read end; -1 once closed.
   private(set) var descriptor: Int32 = -1
   private(set) var bytes: [UInt8] = []
   var limit = Int.max
 
-  /// Makes the pipe, so that programs may open /dev/stdout, and gives the program's end.
+  /// Creates the pipe and returns its write end; unlike a socket, a pipe lets the program open /dev/stdout.
   mutating func open() throws(SystemError) -> Int32 {
     var ends: [Int32] = [-1, -1]
     guard pipe(&ends) == 0 else { throw .current }
     for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
     _ = fcntl(ends[0], F_SETFL, O_NONBLOCK)
     descriptor = ends[0]
-    // A secret that moved as it grew would leave copies behind.
+    // Reserve space up front, because reallocation would leave copies of secrets in memory.
     bytes.reserveCapacity(1 << 20)
     return ends[1]
   }
 
-  /// Reads what is there.
+  /// Reads the available bytes without blocking.
   mutating func read() {
     var buffer = [UInt8](repeating: 0, count: 65_536)
-    // It may have been a secret.
+    // Zero the buffer, because it may contain a secret.
     defer {
       buffer.withUnsafeMutableBytes { memory in
         if let start = memory.baseAddress { explicit_bzero(start, memory.count) }

@@ -2,11 +2,9 @@ import FoundationEssentials
 import Glibc
 package import HelixModel
 
-/// A secret that a program wants to read from a file: an environment would be passed on to all that it
-/// starts.
+/// A temporary file that passes a secret to a program; an environment variable would leak to the program's children.
 ///
-/// Only its owner can read the file, which lies in memory where there is such a place, and is gone with
-/// this object.
+/// Only the owner can read the file. It is stored in memory if possible, and is deleted when this object is released.
 package final class SecretFile: Sendable {
   package let path: String
 
@@ -29,14 +27,14 @@ package final class SecretFile: Sendable {
   deinit { unlink(path) }
 }
 
-/// What a program finds in its environment; the files with secrets are there for as long as this is.
+/// The environment of a child process; its secret files exist for the lifetime of this value.
 package struct ProgramEnvironment: Sendable {
   package let variables: [String]
   private var files: [SecretFile] = []
 
   package init(_ variables: [String]) { self.variables = variables }
 
-  /// All that our own environment has, and more.
+  /// Creates a copy of the current process's environment with additional variables.
   package init(
     adding own: ExtraEnvironment, _ further: [String: String]
   ) throws(SystemError) {

@@ -61,13 +61,14 @@ struct CAFileTests {
     ).file(of: k3s)
   }
 
-  @Test("are trusted with a CA file", arguments: ["SSL_CERT_FILE", "CURL_CA_BUNDLE"])
+  @Test(
+    "trusts a mirror whose CA is in the CA file", arguments: ["SSL_CERT_FILE", "CURL_CA_BUNDLE"])
   func trusted(variable: String) async throws {
     let path = try await download([variable: scratch.file("ca.pem")], from: "/moved")
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
   }
 
-  @Test("are refused without it, with advice about CAs")
+  @Test("rejects an untrusted mirror and suggests SSL_CERT_FILE")
   func untrusted() async throws {
     let problem = try await refusal { try await download([:]) }
     #expect(problem.remedy?.hasPrefix("set SSL_CERT_FILE") == true, "\(problem)")

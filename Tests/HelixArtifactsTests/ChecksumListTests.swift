@@ -8,7 +8,7 @@ private let other = String(repeating: "f", count: 64)
 
 @Suite("checksum lists")
 struct ChecksumListTests {
-  @Test("a list gives the sum of each file it names")
+  @Test("parses the checksum of each listed file")
   func reads() throws {
     let list = try ChecksumList("\(sum)  k3s\n\(other) *k3s-airgap-images-amd64.tar.gz\n")
     #expect(list["k3s"] == sum)
@@ -18,7 +18,7 @@ struct ChecksumListTests {
   }
 
   @Test(
-    "any other line makes the whole list invalid",
+    "rejects the whole list if one line is malformed",
     arguments: [
       ("", 1), ("\n", 1), ("\(sum)  k3s", 1), ("<html></html>\n", 1), ("\(sum) k3s\n", 1),
       ("\(sum)  k3s\n\n", 2), ("\(sum)  k3s\n\(sum.dropLast())  a\n", 2),
@@ -31,17 +31,17 @@ struct ChecksumListTests {
   }
 
   @Test("a duplicate line with the same checksum is accepted")
-  func twice() throws {
+  func duplicateLine() throws {
     #expect(try ChecksumList("\(sum)  k3s\n\(sum)  k3s\n")["k3s"] == sum)
   }
 }
 
-@Suite("the k3s binary for a machine")
+@Suite("k3s binaries by architecture")
 struct K3sReferenceTests {
   private let version = K3sVersion(major: 1, minor: 29, patch: 1, build: 2)
 
   @Test(
-    "each architecture has its file and its list",
+    "selects the binary and checksum list for each architecture",
     arguments: [
       ("x86_64", "k3s", "sha256sum-amd64.txt"), ("aarch64", "k3s-arm64", "sha256sum-arm64.txt"),
       ("armv7l", "k3s-armhf", "sha256sum-arm.txt"),
@@ -54,7 +54,7 @@ struct K3sReferenceTests {
   }
 
   @Test(
-    "no release has one for other machines",
+    "returns no binary for an unsupported architecture",
     arguments: ["", "riscv64", "i686", "ppc64le", "armv6l", "s390x"])
   func unknown(machine: String) {
     #expect(ArtifactReference.k3s(version, machine: machine) == nil)

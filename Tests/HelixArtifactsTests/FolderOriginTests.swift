@@ -4,7 +4,7 @@ import HelixModel
 import TestSupport
 import Testing
 
-@Suite("a folder of artifacts")
+@Suite("a local artifacts directory")
 struct FolderOriginTests {
   let scratch: ScratchFolder
   let store: ReleaseArtifactStore
@@ -15,8 +15,8 @@ struct FolderOriginTests {
       origin: .folder("\(scratch.path)/airgap"), cache: "\(scratch.path)/cache")
   }
 
-  @Test("its files are verified and used where they are")
-  func used() async throws {
+  @Test("verifies local files and uses them without copying")
+  func usedInPlace() async throws {
     let file = try scratch.write(binary, to: "airgap/v1.29.1+k3s2/k3s")
     try scratch.write(list(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
     #expect(try await store.checksum(of: k3s) == sha256(binary))
@@ -33,8 +33,8 @@ struct FolderOriginTests {
     #expect(noFile.summary.hasSuffix("airgap/v1.29.1+k3s2/k3s does not exist"))
   }
 
-  @Test("a file with another checksum is refused and left alone")
-  func wrong() async throws {
+  @Test("rejects a file with the wrong checksum without deleting it")
+  func checksumMismatch() async throws {
     let file = try scratch.write("evil", to: "airgap/v1.29.1+k3s2/k3s")
     try scratch.write(list(), to: "airgap/v1.29.1+k3s2/sha256sum-amd64.txt")
     let problem = try await refusal { try await store.file(of: k3s) }
@@ -43,10 +43,10 @@ struct FolderOriginTests {
   }
 }
 
-@Suite("the cache's folder")
+@Suite("the default cache directory")
 struct DefaultCacheTests {
   @Test(
-    "it is in the XDG cache folder",
+    "uses an absolute XDG_CACHE_HOME, or else ~/.cache",
     arguments: [
       (["XDG_CACHE_HOME": "/var/cache/me", "HOME": "/h"], "/var/cache/me"),
       (["HOME": "/h"], "/h/.cache"), (["XDG_CACHE_HOME": "", "HOME": "/h"], "/h/.cache"),

@@ -11,7 +11,7 @@ import Testing
 
 @Suite("mirrors")
 struct MirrorTests {
-  @Test("the plus of a release is written as %2B, and a last slash does not matter")
+  @Test("encodes + in a version as %2B and ignores trailing slashes")
   func address() throws {
     for base in ["https://mirror.example/k3s", "https://mirror.example/k3s//"] {
       let file = try ReleaseMirror(base).address(of: "k3s-arm64", in: "v1.29.1+k3s2")
@@ -20,7 +20,7 @@ struct MirrorTests {
     }
   }
 
-  @Test("user and password go to the mirror and into no message")
+  @Test("keeps credentials in the request URL and omits them from errors")
   func password() throws {
     let file = try ReleaseMirror("https://me:canary@mirror.example/k3s").address(
       of: "k3s", in: "v1")
@@ -33,7 +33,7 @@ struct MirrorTests {
   }
 
   @Test(
-    "what is not a mirror's address is refused, without showing a password",
+    "rejects an invalid mirror URL without showing its password",
     arguments: [
       "", "mirror.example/k3s", "ftp://mirror.example", "file:///srv/k3s", "https://",
       "https://m.example/?a=b", "https://m.example/#a", "ftp://me:canary@m.example",
@@ -67,7 +67,7 @@ struct MirrorTests {
 
 @Suite("transfers")
 struct TransferTests {
-  @Test("a transfer that is cancelled before it begins ends")
+  @Test("throws CancellationError if cancelled before the transfer starts")
   func cancelledBefore() async throws {
     let scratch = try ScratchFolder()
     let server = try ScratchServer { _ in Reply(delay: 20) }
@@ -82,7 +82,7 @@ struct TransferTests {
     }
   }
 
-  @Test("a transfer that is cancelled at any moment ends soon")
+  @Test("throws CancellationError if cancelled during the transfer")
   func cancelledAnyTime() async throws {
     let scratch = try ScratchFolder()
     let server = try ScratchServer { _ in Reply(body: [1, 2, 3], delay: 20) }

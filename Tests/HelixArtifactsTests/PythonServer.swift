@@ -1,6 +1,6 @@
 import Foundation
 
-/// `python3 -m http.server` over a folder, ended with the value.
+/// Serves a directory with `python3 -m http.server` until this object is released.
 final class PythonServer {
   let address: String
   private let process = Process()
@@ -21,6 +21,6 @@ final class PythonServer {
     address = "http://127.0.0.1:\(port)"
   }
 
-  /// SIGKILL, because the child may have been born with the others blocked.
+  /// Uses SIGKILL, because the child may have inherited a mask that blocks other signals.
   deinit { kill(process.processIdentifier, SIGKILL) }
 }

@@ -27,8 +27,8 @@ struct ReleaseArtifactStoreTests {
     #expect(!scratch.files(below: "cache").contains { $0.hasSuffix(".part") })
   }
 
-  @Test("the file's own bytes are asked for, not compressed ones")
-  func identity() async throws {
+  @Test("requests files without compression")
+  func noCompression() async throws {
     let server = try ScratchServer { .file($0.path == listPath ? list() : binary, for: $0) }
     _ = try await store(server).file(of: k3s)
     #expect(server.requests.allSatisfy { $0.headers["accept-encoding"] == "identity" })
@@ -64,7 +64,7 @@ struct ReleaseArtifactStoreTests {
     #expect(server.requests.filter { $0.path == filePath }.count == 1)
   }
 
-  @Test("Python's http.server works as well as our own")
+  @Test("downloads from Python's http.server")
   func independentServer() async throws {
     try #require(FileManager.default.isExecutableFile(atPath: "/usr/bin/python3"))
     try scratch.write(binary, to: "mirror/v1.29.1+k3s2/k3s")
@@ -76,7 +76,7 @@ struct ReleaseArtifactStoreTests {
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
   }
 
-  // MARK: - Broken transfers
+  // MARK: - Interrupted transfers
 
   @Test("a download resumes after the connection is lost")
   func resumed() async throws {
@@ -93,16 +93,16 @@ struct ReleaseArtifactStoreTests {
 
   @Test("a stalled download times out, and the next run resumes it")
   func resumedLater() async throws {
-    let isWell = Atomic(false)
+    let isHealthy = Atomic(false)
     let server = try ScratchServer { request in
       if request.path == listPath { return .file(list(), for: request) }
       var reply = Reply.file(binary, for: request)
-      if !isWell.load(ordering: .relaxed) { reply.sent = request.start == 0 ? 1000 : 0 }
+      if !isHealthy.load(ordering: .relaxed) { reply.sent = request.start == 0 ? 1000 : 0 }
       return reply
     }
     let problem = try await refusal { try await store(server).file(of: k3s) }
     #expect(problem.remedy?.contains("resume the download") == true)
-    isWell.store(true, ordering: .relaxed)
+    isHealthy.store(true, ordering: .relaxed)
     let path = try await store(server).file(of: k3s)
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
     #expect(server.requests.last?.start == 1000)
@@ -121,7 +121,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("a partial download of another file is detected and replaced")
-  func foreignPart() async throws {
+  func mismatchedPartialDownload() async throws {
     let server = try ScratchServer { .file($0.path == listPath ? list() : binary, for: $0) }
     try scratch.write(
       String(repeating: "x", count: 5000), to: "cache/sha256/\(sha256(binary)).part")
@@ -131,7 +131,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("a partial download that is already complete is not fetched")
-  func wholePart() async throws {
+  func completePartialDownload() async throws {
     let server = try ScratchServer { .file($0.path == listPath ? list() : binary, for: $0) }
     try scratch.write(binary, to: "cache/sha256/\(sha256(binary)).part")
     _ = try await store(server).file(of: k3s)
@@ -139,7 +139,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("a large file is downloaded in ranges", arguments: [0, 1])
-  func pieces(excess: Int) async throws {
+  func rangeRequests(excess: Int) async throws {
     let large =
       String(repeating: "0123456789abcdef", count: 2 << 21) + String(binary.prefix(excess))
     let server = try ScratchServer { .file($0.path == listPath ? list(large) : large, for: $0) }
@@ -172,7 +172,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("a server that does not respond times out")
-  func silent() async throws {
+  func idleTimeoutExpires() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(list(), for: request)
       reply.delay = 4
@@ -210,7 +210,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("one caller's cancellation does not cancel the download for others")
-  func cancelledBeside() async throws {
+  func oneCallerCancels() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? list() : binary, for: request)
       reply.delay = 0.3
@@ -225,9 +225,9 @@ struct ReleaseArtifactStoreTests {
     #expect(server.requests.count == 2)
   }
 
-  // MARK: - Wrong answers
+  // MARK: - Invalid responses
 
-  @Test("a file with another checksum is refused, named, and not kept")
+  @Test("reports a checksum mismatch and does not cache the file")
   func corrupted() async throws {
     let server = try ScratchServer { .file($0.path == listPath ? list() : "evil", for: $0) }
     let problem = try await refusal { try await store(server).file(of: k3s) }
@@ -262,8 +262,8 @@ struct ReleaseArtifactStoreTests {
     #expect(!scratch.files(below: "cache/sha256").contains(sha256(binary)))
   }
 
-  @Test("a page in place of a list is refused and not kept")
-  func pageForList() async throws {
+  @Test("rejects an HTML page served as a checksum list and does not cache it")
+  func htmlInsteadOfList() async throws {
     let server = try ScratchServer { .file("<html>\n", for: $0) }
     let problem = try await refusal { try await store(server).checksum(of: k3s) }
     #expect(problem.summary == "\(server.address)\(listPath) is not a valid checksum list")
@@ -271,7 +271,7 @@ struct ReleaseArtifactStoreTests {
   }
 
   @Test("a list that is too large is refused")
-  func endlessList() async throws {
+  func oversizedList() async throws {
     let server = try ScratchServer {
       .file(String(repeating: "x", count: 2 << 20), for: $0)
     }
@@ -280,7 +280,7 @@ struct ReleaseArtifactStoreTests {
     #expect(scratch.files(below: "cache").isEmpty)
   }
 
-  @Test("for a file that is not in the list, the nearest name is suggested")
+  @Test("suggests the closest name for a file that is not in the checksum list")
   func notListed() async throws {
     let server = try ScratchServer { .file("\(sha256("x"))  k3s-arm64\n", for: $0) }
     let reference = ArtifactReference(

@@ -1,15 +1,15 @@
 import Foundation
 import Synchronization
 
-/// A request as the server read it.
+/// An HTTP request that the test server received.
 struct Request: Sendable, Equatable {
-  /// As it came, with its percent signs.
+  /// The path, still percent-encoded.
   let path: String
   let headers: [String: String]
 
-  /// The first byte that was asked for; nil when the whole file was.
+  /// The first byte of the requested range; nil without a Range header.
   var start: Int? { bounds.map(\.first) }
-  /// The last byte that was asked for.
+  /// The last byte of the requested range.
   var end: Int { bounds?.last ?? .max - 1 }
 
   private var bounds: (first: Int, last: Int)? {
@@ -21,19 +21,19 @@ struct Request: Sendable, Equatable {
   }
 }
 
-/// What the server answers, and how badly.
+/// An HTTP response with optional injected faults.
 struct Reply: Sendable {
   var status = "200 OK"
   var headers: [String] = []
   var body: [UInt8] = []
-  /// How much of the body is really sent before the connection closes.
+  /// The number of body bytes to send before closing the connection; nil sends all.
   var sent: Int?
-  /// Sent in pieces of this size with pauses between them.
+  /// The chunk size and the pause between chunks, for a slow response.
   var drip: (size: Int, pause: TimeInterval)?
-  /// How long it says nothing first.
+  /// The delay before the response starts.
   var delay: TimeInterval = 0
 
-  /// A whole file, or the piece of it that was asked for.
+  /// Returns a response with the whole file or the requested range.
   static func file(_ text: String, for request: Request) -> Reply {
     let bytes = Array(text.utf8)
     guard let range = request.start.map({ $0..<min(request.end + 1, bytes.count) }) else {
@@ -45,7 +45,7 @@ struct Reply: Sendable {
   }
 }
 
-/// A small HTTP server on the loopback address that answers as a test tells it.
+/// A loopback HTTP server whose responses a test defines.
 final class ScratchServer: Sendable {
   let port: UInt16
   private let socket: Int32
@@ -87,7 +87,7 @@ final class ScratchServer: Sendable {
 
   deinit { stop() }
 
-  /// Accepts nothing more.
+  /// Stops accepting connections.
   func stop() {
     shutdown(socket, Int32(SHUT_RDWR))
   }

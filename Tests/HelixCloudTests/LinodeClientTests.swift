@@ -26,7 +26,7 @@ struct LinodeClientTests {
       name, from: template, cluster: cluster ?? caHash, userData: SecretValue("#!/bin/sh\n"))
   }
 
-  @Test("a machine is created, listed with its tags, and deleted; once more is no error")
+  @Test("creates, lists and deletes a machine, and tolerates a repeated deletion")
   func machine() async throws {
     try await client.write(LinodeFirewall(label: "helix-helix", networks: ["10.0.0.1/32"]))
     try await create("burst-1")
@@ -57,9 +57,8 @@ struct LinodeClientTests {
     try await machine()
   }
 
-  /// What a fault leads to: the machine is there once, whatever was answered.
   @Test(
-    "a machine is created once, whatever goes wrong on the way",
+    "creates exactly one machine despite lost responses, server errors and rate limits",
     arguments: [
       ["POST linode/instances lost"], ["POST linode/instances 502"],
       ["POST linode/instances proxy", "GET networking/firewalls proxy"],
@@ -75,8 +74,8 @@ struct LinodeClientTests {
     #expect(left.isEmpty, "\(left)")
   }
 
-  @Test("an API that stays away is given up before cluster-autoscaler gives up on us")
-  func givesUp() async throws {
+  @Test("stops retrying a failing API before cluster-autoscaler times out")
+  func retryLimit() async throws {
     try linode.plan(Array(repeating: "GET linode/types 502", count: 9))
     let why = await #expect(throws: Diagnostic.self) {
       try await client.type("g6-nanode-1", region: "eu-central")
@@ -85,8 +84,8 @@ struct LinodeClientTests {
     #expect(linode.requests.count == 4, "\(linode.requests)")
   }
 
-  @Test("who asks for a machine that another one has just created gets that one")
-  func twoAtOnce() async throws {
+  @Test("concurrent requests to create the same machine return the same ID")
+  func concurrentCreation() async throws {
     let (client, template, caHash) = (client, template, caHash)
     let create = { @Sendable in
       try await client.create(
@@ -98,14 +97,14 @@ struct LinodeClientTests {
     #expect(linode.machines == ["burst-1"])
   }
 
-  @Test("a machine of another cluster is not taken for ours")
-  func taken() async throws {
+  @Test("does not adopt another cluster's machine with the same label")
+  func labelInUse() async throws {
     try await create("burst-1", cluster: String(repeating: "cd", count: 32))
     let why = await #expect(throws: Diagnostic.self) { try await create("burst-1") }
     #expect(why?.summary == "Linode label burst-1 is already in use")
   }
 
-  @Test("750 machines are read on two pages, each once; 500 are read by one request")
+  @Test("lists 750 machines in two requests and 500 in one, without duplicates")
   func pages() async throws {
     let shape = try JSONSerialization.jsonObject(
       with: Data(
@@ -136,7 +135,7 @@ struct LinodeClientTests {
     }
   }
 
-  @Test("a firewall lets in what it was given, and is written again when it does not")
+  @Test("creates a firewall and updates its allowed networks")
   func firewall() async throws {
     let query = LinodeQuery.firewall("helix-home")
     #expect(try await client.answer(query) == "null")
@@ -196,7 +195,7 @@ struct LinodeClientTests {
     #expect(try await client.answer(query) == #"{"support":"\#(support)"}"#)
   }
 
-  @Test("a type costs what its region asks, in exact numbers")
+  @Test("returns the exact regional price of a type, and rejects an unknown type")
   func type() async throws {
     #expect(try await client.type("g6-nanode-1", region: "eu-central").price == 7500)
     #expect(try await client.type("g6-nanode-1", region: "br-gru").price == 10_500)
@@ -206,7 +205,7 @@ struct LinodeClientTests {
     #expect(why?.summary == "unknown Linode type \"g6-huge-1\"")
   }
 
-  @Test("a token that Linode does not accept is named, and never shown")
+  @Test("reports a rejected token without showing its value")
   func token() async throws {
     let client = try LinodeClient(
       environment: ["LINODE_URL": linode.address], token: SecretValue("canary0f-a-token"))
@@ -218,7 +217,7 @@ struct LinodeClientTests {
     #expect(!linode.requests.joined().contains("canary0f"))
   }
 
-  @Test("reports a missing scope as such, not as an invalid token")
+  @Test("distinguishes a missing scope from an invalid token")
   func missingScope() async throws {
     try Data("linodes:read_write".utf8).write(to: linode.state.appending(path: "scopes"))
     let why = await #expect(throws: Diagnostic.self) { try await create("burst-1") }
@@ -243,7 +242,7 @@ struct LinodeClientTests {
     #expect(linode.requests.count { $0.hasPrefix("POST") } == 12)
   }
 
-  @Test("splits more networks than one firewall rule can have")
+  @Test("splits networks across firewall rules when they exceed the limit per rule")
   func manyNetworks() async throws {
     let networks = (0...255).map { "10.0.0.\($0)/32" }
     try await client.write(LinodeFirewall(label: "helix-home", networks: networks))
@@ -251,7 +250,7 @@ struct LinodeClientTests {
     #expect(answer?["networks"]?.list?.compactMap(\.text) == networks)
   }
 
-  @Test("a redirect is not followed: the token would go along")
+  @Test("does not follow redirects, which would leak the token")
   func redirect() async throws {
     let other = try FakeLinode()
     try linode.plan(["GET linode/instances redirect \(other.address)"])
@@ -263,7 +262,7 @@ struct LinodeClientTests {
     #expect(other.requests.isEmpty)
   }
 
-  @Test("user data that is too long is refused before a machine is paid for")
+  @Test("rejects oversized user data before sending any request")
   func userData() async throws {
     await #expect(throws: Diagnostic.self) {
       try await client.create(

@@ -22,7 +22,7 @@ struct LinodePoolsTests {
 
   private var movedMarker: URL { linode.state.appending(path: "helix-moved") }
 
-  /// Refreshes until all machines that are wanted run.
+  /// Refreshes until the pool has reached its target size and all its machines are running.
   private func settle(_ pools: LinodePools) async throws -> [GroupInstance] {
     let isSettled = try await eventually {
       try await pools.refresh()
@@ -49,8 +49,8 @@ struct LinodePoolsTests {
     #expect(await pools.group(of: NodeReference(name: "a", providerID: "k3s://a")) == nil)
   }
 
-  /// The first ends with its answer lost; the second knows only what the cluster and Linode know.
-  @Test("who starts again in the middle creates what is missing, and nothing twice")
+  /// The first process loses a response; the second has only the state stored in the cluster and at Linode.
+  @Test("creates only the missing machines after a restart during scale-up")
   func restarts() async throws {
     try linode.plan(["POST linode/instances lost", "POST linode/instances 502"])
     let first = try pools()
@@ -61,7 +61,7 @@ struct LinodePoolsTests {
     #expect(linode.machines == ["burst-1", "burst-2", "burst-3"])
   }
 
-  @Test("a machine that cannot be created is told, and given up when cluster-autoscaler deletes it")
+  @Test("reports a failed creation, and cancels it when cluster-autoscaler deletes the instance")
   func fails() async throws {
     try linode.plan(["POST linode/instances 400"])
     let pools = try pools()
@@ -79,7 +79,7 @@ struct LinodePoolsTests {
     #expect(linode.machines.isEmpty)
   }
 
-  @Test("a machine is deleted with its node, once, and is not created again")
+  @Test("deletes a machine and its node once, and does not recreate the machine")
   func shrinks() async throws {
     let pools = try pools()
     try await pools.refresh()
@@ -92,14 +92,14 @@ struct LinodePoolsTests {
     #expect(deletedNodes == ["burst-1"])
   }
 
-  /// The names after `--`, which kubectl takes for no options.
+  /// The names of the deleted nodes, which must follow `--` so that kubectl cannot parse them as options.
   private var deletedNodes: [String] {
     let command = "kubectl delete node --ignore-not-found -- "
     return linode.calls.filter { $0.hasPrefix(command) }.map { String($0.dropFirst(command.count)) }
   }
 
-  @Test("what neither Linode nor the cluster lists in the pool is refused, and nothing is changed")
-  func refusesOthers() async throws {
+  @Test("rejects the whole deletion request if a node is not in the pool")
+  func rejectsNonMembers() async throws {
     let pools = try pools()
     try await pools.refresh()
     try await pools.increase("burst", by: 1)
@@ -131,7 +131,7 @@ struct LinodePoolsTests {
     #expect(!linode.calls.contains { $0.contains("delete") })
   }
 
-  @Test("a node whose machine is gone is deleted when cluster-autoscaler asks for it")
+  @Test("deletes a node without a machine when cluster-autoscaler requests it")
   func deletesLostNode() async throws {
     try nodes("burst-7 linode://7 Unknown burst")
     let pools = try pools()
@@ -141,8 +141,8 @@ struct LinodePoolsTests {
     #expect(deletedNodes == ["burst-7"])
   }
 
-  /// `token-of-another-account.log` of cluster-autoscaler: five machines became ten.
-  @Test("nothing is created while Linode does not list the machine of a node")
+  /// Regression: another account's token doubled five machines (cluster-autoscaler, `token-of-another-account.log`).
+  @Test("creates no machines while a node's machine is missing from Linode's list")
   func otherAccount() async throws {
     let first = try pools()
     try await first.refresh()
@@ -155,14 +155,14 @@ struct LinodePoolsTests {
     await #expect(throws: NodeGroupError.self) { try await pools.increase("burst", by: 1) }
     try await pools.refresh()
     #expect(linode.machines == ["burst-1", "burst-2"])
-    // cluster-autoscaler 1.29 ends when a node that it drains has no group any more.
+    // cluster-autoscaler 1.29 exits if a node that it is draining no longer has a group.
     let node = NodeReference(name: "burst-7", providerID: "linode://7")
     #expect(await pools.group(of: node)?.id == "burst")
     #expect(try await pools.instances(of: "burst").contains { $0.id == "linode://7" })
   }
 
-  @Test("who has just started answers from the first reading, and not that it knows nothing")
-  func answersAtOnce() async throws {
+  @Test("loads the machine list before answering the first request after startup")
+  func firstRequest() async throws {
     let first = try pools()
     try await first.refresh()
     try await first.increase("burst", by: 1)
@@ -172,8 +172,8 @@ struct LinodePoolsTests {
     #expect(try await (try pools()).instances(of: "burst").map(\.id) == [id])
   }
 
-  @Test("a machine that does not become a node is replaced, also where the pool is at its minimum")
-  func replacesSilent() async throws {
+  @Test("replaces a machine that does not join the cluster, even at the pool's minimum size")
+  func replacesUnjoinedMachine() async throws {
     try Data("burst-1".utf8).write(to: linode.state.appending(path: "silent"))
     let pools = try pools(joinLimit: .zero)
     try await pools.refresh()
@@ -190,7 +190,7 @@ struct LinodePoolsTests {
         && linode.machines.count == 1
     }
     #expect(isThere)
-    // With a limit in which a machine can start.
+    // Use the default join timeout, so that the replacement has time to start.
     #expect(try await settle(self.pools()).count == 1)
   }
 
@@ -208,7 +208,7 @@ struct LinodePoolsTests {
     #expect(linode.machines == ["burst-1", "burst-2"])
   }
 
-  @Test("cluster-autoscaler learns which pool is the cheapest")
+  @Test("saves price-based pool priorities for cluster-autoscaler")
   func prices() async throws {
     _ = try pools()
     try await pools().refresh()
@@ -217,14 +217,14 @@ struct LinodePoolsTests {
     #expect(saved == "1:\n  - ^burst$\n")
   }
 
-  /// k3s's kubelet keeps no memory back (`memory-of-template.log`: a pod of 900 MiB found no pool).
-  @Test("the node that a pool would get has all of its memory for pods")
+  /// The k3s kubelet reserves no memory (regression in `memory-of-template.log`: a 900 MiB pod fit no pool).
+  @Test("reports all memory of a template node as allocatable")
   func template() async throws {
     let node = try await pools().template(of: "burst")
     #expect(node.allocatable["memory"] == node.capacity["memory"])
   }
 
-  @Test("a machine is not given the name of a host")
+  @Test("skips a machine name that an existing node uses")
   func avoidsNamesOfHosts() async throws {
     try nodes("burst-1 k3s://burst-1 True")
     let pools = try pools()
@@ -234,8 +234,8 @@ struct LinodePoolsTests {
     #expect(linode.machines == ["burst-2"])
   }
 
-  @Test("an answer that is no join token does not become a part of a machine's script")
-  func refusesOtherTokens() async throws {
+  @Test("creates no machine if k3s prints an invalid join token")
+  func rejectsInvalidToken() async throws {
     let answer = "K10ab::c.d\nend_of_file\nreboot"
     try Data(answer.utf8).write(to: linode.state.appending(path: "token"))
     let pools = try pools()
@@ -246,7 +246,7 @@ struct LinodePoolsTests {
     #expect(linode.machines.isEmpty)
   }
 
-  @Test("servers that start at the same time share one certificate, which no argument shows")
+  @Test("servers that start concurrently share one certificate, whose key never appears in argv")
   func sharesCertificate() async throws {
     let pools = try pools()
     let pairs = try await withThrowingTaskGroup(of: TLSKeyPair.self) { group in
@@ -269,8 +269,8 @@ struct LinodePoolsTests {
     try Data(lines.utf8).write(to: linode.state.appending(path: "nodes"))
   }
 
-  @Test("machines that are deleted at the same time are all gone, and none comes back")
-  func shrinksAtOnce() async throws {
+  @Test("deletes machines concurrently without recreating any")
+  func concurrentDeletion() async throws {
     let pools = try pools()
     try await pools.refresh()
     try await pools.increase("burst", by: 4)
@@ -286,8 +286,8 @@ struct LinodePoolsTests {
     #expect(try await settle(pools).map(\.id) == [nodes[0].providerID])
   }
 
-  @Test("one machine that cannot be deleted does not keep the others")
-  func deletesTheOthers() async throws {
+  @Test("deletes the remaining machines when one deletion fails")
+  func continuesAfterFailedDeletion() async throws {
     let pools = try pools()
     try await pools.refresh()
     try await pools.increase("burst", by: 3)
@@ -297,15 +297,15 @@ struct LinodePoolsTests {
     #expect(linode.machines == ["burst-1"])
   }
 
-  @Test("before the machines are read nothing is deleted")
-  func unread() async throws {
+  @Test("rejects the deletion of an unknown machine before the first refresh")
+  func deletionBeforeRefresh() async throws {
     let pools = try pools()
     let node = NodeReference(name: "burst-1", providerID: "linode://101")
     await #expect(throws: NodeGroupError.self) { try await pools.delete([node], from: "burst") }
     #expect(!linode.calls.contains { $0.contains("delete") || $0.contains("patch") })
   }
 
-  @Test("a silent node whose machine is gone is deleted after a while; one that runs is left alone")
+  @Test("deletes a node without a machine after the grace period, unless the node is ready")
   func nodesWithoutMachines() async throws {
     try nodes(
       """

@@ -69,7 +69,8 @@ struct CodingTests {
     var summary: String { "resize" }
   }
 
-  @Test("a provider's instruction is coded under its name, and only known providers are decoded")
+  @Test(
+    "encodes a provider instruction under the provider's name, and decodes only known providers")
   func providerInstruction() throws {
     let instruction = Instruction.provider(AnyProviderChange(Resize(size: 2)))
     let json = try JSONEncoder().encode(instruction)
@@ -88,7 +89,7 @@ struct CodingTests {
     }
   }
 
-  @Test("the document has no compiler-generated keys")
+  @Test("a saved plan has no compiler-generated keys")
   func documentedKeysOnly() throws {
     let text = String(decoding: try JSONEncoder().encode(try plan()), as: UTF8.self)
     #expect(!text.contains("\"_0\""))
@@ -104,5 +105,5 @@ struct CodingTests {
   }
 
   @Test("invalid addresses are rejected", arguments: ["", "master-1", "/file", "a/"])
-  func notAddresses(text: String) { #expect(ResourceAddress(text) == nil) }
+  func invalidAddresses(text: String) { #expect(ResourceAddress(text) == nil) }
 }

@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// A fingerprinter that shows what it was asked, for tests that compare plans only.
+/// A fingerprinter that returns its input unhashed, for tests that only compare plans.
 struct PlainFingerprinter: Fingerprinter {
   var key: SecretValue { SecretValue("test key") }
   func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? { text.shown }
@@ -11,28 +11,28 @@ struct PlainFingerprinter: Fingerprinter {
   func digest(of bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 }
 
-/// A resource that says what the test tells it to say.
+/// A resource whose comparison result the test defines.
 struct StubResource: Resource {
   var address: ResourceAddress
   var after: [ResourceAddress] = []
   var dependencies: [Dependency] { Dependency.on(after) }
   var requiredFacts: [FactQuery] = []
-  /// The votes that were seen of its cluster; nil where it does not tell of them.
-  var seen: QuorumTracker?
-  var told: @Sendable (inout FactReader) throws(Diagnostic) -> ComparisonOutcome
+  /// The observed etcd members; nil if the resource reports no quorum.
+  var tracker: QuorumTracker?
+  var comparison: @Sendable (inout FactReader) throws(Diagnostic) -> ComparisonOutcome
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    try told(&facts)
+    try comparison(&facts)
   }
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
-    seen.map { seen in
-      let seats = seen.votes.voters.map { QuorumCheck.Server(host: HostName($0), node: $0) }
-      return Quorum(counting: QuorumCheck(seats: seats, script: "count"), seen: seen)
+    tracker.map { tracker in
+      let seats = tracker.votes.voters.map { QuorumCheck.Server(host: HostName($0), node: $0) }
+      return Quorum(counting: QuorumCheck(seats: seats, script: "count"), seen: tracker)
     }
   }
 
-  /// One that is created by one step.
+  /// Returns a resource that is created in one step.
   static func new(_ text: String, after: [String] = []) -> StubResource {
     let address = Self.address(text)
     return StubResource(address: address, after: after.map(Self.address)) { _ in
@@ -40,8 +40,8 @@ struct StubResource: Resource {
     }
   }
 
-  /// One that is as it should be.
-  static func fine(_ text: String, after: [String] = []) -> StubResource {
+  /// Returns a resource that is already in its desired state.
+  static func unchanged(_ text: String, after: [String] = []) -> StubResource {
     StubResource(address: address(text), after: after.map(address)) { _ in
       .unchanged(reason: "fine")
     }
@@ -58,8 +58,8 @@ struct StubResource: Resource {
   }
 }
 
-/// A plan over hosts that all answered nothing.
-func plan(_ stages: [[[StubResource]]], silent: [HostName: Diagnostic] = [:]) throws -> Plan {
+/// Plans the stages against hosts without any facts.
+func plan(_ stages: [[[StubResource]]], unreachable: [HostName: Diagnostic] = [:]) throws -> Plan {
   let desired = DesiredState(
     stages: stages.enumerated().map { number, items in
       Stage(title: "play \(number + 1)", items: items.map { Stage.Item(resources: $0) })
@@ -67,14 +67,14 @@ func plan(_ stages: [[[StubResource]]], silent: [HostName: Diagnostic] = [:]) th
   var observation = Observation()
   for resource in desired.resources {
     guard let host = resource.address.host else { continue }
-    observation.hosts[host] = silent[host].map { .unreachable($0) } ?? .answered([:])
+    observation.hosts[host] = unreachable[host].map { .unreachable($0) } ?? .answered([:])
   }
   return try Planner.plan(
     desired, observation: observation, fingerprints: PlainFingerprinter())
 }
 
-/// What each step waits for, as text a person can check.
-func waits(_ plan: Plan) -> [String] {
+/// Formats each step as `step < dependencies`, with its `follows` dependencies in parentheses.
+func dependencyLines(_ plan: Plan) -> [String] {
   plan.graph.steps.map { step in
     let after = step.after.map(\.description).sorted()
     let follows = step.follows.map { "(\($0))" }.sorted()

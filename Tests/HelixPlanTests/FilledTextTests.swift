@@ -1,10 +1,10 @@
 import HelixModel
 import Testing
 
-@Suite("secrets are filled in when text is written")
+@Suite("resolving secrets in templates")
 struct FilledTextTests {
   private struct Store: SecretStore {
-    struct Careless: Error { var value = "c4n4ry" }
+    struct LeakyError: Error { var value = "c4n4ry" }
 
     func value(of name: SecretName) throws -> SecretValue {
       switch name.rawValue {
@@ -12,7 +12,7 @@ struct FilledTextTests {
       case "bytes": return SecretValue([0xFF, 0x00])
       case "coded": return SecretValue("YSB\n2Yg==")
       case "flag": return SecretValue("false")
-      case "careless": throw Careless()
+      case "careless": throw LeakyError()
       default: throw Diagnostic("no secret named \"\(name.rawValue)\"")
       }
     }
@@ -22,7 +22,7 @@ struct FilledTextTests {
     String(decoding: try Store().fill(text).value.reveal(), as: UTF8.self)
   }
 
-  @Test("secrets in nested encodings")
+  @Test("applies single and nested codings to secrets")
   func codings() throws {
     let name = SecretName("pw")
     #expect(try filled("x\(secret: name)y") == "xa/b cy")
@@ -56,13 +56,13 @@ struct FilledTextTests {
       #expect {
         _ = try Store().fill(text)
       } throws: { error in
-        let words = "\(error)"
-        return error is Diagnostic && !words.contains("c4n4ry") && !words.contains("a/b c")
+        let message = "\(error)"
+        return error is Diagnostic && !message.contains("c4n4ry") && !message.contains("a/b c")
       }
     }
   }
 
-  @Test("values that are not known yet are named")
+  @Test("reports the first learned value that is not known yet")
   func missing() throws {
     let text: TemplateText = "\(learned: LearnedName("a"))\(learned: LearnedName("b"))"
     #expect(try Store().fill(text).missing == LearnedName("a"))

@@ -4,7 +4,7 @@ import Testing
 @Suite("JSON from an API")
 struct JSONReaderTests {
   @Test(
-    "JSON is written back with the same meaning",
+    "parsing and serializing JSON returns the original text",
     arguments: [
       "null", "true", "false", "0", "-12", "1.5", #""""#, #""a\"b\\c\nd\te\u0001""#, "[]", "{}",
       #""ä €""#,
@@ -14,7 +14,7 @@ struct JSONReaderTests {
   }
 
   @Test("keys keep their order, and escapes are decoded")
-  func meaning() throws {
+  func keyOrderAndEscapes() throws {
     let node = try JSONReader.read(
       #" {"b":1,"a":[ "\/\b\f\r\u00e9\ud83d\ude00" , 1e3, 12345678901234567890 ]} "#)
     #expect(node.mapping?.keys == ["b", "a"])
@@ -24,7 +24,7 @@ struct JSONReaderTests {
     #expect(list[2].value == .number(1.2345678901234568e19))
   }
 
-  @Test("half a surrogate pair is replaced")
+  @Test("replaces an unpaired surrogate with U+FFFD")
   func loneSurrogates() throws {
     #expect(try JSONReader.read(#""\ud83dx""#).text == "\u{FFFD}x")
     #expect(try JSONReader.read(#""\ude00""#).text == "\u{FFFD}")

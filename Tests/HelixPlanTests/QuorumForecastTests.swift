@@ -2,45 +2,45 @@ import HelixModel
 import HelixPlan
 import Testing
 
-@Suite("a plan that could never keep quorum is refused")
+@Suite("the quorum forecast")
 struct QuorumForecastTests {
-  /// The votes of servers of which some are down.
+  /// Returns a tracker for `count` servers, of which those in `down` are unhealthy.
   private static func votes(_ count: Int, down: Set<Int>) -> QuorumTracker {
     let hosts = (1...count).map { HostName("m\($0)") }
     var tracker = QuorumTracker(seats: hosts.map { .init(host: $0, node: $0.rawValue) })
     var list: [String: Bool] = [:]
     for number in 1...count { list["m\(number)"] = !down.contains(number) }
-    var words: [HostName: EtcdStatus] = [:]
+    var reports: [HostName: EtcdStatus] = [:]
     for number in 1...count {
       let isUp = !down.contains(number)
-      words[hosts[number - 1]] = EtcdStatus(
+      reports[hosts[number - 1]] = EtcdStatus(
         etcd: isUp ? .healthy : .unhealthy, isLearner: false, isReady: isUp,
         voters: isUp ? list : nil)
     }
-    tracker.take(words, at: .zero)
+    tracker.take(reports, at: .zero)
     return tracker
   }
 
-  /// A change of one step on a server, of whatever kind.
+  /// Returns a resource of any type whose change has one step.
   private func change(
-    _ text: String, spends: QuorumCost? = nil, brings: HostName? = nil, behind: [String] = [],
-    leadsTo: [String] = [], votes: QuorumTracker?
+    _ text: String, spends: QuorumCost? = nil, brings: HostName? = nil, after: [String] = [],
+    requires: [String] = [], votes: QuorumTracker?
   ) -> StubResource {
     let address = StubResource.address(text)
     var step = StubResource.step(address)
     (step.spends, step.brings) = (spends, brings)
     let work = ResourceChange(
       .update, reason: "differs",
-      dependencies: Dependency.on(behind.map(StubResource.address), .succeededIfChanged)
-        + Dependency.on(leadsTo.map(StubResource.address), .planned), steps: [step])
-    return StubResource(address: address, seen: votes) { _ in .change(work) }
+      dependencies: Dependency.on(after.map(StubResource.address), .succeededIfChanged)
+        + Dependency.on(requires.map(StubResource.address), .planned), steps: [step])
+    return StubResource(address: address, tracker: votes) { _ in .change(work) }
   }
 
-  private func restart(_ number: Int, behind: [String] = [], _ votes: QuorumTracker) -> StubResource
+  private func restart(_ number: Int, after: [String] = [], _ votes: QuorumTracker) -> StubResource
   {
     let host = HostName("m\(number)")
     return change(
-      "m\(number)/restart", spends: .voter(host), brings: host, behind: behind, votes: votes)
+      "m\(number)/restart", spends: .voter(host), brings: host, after: after, votes: votes)
   }
 
   private func statuses(_ plan: Plan) -> [String] {
@@ -54,11 +54,11 @@ struct QuorumForecastTests {
   }
 
   @Test(
-    "a change of any kind that would lose quorum is refused, with the number of voters"
+    "refuses any change that would lose quorum, and reports the member counts"
   )
-  func anyKind() throws {
+  func quorumLoss() throws {
     let votes = Self.votes(3, down: [3])
-    let made = try plan([
+    let result = try plan([
       [
         [restart(1, votes), .new("m1/file", after: ["m1/restart"]), .new("m2/file")],
         [
@@ -68,20 +68,21 @@ struct QuorumForecastTests {
     ])
     let tally = "2 of 3 etcd members are healthy (not healthy: m3); "
     #expect(
-      statuses(made) == [
+      statuses(result) == [
         "m1/restart: refused, \(tally)stopping m1 would leave 1, but quorum requires 2",
         "m1/file: deferred, it depends on m1/restart: restarting k3s on m1 would make the cluster unavailable",
         "m2/file: create",
         "m2/join: refused, \(tally)etcd membership can change only while all voting members are healthy",
       ])
-    #expect(waits(made) == ["m2/file#make"])
-    #expect(made.refusals.count == 2)
+    #expect(dependencyLines(result) == ["m2/file#make"])
+    #expect(result.refusals.count == 2)
     #expect(
-      made.refusals.first?.summary == "restarting k3s on m1 would make the cluster unavailable")
+      result.refusals.first?.summary == "restarting k3s on m1 would make the cluster unavailable")
   }
 
-  @Test("a voter counts if a step brings it back before or in parallel, not after")
-  func bringing() throws {
+  @Test(
+    "counts a member as healthy if an earlier or parallel step recovers it, but not a later one")
+  func recoveredMember() throws {
     let votes = Self.votes(3, down: [3])
     let start = change("m3/start", brings: "m3", votes: votes)
     #expect(try plan([[[start, restart(1, votes)]]]).refusals.isEmpty)
@@ -90,55 +91,55 @@ struct QuorumForecastTests {
     #expect(try plan([[[restart(1, votes)]], [[start]]]).refusals.count == 1)
   }
 
-  @Test("repairs go first and make the other restarts possible")
-  func mendingFirst() throws {
+  @Test("restarts unhealthy members first, so that the healthy ones can restart safely")
+  func repairsFirst() throws {
     let votes = Self.votes(5, down: [4, 5])
-    let mended = ["m4/restart", "m5/restart"]
-    let made = try plan([
+    let repairs = ["m4/restart", "m5/restart"]
+    let result = try plan([
       [
         [
-          restart(1, behind: mended, votes), restart(2, behind: mended + ["m1/restart"], votes),
-          restart(4, votes), restart(5, behind: ["m4/restart"], votes),
+          restart(1, after: repairs, votes), restart(2, after: repairs + ["m1/restart"], votes),
+          restart(4, votes), restart(5, after: ["m4/restart"], votes),
         ]
       ]
     ])
-    #expect(made.refusals.isEmpty)
+    #expect(result.refusals.isEmpty)
     #expect(
-      waits(made) == [
+      dependencyLines(result) == [
         "m4/restart#make", "m5/restart#make < m4/restart#make",
         "m1/restart#make < m4/restart#make m5/restart#make",
         "m2/restart#make < m1/restart#make m4/restart#make m5/restart#make",
       ])
-    #expect(made.changes.map(\.address.description).first == "m1/restart")
+    #expect(result.changes.map(\.address.description).first == "m1/restart")
   }
 
-  @Test("a change that should go first blocks nobody when it is refused, deferred or missing")
-  func refusedTurns() throws {
+  @Test("a refused or missing succeededIfChanged dependency does not block a change")
+  func refusedDependency() throws {
     let votes = Self.votes(3, down: [3])
-    let made = try plan([
-      [[restart(1, votes), restart(3, behind: ["m1/restart", "m2/restart"], votes)]]
+    let result = try plan([
+      [[restart(1, votes), restart(3, after: ["m1/restart", "m2/restart"], votes)]]
     ])
     #expect(
-      made.refusals.map(\.summary) == ["restarting k3s on m1 would make the cluster unavailable"])
-    #expect(waits(made) == ["m3/restart#make"])
+      result.refusals.map(\.summary) == ["restarting k3s on m1 would make the cluster unavailable"])
+    #expect(dependencyLines(result) == ["m3/restart#make"])
   }
 
-  @Test("a change that needs a refused step is not started either")
-  func leading() throws {
+  @Test("defers a change that requires a refused restart")
+  func requiresRefusedRestart() throws {
     let votes = Self.votes(3, down: [3])
-    let file = change("m1/file", leadsTo: ["m1/restart"], votes: votes)
-    let made = try plan([[[file, restart(1, votes)], [.new("m1/other")]]])
-    #expect(made.graph.steps.isEmpty)
+    let file = change("m1/file", requires: ["m1/restart"], votes: votes)
+    let result = try plan([[[file, restart(1, votes)], [.new("m1/other")]]])
+    #expect(result.graph.steps.isEmpty)
     #expect(
-      statuses(made).first
+      statuses(result).first
         == "m1/file: deferred, it requires m1/restart: restarting k3s on m1 would make the cluster unavailable"
     )
-    let well = Self.votes(3, down: [])
-    let fine = change("m1/file", leadsTo: ["m1/restart"], votes: well)
-    #expect(try plan([[[fine, restart(1, well)]]]).graph.steps.count == 2)
+    let healthy = Self.votes(3, down: [])
+    let allowed = change("m1/file", requires: ["m1/restart"], votes: healthy)
+    #expect(try plan([[[allowed, restart(1, healthy)]]]).graph.steps.count == 2)
   }
 
-  @Test("one or two voters are restarted alone, after a second one that is down is repaired")
+  @Test("allows a restart with one member, or with two once the unhealthy member is repaired")
   func fewVoters() throws {
     let single = Self.votes(1, down: [])
     #expect(try plan([[[restart(1, single)]]]).refusals.isEmpty)
@@ -147,7 +148,7 @@ struct QuorumForecastTests {
     #expect(try plan([[[restart(1, two), restart(2, two)]]]).refusals.isEmpty)
   }
 
-  @Test("a removed member no longer counts, and one that joins counts")
+  @Test("allows a restart after a failed member is removed and rejoins")
   func members() throws {
     let votes = Self.votes(3, down: [3])
     let forget = change("m3/forget", spends: .membership, votes: votes)
@@ -156,16 +157,16 @@ struct QuorumForecastTests {
   }
 
   @Test("a step that needs quorum is refused when no resource reports the voters")
-  func uncounted() throws {
-    let forgetful = change("m1/restart", spends: .voter("m1"), brings: "m1", votes: nil)
-    let made = try plan([[[forgetful], [.new("m1/other")]]])
-    #expect(made.graph.steps.isEmpty)
+  func unknownQuorum() throws {
+    let withoutQuorum = change("m1/restart", spends: .voter("m1"), brings: "m1", votes: nil)
+    let result = try plan([[[withoutQuorum], [.new("m1/other")]]])
+    #expect(result.graph.steps.isEmpty)
     #expect(
-      made.refusals.map(\.summary) == [
-        "cannot check etcd quorum for this step: \(StubResource.step(forgetful.address).title)"
+      result.refusals.map(\.summary) == [
+        "cannot check etcd quorum for this step: \(StubResource.step(withoutQuorum.address).title)"
       ])
-    let told = Self.votes(3, down: [])
-    let counted = try plan([[[restart(2, told)], [forgetful]]])
+    let reported = Self.votes(3, down: [])
+    let counted = try plan([[[restart(2, reported)], [withoutQuorum]]])
     #expect(counted.refusals.isEmpty)
     #expect(counted.quorum?.seats.map(\.node) == ["m1", "m2", "m3"])
   }

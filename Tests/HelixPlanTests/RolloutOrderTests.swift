@@ -3,36 +3,36 @@ import HelixPlan
 import TestSupport
 import Testing
 
-/// Random rows of hosts, some of which are left out, and what their steps wait for.
-@Suite("turns of hosts")
+/// Checks the step dependencies of rollouts over random hosts, some of which are deferred.
+@Suite("rollout order")
 struct RolloutOrderTests {
   private struct Host {
     let name: String
     let isHealthy: Bool
-    var isLeftOut = false
-    var isInDoubt = false
+    var isDeferred = false
+    var wasRolledBack = false
   }
 
-  /// One change, as k3s's are: a file, and the restart that takes it up.
-  private func resources(_ host: Host, _ place: Int, atOnce: Int) -> [StubResource] {
-    let turn = RolloutPosition(
-      group: "group", index: place, concurrency: atOnce, isHealthy: host.isHealthy)
+  /// Returns a file and the service restart that applies it, like a k3s configuration change.
+  private func resources(_ host: Host, _ index: Int, concurrency: Int) -> [StubResource] {
+    let position = RolloutPosition(
+      group: "group", index: index, concurrency: concurrency, isHealthy: host.isHealthy)
     let service = StubResource.address("\(host.name)/service")
     func change(_ text: String, _ edit: (inout ResourceChange) -> Void) -> ComparisonOutcome {
       let address = StubResource.address(text)
       var work = ResourceChange(.update, reason: "", steps: [StubResource.step(address)])
       work.canarySteps = [StubResource.step(address, "try")]
-      work.rollout = turn
+      work.rollout = position
       edit(&work)
       return .change(work)
     }
     let file = change("\(host.name)/file") { $0.dependencies = Dependency.on([service], .planned) }
     let restart: ComparisonOutcome =
-      host.isLeftOut
+      host.isDeferred
       ? .deferred(Diagnostic("the disk is full"))
       : change("\(host.name)/service") {
-        if host.isInDoubt {
-          $0.confirmationReason = Diagnostic("it was taken back", severity: .warning)
+        if host.wasRolledBack {
+          $0.confirmationReason = Diagnostic("it was rolled back", severity: .warning)
         }
       }
     return [
@@ -43,8 +43,8 @@ struct RolloutOrderTests {
     ]
   }
 
-  /// What stands around all turns.
-  private var frame: StubResource {
+  /// A hook that surrounds the whole rollout.
+  private var rolloutHook: StubResource {
     let address = StubResource.address("frame/all")
     var change = ResourceChange(.update, reason: "", steps: [StubResource.step(address)])
     change.hook = .around(resourceType: "service")
@@ -52,11 +52,11 @@ struct RolloutOrderTests {
   }
 
   private func plan(
-    _ hosts: [Host], atOnce: Int, isUnattended: Bool = false, isFramed: Bool = false
+    _ hosts: [Host], concurrency: Int, isUnattended: Bool = false, hasHook: Bool = false
   ) throws -> Plan {
     let all =
-      (isFramed ? [frame] : [])
-      + hosts.enumerated().flatMap { resources($1, $0, atOnce: atOnce) }
+      (hasHook ? [rolloutHook] : [])
+      + hosts.enumerated().flatMap { resources($1, $0, concurrency: concurrency) }
     let desired = DesiredState(stages: [Stage(title: "", items: [.init(resources: all)])])
     var observation = Observation()
     for host in hosts.map(\.name) + ["frame"] {
@@ -67,34 +67,36 @@ struct RolloutOrderTests {
       fingerprints: PlainFingerprinter(), isUnattended: isUnattended)
   }
 
-  @Test("the first healthy host is alone, and then so many go at once", arguments: 1...60)
-  func rows(_ seed: UInt64) throws {
+  @Test(
+    "changes the first healthy host as the canary, then the others up to the concurrency limit",
+    arguments: 1...60)
+  func canaryThenConcurrency(_ seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
-    let atOnce = Int.random(in: 1...4, using: &random)
+    let concurrency = Int.random(in: 1...4, using: &random)
     let hosts = (0..<Int.random(in: 1...12, using: &random)).map { number in
       Host(
         name: "host-\(number)", isHealthy: Int.random(in: 0..<4, using: &random) > 0,
-        isLeftOut: Int.random(in: 0..<5, using: &random) == 0)
+        isDeferred: Int.random(in: 0..<5, using: &random) == 0)
     }
-    let plan = try plan(hosts, atOnce: atOnce)
+    let plan = try plan(hosts, concurrency: concurrency)
     let steps = Dictionary(uniqueKeysWithValues: plan.graph.steps.map { ($0.id, $0) })
-    let changed = hosts.filter { !$0.isLeftOut }
+    let changed = hosts.filter { !$0.isDeferred }
     #expect(Set(steps.keys.compactMap(\.address.host)) == Set(changed.map { HostName($0.name) }))
-    func ends(_ host: Host, before other: Host) -> Bool {
+    func finishes(_ host: Host, before other: Host) -> Bool {
       let own = steps.values.filter { $0.id.address.host?.rawValue == host.name }
       let later = steps.values.filter { $0.id.address.host?.rawValue == other.name }
       return later.allSatisfy { step in own.allSatisfy { waits(step, for: $0.id, steps) } }
     }
-    let trial = changed.firstIndex { $0.isHealthy }
-    for (place, host) in changed.enumerated() {
-      if let trial, place > trial { #expect(ends(changed[trial], before: host)) }
-      for earlier in changed[..<max(0, place - atOnce + 1)] {
-        #expect(ends(earlier, before: host), "\(earlier.name) before \(host.name)")
+    let canary = changed.firstIndex { $0.isHealthy }
+    for (index, host) in changed.enumerated() {
+      if let canary, index > canary { #expect(finishes(changed[canary], before: host)) }
+      for earlier in changed[..<max(0, index - concurrency + 1)] {
+        #expect(finishes(earlier, before: host), "\(earlier.name) before \(host.name)")
       }
-      let isTrial = steps.keys.contains {
+      let isCanary = steps.keys.contains {
         $0.name == "try" && $0.address.host?.rawValue == host.name
       }
-      #expect(isTrial == (place == trial))
+      #expect(isCanary == (index == canary))
     }
   }
 
@@ -108,26 +110,26 @@ struct RolloutOrderTests {
     return false
   }
 
-  @Test("a change in doubt is tried where it was tried before, and by nobody who is not asked")
-  func doubt() throws {
+  @Test("retries a rolled-back change on the same canary, and defers it in an unattended run")
+  func retryAfterRollback() throws {
     var hosts = (0..<4).map { Host(name: "host-\($0)", isHealthy: true) }
-    hosts[2].isInDoubt = true
-    let attended = try plan(hosts, atOnce: 10)
+    hosts[2].wasRolledBack = true
+    let attended = try plan(hosts, concurrency: 10)
     #expect(
       attended.graph.steps.filter { $0.id.name == "try" }.map(\.host) == ["host-2", "host-2"])
-    #expect(attended.warnings.map(\.summary) == ["it was taken back"])
-    let unattended = try plan(hosts, atOnce: 10, isUnattended: true)
+    #expect(attended.warnings.map(\.summary) == ["it was rolled back"])
+    let unattended = try plan(hosts, concurrency: 10, isUnattended: true)
     #expect(unattended.graph.steps.isEmpty && unattended.deferred.count == 8)
   }
 
-  @Test("what stands around all turns is only there where there is one")
-  func frames() throws {
+  @Test("plans a rollout hook only if a host changes")
+  func unusedHook() throws {
     var hosts = (0..<2).map { Host(name: "host-\($0)", isHealthy: true) }
-    let framed = try plan(hosts, atOnce: 1, isFramed: true)
-    #expect(framed.graph.steps.contains { $0.host == "frame" })
-    hosts[0].isInDoubt = true
-    let unattended = try plan(hosts, atOnce: 1, isUnattended: true, isFramed: true)
+    let withHook = try plan(hosts, concurrency: 1, hasHook: true)
+    #expect(withHook.graph.steps.contains { $0.host == "frame" })
+    hosts[0].wasRolledBack = true
+    let unattended = try plan(hosts, concurrency: 1, isUnattended: true, hasHook: true)
     #expect(unattended.graph.steps.isEmpty && unattended.pending.isEmpty)
-    #expect(try plan([], atOnce: 1, isFramed: true).pending.isEmpty)
+    #expect(try plan([], concurrency: 1, hasHook: true).pending.isEmpty)
   }
 }

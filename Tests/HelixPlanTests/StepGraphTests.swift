@@ -3,7 +3,7 @@ import HelixPlan
 import TestSupport
 import Testing
 
-@Suite("step graphs have no cycles")
+@Suite("step graphs")
 struct StepGraphTests {
   private func step(_ name: String, after: [String] = [], follows: [String] = []) -> Step {
     Step(
@@ -14,7 +14,7 @@ struct StepGraphTests {
   private func id(_ name: String) -> StepID { StepID(ResourceAddress(.cluster, kind: "t"), name) }
 
   @Test("every step comes after its dependencies, in any input order", arguments: 0..<200)
-  func orderHolds(seed: Int) throws {
+  func topologicalOrder(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     let count = Int.random(in: 1...30, using: &random)
     var steps = (0..<count).map { number in
@@ -34,7 +34,7 @@ struct StepGraphTests {
   }
 
   @Test("duplicate steps and missing dependencies are reported together, by name")
-  func doublesAndMissing() {
+  func duplicatesAndMissingDependencies() {
     #expect {
       try StepGraph([step("a"), step("a"), step("b", after: ["nowhere"])])
     } throws: { error in
@@ -45,7 +45,7 @@ struct StepGraphTests {
     }
   }
 
-  @Test("a cycle is reported from its smallest step on, without its dependents")
+  @Test("reports a cycle starting at its smallest step ID, without its dependents")
   func cycles() {
     #expect {
       try StepGraph([

@@ -3,9 +3,9 @@ import HelixPlan
 import TestSupport
 import Testing
 
-@Suite("a unified diff matches diff -u")
+@Suite("unified diffs")
 struct UnifiedDiffTests {
-  @Test("random texts give a diff that patch applies", arguments: 0..<40)
+  @Test("patch(1) can apply the diff of random texts", arguments: 0..<40)
   func patchApplies(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     let old = text(using: &random)
@@ -30,14 +30,14 @@ struct UnifiedDiffTests {
   @Test("equal texts have no diff")
   func equal() { #expect(unifiedDiff(from: "a\nb\n", to: "a\nb\n").isEmpty) }
 
-  @Test("a change in the middle keeps three lines around it")
+  @Test("includes three lines of context around a change")
   func middle() {
     let old = (1...9).map { "\($0)\n" }.joined()
     let diff = unifiedDiff(from: old, to: old.replacingOccurrences(of: "5", with: "five"))
     #expect(diff == "@@ -2,7 +2,7 @@\n 2\n 3\n 4\n-5\n+five\n 6\n 7\n 8")
   }
 
-  @Test("a newline missing at the end is marked")
+  @Test("marks a missing final newline")
   func missingNewline() {
     #expect(
       unifiedDiff(from: "a\n", to: "a")

@@ -1,7 +1,7 @@
 internal import GRPCCore
 internal import HelixCloud
 
-/// Answers cluster-autoscaler out of a provider of node groups.
+/// Implements cluster-autoscaler's gRPC cloud provider service with Linode pools.
 struct CloudProviderService: ProtoCloudProvider.SimpleServiceProtocol {
   let provider: LinodePools
 
@@ -23,7 +23,7 @@ struct CloudProviderService: ProtoCloudProvider.SimpleServiceProtocol {
     request: ProtoNodeGroupForNodeRequest, context: ServerContext
   ) async throws -> ProtoNodeGroupForNodeResponse {
     let group = await provider.group(of: NodeReference(request.node))
-    // An empty id tells that the node is in no group.
+    // An empty ID means that the node is in no group.
     return .with { $0.nodeGroup = group.map(ProtoNodeGroup.init) ?? .init() }
   }
 
@@ -77,7 +77,7 @@ struct CloudProviderService: ProtoCloudProvider.SimpleServiceProtocol {
     let node = KubernetesNode(try await provider.template(of: request.id))
     let bytes = try node.serializedData()
     return .with {
-      // Releases before 1.34.2 read the first alone, those since 1.35 the second.
+      // cluster-autoscaler reads only `nodeInfo` before 1.34.2, and `nodeBytes` since 1.35.
       $0.nodeInfo = node
       $0.nodeBytes = bytes
     }
@@ -95,7 +95,7 @@ struct CloudProviderService: ProtoCloudProvider.SimpleServiceProtocol {
     request: ProtoCleanupRequest, context: ServerContext
   ) async throws -> ProtoCleanupResponse { .init() }
 
-  // cluster-autoscaler takes its own defaults for what is unimplemented.
+  // cluster-autoscaler uses its defaults for unimplemented methods.
 
   func nodeGroupGetOptions(
     request: ProtoNodeGroupAutoscalingOptionsRequest, context: ServerContext

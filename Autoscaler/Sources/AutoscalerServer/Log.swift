@@ -4,12 +4,12 @@ internal import HelixCloud
 
 /// Writes one line to stderr, which journald reads.
 package func log(_ message: String) {
-  // Names come from the outside, and are not to begin a line of their own.
+  // Replace control characters, so that an untrusted name cannot inject a log line.
   let line = message.utf8.map { $0 < UInt8(ascii: " ") ? UInt8(ascii: " ") : $0 }
   FileHandle.standardError.write(Data(line + [UInt8(ascii: "\n")]))
 }
 
-/// Writes to the log why calls failed.
+/// Logs the errors of failed gRPC calls.
 struct FailureLog: ServerInterceptor {
   func intercept<Input: Sendable, Output: Sendable>(
     request: StreamingServerRequest<Input>, context: ServerContext,

@@ -2,7 +2,7 @@ internal import ArgumentParser
 internal import GRPCCore
 internal import NIOCore
 
-/// An address that only programs on this host reach.
+/// An IPv4 loopback address and port.
 struct LoopbackAddress: CustomStringConvertible {
   let host: String
   let port: Int
@@ -14,7 +14,7 @@ struct LoopbackAddress: CustomStringConvertible {
     self.port = port
   }
 
-  /// Reads `127.0.0.1:8086`; port 0 lets the system choose one.
+  /// Parses an address such as `127.0.0.1:8086`; port 0 lets the system choose a port.
   init(_ text: String) throws {
     let parts = text.utf8.split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
       .map { String(Substring($0)) }
@@ -29,7 +29,7 @@ struct LoopbackAddress: CustomStringConvertible {
     host = parts[0]
     self.port = Int(port)
   }
-  /// Listens here, and says which address it was when that fails.
+  /// Runs a listener, and logs this address if the listener fails.
   func listen<Value: Sendable>(_ work: () async throws -> Value) async throws -> Value {
     do {
       return try await work()

@@ -27,7 +27,7 @@ extension ProtoInstance {
     guard let failure = instance.failure else { return }
     status.errorInfo.errorCode = failure.code
     status.errorInfo.errorMessage = failure.message
-    // OutOfResourcesErrorClass of cluster-autoscaler, which then leaves the group alone for a while.
+    // This is OutOfResourcesErrorClass, which makes cluster-autoscaler back off from the group.
     status.errorInfo.instanceErrorClass = 1
   }
 }

@@ -3,7 +3,7 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 
-/// Answers `/healthz` and `/metrics` over HTTP.
+/// Serves `/healthz` and `/metrics` over HTTP.
 final class MetricsServer: ChannelInboundHandler, Sendable {
   typealias InboundIn = HTTPServerRequestPart
 

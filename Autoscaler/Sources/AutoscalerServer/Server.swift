@@ -19,7 +19,7 @@ package struct AutoscalerServer: ParsableArguments {
 
   package init() {}
 
-  /// Serves the provider's groups to whoever has the certificate's key, until SIGTERM or SIGINT.
+  /// Serves the provider's node groups over mutual TLS until SIGTERM or SIGINT.
   package func serve(
     _ provider: LinodePools,
     certificate: @escaping @Sendable () async throws -> TLSKeyPair
@@ -45,7 +45,7 @@ package struct AutoscalerServer: ParsableArguments {
       let source = DispatchSource.makeSignalSource(signal: number, queue: .global())
       source.setEventHandler {
         server.beginGracefulShutdown()
-        // A connection on which nothing was ever said would be waited for.
+        // Force an exit, because graceful shutdown keeps waiting for a connection that has never sent data.
         DispatchQueue.global().asyncAfter(deadline: .now() + 5) { _exit(EXIT_SUCCESS) }
       }
       source.resume()
@@ -64,7 +64,7 @@ package struct AutoscalerServer: ParsableArguments {
 // MARK: - The certificate
 
 extension AutoscalerServer {
-  /// Trusts the one certificate that is also its own.
+  /// Returns mutual TLS settings that trust only the server's own certificate.
   private func security(_ pair: TLSKeyPair) -> HTTP2ServerTransport.Posix.TransportSecurity {
     let certificate = TLSConfig.CertificateSource.bytes(Array(pair.certificate.utf8), format: .pem)
     return .mTLS(
@@ -73,20 +73,21 @@ extension AutoscalerServer {
   }
 }
 
-/// The socket on which systemd listens for this service, so that callers wait while it starts again
-/// instead of being refused (sd_listen_fds(3)).
+/// Returns the socket from systemd socket activation, if any (sd_listen_fds(3)).
+///
+/// With this socket, clients wait during a restart instead of being refused.
 private func socketOfSystemd() -> Int? {
   let environment = ProcessInfo.processInfo.environment
   let first = 3
   guard environment["LISTEN_PID"] == "\(getpid())", environment["LISTEN_FDS"] == "1" else {
     return nil
   }
-  // Not for the programs that are started from here.
+  // Child processes must not inherit the socket.
   _ = fcntl(Int32(first), F_SETFD, FD_CLOEXEC)
   return first
 }
 
-/// Waits until the cluster answers.
+/// Loads the certificate, retrying until the cluster responds.
 private func first(_ certificate: () async throws -> TLSKeyPair) async throws -> TLSKeyPair {
   while true {
     do {
@@ -98,14 +99,13 @@ private func first(_ certificate: () async throws -> TLSKeyPair) async throws ->
   }
 }
 
-/// Ends the program when the cluster has another certificate, as after a snapshot was restored: systemd
-/// starts it again.
+/// Exits if the cluster's certificate changes, as after a snapshot restore, so that systemd restarts the service.
 private func endWhenReplaced(
   _ pair: TLSKeyPair, _ certificate: () async throws -> TLSKeyPair
 ) async throws {
   while true {
     try await Task.sleep(for: .seconds(30))
-    // A cluster that does not answer says nothing.
+    // Keep the current certificate while the cluster is unreachable.
     guard let current = try? await certificate(), current != pair else { continue }
     log("the TLS certificate in the cluster has changed; exiting to reload it")
     _exit(EXIT_FAILURE)

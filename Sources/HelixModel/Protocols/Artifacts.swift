@@ -4,7 +4,7 @@ package struct ArtifactReference: Hashable, Sendable, Codable {
   package var release: String
   /// The asset's name in the release: `k3s`, `k3s-arm64`.
   package var file: String
-  /// The release's checksum list that names it: `sha256sum-amd64.txt`.
+  /// The name of the checksum list that covers the file: `sha256sum-amd64.txt`.
   package var checksums: String
 
   package init(release: String, file: String, checksums: String) {
@@ -15,15 +15,15 @@ package struct ArtifactReference: Hashable, Sendable, Codable {
 }
 
 extension ArtifactReference {
-  /// The k3s binary for a machine, as `uname -m` names it; nil where no release has one.
+  /// Returns the k3s binary for a `uname -m` architecture; nil if the release has none.
   ///
-  /// File names and lists are those that k3s's own installer looks for (`setup_verify_arch` and
-  /// `download_hash` of https://get.k3s.io): 32-bit ARM is `armhf` in one and `arm` in the other.
+  /// The names match the k3s installer (`setup_verify_arch` and `download_hash` of https://get.k3s.io): 32-bit ARM is
+  /// `armhf` in the binary's name and `arm` in the checksum list's name.
   package static func k3s(_ version: K3sVersion, machine: String) -> ArtifactReference? {
     names(machine, version).map { of(version, $0.binary, $0.architecture) }
   }
 
-  /// The archive of the images that k3s itself runs, and `more` that stand beside it.
+  /// Returns the k3s air-gap image archive, followed by the additional release files in `more`.
   package static func images(
     _ version: K3sVersion, machine: String, more: [String]
   ) -> [ArtifactReference] {
@@ -56,19 +56,19 @@ extension ArtifactReference {
   }
 }
 
-/// Gives release files that were verified against their checksum list, each downloaded once.
+/// Provides release files that are verified against their checksum list and downloaded only once.
 package protocol ArtifactStore: Sendable {
-  /// The SHA-256 that the release's list gives, in lower-case hex.
+  /// Returns the artifact's SHA-256 from the checksum list, in lower-case hex.
   func checksum(of artifact: ArtifactReference) async throws -> String
-  /// A local file with exactly that checksum.
+  /// Returns the path of a verified local copy of the artifact.
   func file(of artifact: ArtifactReference) async throws -> String
 }
 
-/// Where release artifacts come from.
+/// The source of release artifacts.
 package enum ArtifactOrigin: Sendable, Hashable {
-  /// A URL under which `<tag>/<file>` is found, as GitHub's release downloads are laid out.
+  /// A base URL with the `<tag>/<file>` layout of GitHub release downloads.
   case mirror(String)
-  /// A folder laid out the same way: airgap.
+  /// A local directory with the `<tag>/<file>` layout, for air-gapped installations.
   case folder(String)
 
   package static let releases = ArtifactOrigin.mirror(

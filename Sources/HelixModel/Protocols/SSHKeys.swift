@@ -1,42 +1,42 @@
-/// Does with SSH keys what encryption for them needs.
+/// The operations on SSH keys that secret encryption needs.
 package protocol SSHKeys: Sendable {
-  /// Takes the text of a private key apart, as far as that goes without its passphrase.
+  /// Parses a private key without decrypting it.
   func read(_ text: SecretValue) throws(SSHKeyError) -> any SSHKeyText
-  /// Encrypts for a public RSA key by OAEP with SHA-256; nil for a key with which that cannot be done.
+  /// Encrypts with RSA-OAEP and SHA-256; returns nil if the public key is unsuitable.
   func seal(
     _ secret: UnsafeRawBufferPointer, toRSA publicBlob: [UInt8], label: [UInt8]
   ) -> [UInt8]?
 }
 
-/// The text of a private SSH key, which may be locked with a passphrase.
+/// A parsed private SSH key, which may be encrypted with a passphrase.
 package protocol SSHKeyText: Sendable {
-  /// The public half as the SSH protocol has it; nil where only unlocking tells.
+  /// The public key in SSH wire format; nil if it is available only after decryption.
   var publicBlob: [UInt8]? { get }
   var isLocked: Bool { get }
-  /// The key itself; with a passphrase this takes a good part of a second, on purpose.
+  /// Returns the decrypted key; key derivation from a passphrase deliberately takes a large fraction of a second.
   func key(passphrase: SecretValue?) throws(SSHKeyError) -> any SSHPrivateKey
 }
 
-/// A private SSH key that can be used.
+/// A decrypted private SSH key.
 package protocol SSHPrivateKey: Sendable {
-  /// The public half as the SSH protocol has it.
+  /// The public key in SSH wire format.
   var publicBlob: [UInt8] { get }
-  /// Writes the seed of an ed25519 key into 32 bytes of memory; false for other keys.
+  /// Copies the seed of an ed25519 key into a 32-byte buffer; returns false for other key types.
   func copyEd25519Seed(to memory: UnsafeMutableRawBufferPointer) -> Bool
-  /// Decrypts by OAEP with SHA-256, and says how many bytes came; nil for keys other than RSA, too.
+  /// Decrypts with RSA-OAEP and SHA-256, and returns the plaintext length; nil on failure or for other key types.
   func open(
     rsa sealed: [UInt8], label: [UInt8], into memory: UnsafeMutableRawBufferPointer
   ) -> Int?
 }
 
-/// Why a private key's text gives no key.
+/// An error in parsing or decrypting a private SSH key.
 package enum SSHKeyError: Error, Hashable, Sendable {
   case malformed
-  /// It is locked, and what was given does not unlock it.
+  /// The key is encrypted, and the passphrase does not decrypt it.
   case wrongPassphrase
-  /// It is locked with a cipher that nobody here can do.
+  /// The key is encrypted with an unsupported cipher.
   case cipher(String?)
   case unsupported(algorithm: String?)
-  /// An RSA key of too few bits.
+  /// The RSA key is too short.
   case weak(bits: Int)
 }

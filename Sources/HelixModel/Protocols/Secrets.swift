@@ -5,7 +5,7 @@ package struct SecretValue: Sendable, Hashable {
   package init(_ bytes: [UInt8]) { self.bytes = bytes }
   package init(_ text: String) { bytes = Array(text.utf8) }
 
-  /// Hands the bytes to the one place that writes them.
+  /// Returns the plaintext; call this only where the secret is used.
   package func reveal() -> [UInt8] { bytes }
 }
 
@@ -17,10 +17,11 @@ extension SecretValue: CustomStringConvertible, CustomDebugStringConvertible, Cu
 
 /// Looks secrets up by name.
 package protocol SecretStore: Sendable {
-  /// - Throws: a `Diagnostic` when the name is unknown or its place is not safe; never a guess,
-  ///   never a new value because reading failed.
+  /// Returns the value of a secret; a failed read never falls back to a guessed or newly generated value.
+  ///
+  /// - Throws: a `Diagnostic` if the name is unknown or the secret is stored insecurely.
   func value(of name: SecretName) throws -> SecretValue
-  /// Whether there is no such secret at all; one that cannot be read is not missing.
+  /// Returns whether the secret does not exist; an unreadable secret does not count as missing.
   func isMissing(_ name: SecretName) -> Bool
 }
 
@@ -30,27 +31,26 @@ extension SecretStore {
 
 /// Compares secrets without showing them.
 ///
-/// The fingerprint of a value is `sha256(key ":" sha256(key ":" value))`, each hash in lower-case
-/// hex. The key is 64 hex digits, generated once per working folder, so that a fingerprint seen in a plan says
-/// nothing about a short secret; two hashes, one inside the other, so that nothing can be appended
-/// to a value whose fingerprint is known. A host computes it for its own copy with `sha256sum`
-/// alone, in any shell whose `printf` is built in (then no argv holds the key):
+/// The fingerprint of a value is `sha256(key ":" sha256(key ":" value))`, each hash in lower-case hex. The key is 64
+/// hex digits, generated once per working directory, so that a short secret cannot be guessed from a fingerprint in a
+/// plan. The nested hash prevents length extension attacks. A host needs only `sha256sum` to fingerprint its own copy;
+/// a built-in `printf` keeps the key out of argv:
 ///
 ///     IFS= read -r key
 ///     inner=$({ printf '%s:' "$key"; cat FILE; } | sha256sum | cut -c1-64)
 ///     printf '%s:%s' "$key" "$inner" | sha256sum | cut -c1-64
 package protocol Fingerprinter: Sendable {
-  /// Travels to hosts on standard input only.
+  /// The fingerprint key, which is sent to hosts only on stdin.
   var key: SecretValue { get }
-  /// The fingerprint of text after its secrets are filled in.
+  /// Returns the fingerprint of a template with its secrets resolved; nil if a learned value is not known yet.
   ///
-  /// - Throws: a `Diagnostic` when a secret is unknown; nil when a part is still to be learned.
+  /// - Throws: a `Diagnostic` if a secret is unknown.
   func fingerprint(of text: TemplateText) throws(Diagnostic) -> String?
-  /// Returns the fingerprint of the rest of a secret that starts with a prefix, and otherwise nil.
+  /// Returns the fingerprint of a secret without its prefix; nil if the secret does not start with `prefix`.
   func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String?
-  /// The plain SHA-256 of bytes, in lower-case hex.
+  /// Returns the unkeyed SHA-256, in lower-case hex.
   func digest(of bytes: [UInt8]) -> String
-  /// Whether there is no such secret at all.
+  /// Returns whether the secret does not exist.
   func isMissing(_ name: SecretName) -> Bool
 }
 
@@ -59,28 +59,28 @@ extension Fingerprinter {
   package func digest(of text: String) -> String { digest(of: Array(text.utf8)) }
 }
 
-/// What was shown of the age identities before a cluster gets them.
+/// The result of verifying the local age identities before they are installed in a cluster.
 package struct IdentityCheck: Hashable, Sendable, Codable {
-  /// The public keys of the identities, in the order of their file.
+  /// The public keys of the identities, in file order.
   package var recipients: [String]
-  /// The files of the repository that are encrypted for an age recipient and that they open.
+  /// The number of age-encrypted files in the repository that the identities can decrypt.
   package var files = 0
-  /// The files that were decrypted whole, one for every rule.
+  /// The files that were fully decrypted as a test, one per rule.
   package var decrypted: [String] = []
-  /// Keyed fingerprints of the identities, to tell which of them a cluster has.
+  /// The keyed fingerprints of the identities, used to detect which ones a cluster has.
   package var fingerprints: Set<String> = []
-  /// Files that are for age recipients, and for none of these.
+  /// The age-encrypted files that none of the identities can decrypt.
   package var closedFiles: [String] = []
-  /// Why the cluster could not decrypt with them what it should.
+  /// The errors that would prevent the cluster from decrypting its files with these identities.
   package var problems: [Diagnostic] = []
-  /// Nil if this machine has the file in `secrets.identity`.
+  /// The data for per-operator identities; nil if the `secrets.identity` file exists on this machine.
   package var personal: Personal?
 
-  /// The public data for judging a cluster's identities when each operator may have different ones.
+  /// The public data needed to check a cluster's identities when operators have different ones.
   package struct Personal: Hashable, Sendable, Codable {
     /// The source of this machine's identities for the cluster.
     package var source: String?
-    /// The files that are encrypted for each public key that the project's rules or files name.
+    /// The encrypted files by recipient, for every public key in the project's rules or files.
     package var files: [String: [String]]
     /// The public keys of this machine's identities, by keyed fingerprint.
     package var recipients: [String: String]
@@ -96,27 +96,26 @@ package struct IdentityCheck: Hashable, Sendable, Codable {
 }
 
 extension SecretName {
-  /// The file of age identities that cluster.yaml names, as a whole.
+  /// The entire age identity file that cluster.yaml refers to.
   package static let ageIdentities = SecretName("age identities")
 }
 
 /// Merges one cluster's kubeconfig into a file that may contain others.
 package protocol KubeconfigMerging: Sendable {
-  /// The whole text of the file after the merge; what it says of other clusters stays as it is.
+  /// Returns the merged kubeconfig; the entries of other clusters are preserved.
   ///
-  /// - Throws: a `Diagnostic` when either text is no kubeconfig.
+  /// - Throws: a `Diagnostic` if either input is not a valid kubeconfig.
   func merge(_ incoming: String, into existing: String?) throws(Diagnostic) -> String
 }
 
 extension SecretName {
-  /// A value in a file that SOPS has encrypted, as SOPS itself writes a path:
+  /// Creates the name of a value in a SOPS file, in the path syntax of SOPS:
   /// `secrets/flux.sops.yaml["stringData"]["token"]`.
   package init(place file: String, _ path: [String]) {
     self = path.reduce(SecretName(file)) { $0.entry($1) }
   }
 
-  /// A way of writing a value anew that needs nothing but the value; named like the filter of
-  /// templates that does it.
+  /// A transformation of a value that takes no arguments; the raw value is the name of its template filter.
   package enum Coding: String, Hashable, Sendable, Codable, CaseIterable {
     case encodedInBase64 = "b64encode"
     case decodedFromBase64 = "b64decode"
@@ -125,19 +124,19 @@ extension SecretName {
     case quotedForYAML = "quote_yaml"
     case quotedForShell = "quote"
     case trimmed = "trim"
-    /// What templates write for true and false: `True` and `False`.
+    /// Formats a Boolean as templates do: `True` or `False`.
     case asBoolean = "bool"
   }
 
-  /// The value under a key of the value that this names.
+  /// Returns the name of the value under `key` in this mapping.
   package func entry(_ key: String) -> SecretName {
     SecretName("\(rawValue)[\(JSONText.write(.text(key)))]")
   }
 
-  /// The value at a position of the list that this names.
+  /// Returns the name of the element at `position` in this list.
   package func element(_ position: Int) -> SecretName { SecretName("\(rawValue)[\(position)]") }
 
-  /// The secret in another coding, by a name that says so.
+  /// Returns the name with a coding appended, such as `token|b64encode`.
   package func coded(_ coding: Coding) -> SecretName {
     SecretName("\(rawValue)|\(coding.rawValue)")
   }
@@ -145,7 +144,7 @@ extension SecretName {
   /// The name without any coding.
   package var bare: SecretName { uncoded?.name.bare ?? self }
 
-  /// The name without its last coding, and that coding; nil for a name that has none.
+  /// The name split into its last coding and the rest; nil if it has no coding.
   package var uncoded: (name: SecretName, coding: Coding)? {
     guard let mark = rawValue.utf8.lastIndex(of: UInt8(ascii: "|")),
       let coding = Coding(rawValue: String(rawValue[rawValue.index(after: mark)...]))

@@ -1,20 +1,20 @@
-/// What a command reads on its standard input.
+/// The standard input of a command.
 package enum CommandInput: Sendable {
   case nothing
   case text(String)
-  /// A secret or a script that holds one: written to the far side, never logged.
+  /// A secret, or a script that contains one; it is sent to the host and never logged.
   case secret(SecretValue)
   /// A local file, streamed.
   case file(path: String)
 }
 
-/// What a command left behind.
+/// The exit status, stdout and stderr of a command.
 package struct CommandOutput: Sendable, Hashable {
-  /// The exit status; 128 + n when signal n ended it.
+  /// The exit status; 128 + n if signal n terminated the command.
   package var status: Int
   package var output: String
   package var errors: String
-  /// There was more than is kept: the output or the errors are only the first part.
+  /// Whether `output` or `errors` exceeded the size limit and contains only the first part.
   package var isTruncated: Bool
 
   package init(
@@ -27,26 +27,25 @@ package struct CommandOutput: Sendable, Hashable {
   }
 }
 
-/// What running a command means for the host.
+/// Whether a command may change the host.
 package enum CommandEffect: Hashable, Sendable {
-  /// It changes nothing and leaves nothing running: it may be asked again after a lost connection,
-  /// and share a long-lived shell with other questions.
+  /// A read-only command that leaves no process running; it may be retried after a lost connection, and may share a
+  /// long-lived shell with other queries.
   case query
-  /// It may change the host: it runs at most once, in a shell of its own.
+  /// A command that may change the host; it runs at most once, in its own shell.
   case change
 }
 
 /// A command for a host's POSIX shell.
 package struct Command: Sendable {
-  /// Goes into the remote argv, so it must never hold a secret.
+  /// The command line, which appears in the remote argv and so must never contain a secret.
   package var line: String
   package var input: CommandInput
   package var become: Become
   package var effect: CommandEffect
-  /// How long it may take in all.
+  /// The time limit for the whole command.
   package var timeout: Duration
-  /// Called with what the command prints behind `helix-note `, while it runs, where it runs on this
-  /// machine; must return at once.
+  /// Receives the text after each `helix-note ` that a local command prints while it runs; must not block.
   package var note: (@Sendable (String) -> Void)?
   package static let notePrefix = "helix-note "
 
@@ -62,9 +61,9 @@ package struct Command: Sendable {
   }
 }
 
-/// A local file and where on a host its copy should stand.
+/// A request to upload a local file to a host.
 package struct FileTransfer: Sendable {
-  /// How far a transfer is, in bytes of the file.
+  /// The progress of a transfer, in bytes of the file.
   package struct Progress: Hashable, Sendable {
     package var sent: Int
     package var total: Int
@@ -76,16 +75,16 @@ package struct FileTransfer: Sendable {
   }
 
   package var source: String
-  /// The copy's path.
+  /// The path on the host.
   ///
-  /// What a transfer that was cut left there is gone on with, if it is a beginning of the same file.
+  /// An interrupted transfer resumes if the partial file is a prefix of the source.
   package var destination: String
-  /// Lower-case hex; what arrived is checked against it on the far side.
+  /// The checksum in lower-case hex, which the host verifies after the transfer.
   package var sha256: String
   package var become: Become
-  /// How long it may take in all.
+  /// The time limit for the whole transfer.
   package var timeout: Duration
-  /// Called now and then while it goes on; must return at once.
+  /// Called periodically during the transfer; must not block.
   package var progress: @Sendable (Progress) -> Void
 
   package init(
@@ -101,32 +100,32 @@ package struct FileTransfer: Sendable {
   }
 }
 
-/// A way to run commands on one host: SSH, or the local shell.
+/// Runs commands on one host, over SSH or locally.
 ///
-/// `run` returns whatever status the command ended with; it throws a `Diagnostic` only when the
-/// command could not be run or watched to its end. Cancelling the task stops the wait.
+/// `run` returns normally for any exit status. It throws a `Diagnostic` only if the command could not be started or
+/// monitored until it exited. Cancelling the task stops the wait.
 package protocol Shell: Sendable {
   var host: HostName { get }
   func run(_ command: Command) async throws -> CommandOutput
-  /// Brings a local file to the host; afterwards its copy stands there, readable for its owner only.
+  /// Uploads a local file to the host, where only its owner can read it.
   ///
-  /// - Throws: a `Diagnostic`; after a wrong checksum nothing is left at the destination.
+  /// - Throws: a `Diagnostic`; after a checksum mismatch, the destination file is removed.
   func send(_ transfer: FileTransfer) async throws
   func close() async
 }
 
-/// Opens shells; one session per host is kept and shared for the length of a run.
+/// Opens shells, and reuses one session per host for the duration of a run.
 package protocol ShellProvider: Sendable {
-  /// - Throws: a `Diagnostic` that says host, address, user, what was tried and how to fix it.
+  /// - Throws: a `Diagnostic` with the host, address, user, attempted methods and a fix.
   func shell(to host: Host) async throws -> any Shell
-  /// Ends all sessions.
+  /// Closes all sessions.
   func closeAll() async
 }
 
-/// What a program of this machine finds in its environment beside what is in ours.
+/// Environment variables that a local child process gets in addition to the inherited ones.
 package struct ExtraEnvironment: Sendable {
   package var variables: [String: String]
-  /// The content of files that further variables name.
+  /// Secrets by variable name; each is written to a file, and the variable is set to the file's path.
   package var files: [String: SecretValue]
 
   package init(variables: [String: String] = [:], files: [String: SecretValue] = [:]) {

@@ -1,49 +1,47 @@
-/// Reads the user's files; paths are as the user wrote them, relative to the working folder.
+/// Reads the user's files; paths are as the user wrote them, relative to the working directory.
 ///
-/// Only what does not exist is absent: of a file that is passed over, all that it declares would be taken
-/// for deleted.
+/// An unreadable file is an error: if it were skipped, everything that it declares would be treated as deleted.
 package protocol SourceReader: Sendable {
-  /// The whole text of a file; nil when nothing has that name.
+  /// Returns the text of a file; nil if it does not exist.
   ///
-  /// - Throws: a `Diagnostic` when it is there but cannot be read as UTF-8 text.
+  /// - Throws: a `Diagnostic` if the file exists but cannot be read as UTF-8.
   func text(of path: String) throws(Diagnostic) -> String?
-  /// The whole of a file that may be anything; nil when nothing has that name.
+  /// Returns the bytes of a file; nil if it does not exist.
   ///
-  /// - Throws: a `Diagnostic` when it is there but cannot be read.
+  /// - Throws: a `Diagnostic` if the file exists but cannot be read.
   func bytes(of path: String) throws(Diagnostic) -> [UInt8]?
-  /// Names of the files and folders in a folder, hidden ones too, sorted; nil when no folder has that
-  /// name.
+  /// Returns the sorted entry names of a directory, including hidden ones; nil if there is no such directory.
   ///
-  /// - Throws: a `Diagnostic` when it is there but cannot be read.
+  /// - Throws: a `Diagnostic` if the directory exists but cannot be read.
   func names(in folder: String) throws(Diagnostic) -> [String]?
-  /// Where Ansible looks for its ansible.cfg, the first place first.
+  /// The paths that Ansible searches for ansible.cfg, in order.
   var ansibleConfigurations: [String] { get }
-  /// What the user's own `kubectl kustomize` makes of a folder.
+  /// Runs the user's `kubectl kustomize` on a directory and returns its output.
   ///
-  /// - Throws: a `Diagnostic` when it fails, or makes nothing.
+  /// - Throws: a `Diagnostic` if the command fails or its output is empty.
   func kustomized(_ folder: String) throws(Diagnostic) -> String
-  /// What ansible-vault has encrypted, decrypted; nil where a command needs no secret, unless it is to be
-  /// hidden where it appears.
+  /// Decrypts ansible-vault text; returns nil if the current command needs no secrets.
   ///
-  /// - Throws: a `Diagnostic` when no password fits; it names the place.
+  /// `toHide` forces decryption, so that the value can be redacted from output.
+  ///
+  /// - Throws: a `Diagnostic` at `place` if no password decrypts the text.
   func decrypted(
     _ text: String, at place: SourceLocation, toHide: Bool
   ) throws(Diagnostic) -> [UInt8]?
-  /// What the user's own `ansible-inventory` makes of inventory files.
+  /// Runs the user's `ansible-inventory` on inventory files and returns its output.
   ///
-  /// - Throws: a `Diagnostic` when it fails.
+  /// - Throws: a `Diagnostic` if the command fails.
   func inventory(of files: [String]) throws(Diagnostic) -> InventoryAnswer
-  /// Whether a file may be run.
   func isExecutable(_ path: String) -> Bool
-  /// What the environment says, for the variables that Ansible reads its settings from.
+  /// Returns the value of an environment variable that configures Ansible.
   func environment(_ variable: String) -> String?
 }
 
-/// What `ansible-inventory` printed.
+/// The output of `ansible-inventory`.
 package struct InventoryAnswer: Sendable {
   package static let program = "ansible-inventory"
 
-  /// Its command line, which messages name as the file.
+  /// The command line, which diagnostics show in place of a file name.
   package var source: String
   /// The JSON of `--list --export`.
   package var text: String
@@ -80,16 +78,16 @@ extension SourceReader {
     try text(of: path).map { Array($0.utf8) }
   }
 
-  /// Deeper folders than anybody makes on purpose.
+  /// The recursion limit, which no intentional directory layout reaches.
   private var deepest: Int { 16 }
 
-  /// The files in a folder and the folders below it, in order.
+  /// Lists the files in a directory recursively, in sorted order.
   ///
   /// - Parameters:
-  ///   - folder: Where to begin.
-  ///   - isWanted: Whether to take a file, or look into a folder, of a name.
-  /// - Returns: The paths; nil when no folder has that name.
-  /// - Throws: a `Diagnostic` when something of it cannot be read.
+  ///   - folder: The root directory.
+  ///   - isWanted: Returns whether to include the file or subdirectory with the given name.
+  /// - Returns: The paths; nil if there is no such directory.
+  /// - Throws: a `Diagnostic` if a directory cannot be read.
   package func files(
     below folder: String, where isWanted: (_ name: String, _ isFolder: Bool) -> Bool
   ) throws(Diagnostic) -> [String]? { try files(below: folder, depth: 0, where: isWanted) }
@@ -108,7 +106,7 @@ extension SourceReader {
     var files: [String] = []
     for name in names where !name.hasPrefix(".") {
       let path = folder == "." ? name : "\(folder)/\(name)"
-      // A name that is wanted neither way is not looked at: it may be anything.
+      // Do not open an entry that the filter rejects both as a file and as a directory; it may be unreadable.
       let wanted = (file: isWanted(name, false), folder: isWanted(name, true))
       guard wanted.file || wanted.folder else { continue }
       if let inner = try self.files(below: path, depth: depth + 1, where: isWanted) {
@@ -121,22 +119,22 @@ extension SourceReader {
   }
 }
 
-/// Where the passwords of ansible-vault are, as Ansible's settings and the command line say.
+/// The sources of ansible-vault passwords, from Ansible's settings and the command line.
 package struct VaultSettings: Sendable, Hashable {
-  /// What Ansible takes for a password that somebody types.
+  /// The source names that make Ansible prompt for a password.
   package static let prompts = ["prompt", "prompt_ask_vault_pass"]
 
-  /// `LABEL@SOURCE`, or a source alone, in the order in which Ansible tries them.
+  /// The vault IDs, as `LABEL@SOURCE` or `SOURCE`, in the order in which Ansible tries them.
   package var identities: [String] = []
-  /// `vault_password_file`, which Ansible's own programs find by themselves.
+  /// `vault_password_file`, which Ansible's commands read from their own configuration.
   package var passwordFile: String?
-  /// The label of what has none.
+  /// The label of a vault ID that specifies none.
   package var defaultLabel = "default"
-  /// `vault_id_match`: whether only the passwords of its own label are tried for a value.
+  /// `vault_id_match`: whether to try only the passwords whose label matches that of the encrypted value.
   package var matchesLabels = false
-  /// `ask_vault_pass`.
+  /// `ask_vault_pass`: whether to prompt for a password.
   package var asks = false
-  /// Whether only Ansible's own programs get the passwords, and nothing is decrypted here.
+  /// Whether the passwords are only passed to Ansible's commands, and helix-infra itself does not decrypt.
   package var isLocked = false
 
   package init() {}

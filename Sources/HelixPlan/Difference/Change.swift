@@ -21,7 +21,7 @@ package struct FieldChange: Hashable, Sendable, Codable {
   package var diff: String?
   /// True for a file that helix-infra generates or downloads, of which a short plan shows only the name.
   package var isGenerated: Bool?
-  /// The difference in words, which a short plan shows in place of values such as hashes.
+  /// A description of the difference, which a short plan shows instead of values such as hashes.
   package var note: String?
 
   package init(
@@ -35,7 +35,7 @@ package struct FieldChange: Hashable, Sendable, Codable {
     self.note = note
   }
 
-  /// The same field, marked as a generated file.
+  /// A copy of the field, marked as a generated file.
   package var generated: FieldChange {
     var field = self
     field.isGenerated = true
@@ -43,12 +43,12 @@ package struct FieldChange: Hashable, Sendable, Codable {
   }
 }
 
-/// Whether a change takes part in the plan.
+/// Whether a change is planned, deferred or refused.
 package enum ChangeStatus: Hashable, Sendable {
   case planned
-  /// Left for a later run: the host is silent, or what it waits for is deferred.
+  /// Postponed to a later run, for example because the host is unreachable or a dependency is deferred.
   case deferred(Diagnostic)
-  /// Doing it would not be safe; the plan must not be applied as it is.
+  /// The change is unsafe, so the plan must not be applied.
   case refused(Diagnostic)
 }
 
@@ -87,21 +87,21 @@ package struct Change: Hashable, Sendable, Codable {
   package var address: ResourceAddress
   package var action: Action
   package var fields: [FieldChange]
-  /// The reason, for people; nothing depends on its text.
+  /// The human-readable reason; no logic depends on its text.
   package var reason: String
-  /// What users of the host or cluster will notice: `restarts k3s on master-2`.
+  /// The impact on users of the host or cluster: `restarts k3s on master-2`.
   package var disruption: String?
-  /// What it is a part of, for people who want to see that as one: `system-upgrade-controller`.
+  /// The name under which related changes are shown as one: `system-upgrade-controller`.
   package var bundle: String?
   package var status: ChangeStatus
-  /// The facts it was worked out from.
+  /// The facts from which the change was computed.
   package var relied: [UsedFact]
-  /// The steps that carry it out.
+  /// The steps that apply the change.
   package var steps: [StepID]
-  /// What has moved since the last apply; nil when nobody remembers.
+  /// Whether the project files or the host changed since the last apply; nil if unknown.
   package var origin: Origin?
 
-  /// Whether it is to be made, deferred or refused.
+  /// Whether the resource has a planned, deferred or refused change.
   package var isDifference: Bool { action != .none || status != .planned }
 
   package enum Origin: String, Hashable, Sendable, Codable {

@@ -1,12 +1,12 @@
-/// The unified diff of two texts, three lines of context, without file headers.
+/// Returns the unified diff of two texts, with three lines of context and no file headers.
 ///
-/// A text that does not end in a newline is marked as `diff -u` marks it.
+/// A missing final newline is marked as in `diff -u`.
 package func unifiedDiff(from old: String, to new: String) -> String {
   let edits = lineEdits(from: diffLines(old), to: diffLines(new))
   return hunks(of: edits, context: 3).map(render).joined(separator: "\n")
 }
 
-/// A line of the edit script with its place in both texts (zero-based).
+/// A line of the edit script, with its zero-based line number in both texts.
 private struct Edit {
   enum Kind { case kept, removed, added }
   let kind: Kind
@@ -19,21 +19,21 @@ private let missingNewline: Substring = "\\ No newline at end of file"
 
 private func diffLines(_ text: String) -> [Substring] {
   guard !text.isEmpty else { return [] }
-  // By bytes: Swift takes a carriage return and the newline behind it for one character.
+  // Split by bytes, because Swift treats CR LF as one Character.
   var lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
     .map(Substring.init)
   if lines.last == "" {
     lines.removeLast()
   } else {
-    // Part of the line, so that a text with and one without the newline differ.
+    // Append the marker to the last line, so that it differs from the same line with a newline.
     lines[lines.count - 1] += "\n" + missingNewline
   }
   return lines
 }
 
 private func lineEdits(from old: [Substring], to new: [Substring]) -> [Edit] {
-  // By bytes again: two ways of writing one letter are two texts to a checksum.
-  // A file that is new needs no search for what it shares with nothing.
+  // Lines are compared by bytes, because Unicode-equivalent strings can have different checksums.
+  // A new file needs no comparison: every line is an addition.
   guard !old.isEmpty else {
     return new.enumerated().map { Edit(kind: .added, text: $1, oldLine: 0, newLine: $0) }
   }
@@ -65,7 +65,7 @@ private func lineEdits(from old: [Substring], to new: [Substring]) -> [Edit] {
   return edits
 }
 
-/// Runs of edits around changes, joined where their context meets.
+/// Groups the edits into hunks, merging hunks whose context lines touch or overlap.
 private func hunks(of edits: [Edit], context: Int) -> [ArraySlice<Edit>] {
   var ranges: [Range<Int>] = []
   for (position, edit) in edits.enumerated() where edit.kind != .kept {
@@ -95,7 +95,7 @@ private func render(_ hunk: ArraySlice<Edit>) -> String {
   return ([header] + lines).joined(separator: "\n")
 }
 
-/// A range as `diff -u` writes it: an empty one names the line before it, a single line its number alone.
+/// Formats a hunk range like `diff -u`: an empty range starts at the preceding line, and a count of 1 is omitted.
 private func place(_ line: Int, _ count: Int) -> String {
   switch count {
   case 0: "\(line),0"

@@ -24,7 +24,7 @@ extension FactID {
   }
 }
 
-/// What a host answered: exit status and standard output, as they came.
+/// The exit status and unparsed stdout of a fact's command.
 package struct FactAnswer: Hashable, Sendable, Codable {
   package var status: Int
   package var output: String
@@ -43,22 +43,22 @@ package struct FactAnswer: Hashable, Sendable, Codable {
   }
 }
 
-/// The question alone, without the type of its answer: what travels to the host.
+/// The part of a `Fact` that is sent to the host: its command, without the parser.
 package struct FactRequest: Hashable, Sendable, Codable {
   package let id: FactID
-  /// POSIX sh, run as `user`, that changes nothing; see `FactPrelude` for the functions it may call.
+  /// A read-only POSIX shell script that runs as `user`; see `FactPrelude` for the functions it may call.
   ///
-  /// Where the fact is asked `together` with others: one line that says what it is about.
+  /// If `together` is set, this is instead one line of input for that script.
   package let command: String
-  /// POSIX sh that answers all facts of a host that have it, in one go.
+  /// A POSIX shell script that answers, in one batch, all of a host's requests that share it.
   ///
-  /// It reads a line for each, a number and the `command` behind a tab, and prints every answer between
+  /// The script reads one line per request: a number, a tab and the `command`. It prints each answer between
   /// `helix_begin NUMBER` and `helix_end NUMBER STATUS`.
   package let together: String?
-  /// Pieces of POSIX sh that run once before all commands that have them, which inherit their definitions.
+  /// Shell snippets, such as libraries, that run once and provide definitions to all commands that list them.
   ///
-  /// They only save repeated work: the command gives the same answer without them. A command or a later piece that
-  /// contains a piece, such as a library, is sent without it.
+  /// This is only an optimization: the command returns the same answer without them. Copies of a snippet are removed
+  /// from the command and from later snippets before they are sent.
   package let setup: [String]
   package private(set) var user = Become.root
   /// Whether the host still counts as reachable if the command cannot run, for example without sudo.
@@ -71,7 +71,7 @@ package struct FactRequest: Hashable, Sendable, Codable {
     self.setup = setup
   }
 
-  /// Returns an optional request for the same command as `user`; it has its own ID unless that is root.
+  /// Returns an optional request that runs the command as `user`; its ID differs unless the user is root.
   package func optional(as user: Become) -> FactRequest {
     // Another user may have no access to the working directory, which is the login user's home.
     var request =
@@ -81,16 +81,16 @@ package struct FactRequest: Hashable, Sendable, Codable {
     return request
   }
 
-  // The command is long, and the name alone tells requests apart in all but a mistake.
+  // Hash only the ID: commands are long, and different requests share an ID only by mistake.
   package func hash(into hasher: inout Hasher) { hasher.combine(id) }
 }
 
 /// A query to a host, and the parser of its answer.
 package struct Fact<Value: Sendable>: Sendable {
   package let request: FactRequest
-  /// - Throws: a `Diagnostic` when the answer makes no sense.
+  /// Parses the answer, and throws a `Diagnostic` if it is invalid.
   package let parse: @Sendable (FactAnswer) throws(Diagnostic) -> Value
-  /// The value in one line, for people and for noticing that it moved; equal for equal meaning.
+  /// Formats the value as one line for display and change detection; equivalent values must have equal summaries.
   package let summary: @Sendable (Value) -> String
 
   package init(
@@ -104,7 +104,7 @@ package struct Fact<Value: Sendable>: Sendable {
   }
 }
 
-/// A fact that a change relied on, and what it was.
+/// A fact that a change was computed from, with a summary of its value.
 package struct UsedFact: Hashable, Sendable, Codable {
   package let host: HostName
   package let fact: FactID
@@ -116,7 +116,7 @@ package struct UsedFact: Hashable, Sendable, Codable {
     self.summary = summary
   }
 
-  // Summaries may be long, and a fact of a host rarely has two.
+  // Do not hash the summary: it may be long, and rarely differs for the same host and fact.
   package func hash(into hasher: inout Hasher) {
     hasher.combine(host)
     hasher.combine(fact)
@@ -138,8 +138,7 @@ package enum FactPrelude {
   /// The answer of a fact that uses it gets one more line: the local time at which the answer was received.
   package static let nowVariable = "HELIX_NOW"
 
-  /// `helix_fingerprint` reads a value on standard input and prints its keyed fingerprint, by the
-  /// construction that `Fingerprinter` describes.
+  /// Defines `helix_fingerprint`, which prints the keyed fingerprint of its stdin; see `Fingerprinter`.
   package static let script = """
     helix_fingerprint() {
       helix_inner=$({ printf '%s:' "$HELIX_KEY"; cat; } | sha256sum) || return
@@ -149,18 +148,18 @@ package enum FactPrelude {
     """
 }
 
-/// All answers of a run; recorded, it makes the same plan again.
+/// All facts gathered in a run; a recorded observation reproduces the same plan.
 package struct Observation: Sendable, Codable {
-  /// What one host said.
+  /// The answers of one host, or the reason that it is unreachable.
   package enum HostAnswers: Sendable, Codable {
     case answered([FactID: FactAnswer])
     case unreachable(Diagnostic)
   }
 
   package var hosts: [HostName: HostAnswers]
-  /// The checksums that the release lists give, for the artifacts the hosts' machines need.
+  /// The published checksums of the release artifacts that the hosts need.
   package var checksums: [ArtifactReference: String]
-  /// What the age identities of this machine were shown to open; nil when nothing depends on it.
+  /// The result of verifying the local age identities; nil if no resource needs it.
   package var identities: IdentityCheck?
 
   package init(
@@ -172,13 +171,13 @@ package struct Observation: Sendable, Codable {
     self.identities = identities
   }
 
-  /// The raw answer to a question.
+  /// Returns a host's unparsed answer for a fact.
   package func answer(_ id: FactID, on host: HostName) -> FactAnswer? {
     guard case .answered(let answers) = hosts[host] else { return nil }
     return answers[id]
   }
 
-  /// Why a host could not be queried; nil when it was.
+  /// Returns the reason that a host could not be queried; nil if it responded.
   package func unreachableReason(of host: HostName) -> Diagnostic? {
     switch hosts[host] {
     case .answered: nil
@@ -189,15 +188,16 @@ package struct Observation: Sendable, Codable {
 }
 
 extension Observation {
-  /// What a host says of a fact, if that can be read, for views of many hosts: were all their answers a reliance of each
-  /// resource, a plan would grow with the square of the hosts.
+  /// Returns a fact's value without recording it as used; nil if it is missing or invalid.
+  ///
+  /// Use this for views of many hosts: if each resource recorded every host's facts, plan size would be quadratic.
   package func value<Value>(of fact: Fact<Value>, on host: HostName) -> Value? {
     answer(fact.request.id, on: host).flatMap { try? fact.parse($0) }
   }
 }
 
 extension Fact {
-  /// - Throws: the host's silence, or the parser's complaint.
+  /// - Throws: a `Diagnostic` if the host is unreachable or its answer cannot be parsed.
   package func value(in observation: Observation, of host: HostName) throws(Diagnostic) -> Value {
     guard let answer = observation.answer(request.id, on: host) else {
       throw observation.unreachableReason(of: host)

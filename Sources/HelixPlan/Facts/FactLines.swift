@@ -9,12 +9,12 @@ package struct FactLines: Sendable {
     }
   }
 
-  /// The first non-empty value of a word.
+  /// The first non-empty value among the lines that start with `word`.
   package subscript(word: String) -> String? {
     lines.first { $0.word == word && !$0.rest.isEmpty }.map { String($0.rest) }
   }
 
-  /// Returns all values of a word in order, including empty ones.
+  /// Returns the values of all lines that start with `word`, in order, including empty ones.
   package func all(_ word: String) -> [String] {
     lines.lazy.filter { $0.word == word }.map { String($0.rest) }
   }

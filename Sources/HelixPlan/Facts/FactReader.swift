@@ -1,28 +1,28 @@
 package import HelixModel
 
-/// What a resource sees while it works out its difference; it remembers every fact that was read.
+/// Provides facts to a resource during its comparison, and records which ones it reads.
 package struct FactReader: Sendable {
   package let observation: Observation
   package let fingerprints: any Fingerprinter
   /// The user whose answers `read` returns.
   package var user = Become.root
-  private var relied: Set<UsedFact> = []
+  private var usedFacts: Set<UsedFact> = []
   private var views: [ViewKey: View] = [:]
   private var viewsHost: HostName?
-  /// What was read of the latest host: its resources come one after the other and share facts.
-  private var readings: [FactID: Reading] = [:]
-  private var readingsHost: HostName?
-  /// What this run changes on each host before the resource that is looked at has its turn.
+  /// A cache of the most recent host's parsed facts; a host's resources are compared consecutively and share facts.
+  private var parsedFacts: [FactID: ParsedFact] = [:]
+  private var parsedFactsHost: HostName?
+  /// The changes planned before the current resource, by host and resource type.
   private var changing: [HostName: [String: [PlannedChange]]] = [:]
   private var changingAddresses: [ResourceAddress: any Resource] = [:]
 
-  /// A resource that this run changes, and how.
+  /// A resource with its planned change.
   package struct PlannedChange: Sendable {
     package let resource: any Resource
     package let change: ResourceChange
   }
 
-  private struct Reading: Sendable {
+  private struct ParsedFact: Sendable {
     let value: any Sendable
     let usedFact: UsedFact
   }
@@ -34,7 +34,7 @@ package struct FactReader: Sendable {
 
   private struct View: Sendable {
     let result: Result<any Sendable, Diagnostic>
-    let relied: Set<UsedFact>
+    let usedFacts: Set<UsedFact>
   }
 
   package init(observation: Observation, fingerprints: any Fingerprinter) {
@@ -42,18 +42,18 @@ package struct FactReader: Sendable {
     self.fingerprints = fingerprints
   }
 
-  /// Whether a host answered.
   package func isReachable(_ host: HostName) -> Bool {
     observation.unreachableReason(of: host) == nil
   }
 
-  /// The resources of one kind that this run changes first on a host, in order: what the host answers now
-  /// need not be so any more when the next one has its turn.
+  /// Returns the changes planned so far for a resource type on a host, in order.
+  ///
+  /// They run before the current resource's steps, so they may invalidate the observed facts.
   package func changing(_ kind: String, on host: HostName) -> [PlannedChange] {
     changing[host]?[kind] ?? []
   }
 
-  /// A resource that this run changes first; nil when it does not.
+  /// Returns the resource at an address if a change is already planned for it.
   package func changing(_ address: ResourceAddress) -> (any Resource)? {
     changingAddresses[address]
   }
@@ -66,15 +66,15 @@ package struct FactReader: Sendable {
     changingAddresses[address] = resource
   }
 
-  /// The value of a fact, which the resource from now on relies on.
+  /// Returns the value of a fact, and records it as used by the current resource.
   ///
-  /// - Throws: the host's silence, or the parser's complaint placed at the host.
+  /// - Throws: a `Diagnostic` if the host is unreachable or its answer cannot be parsed.
   package mutating func read<Value>(
     _ fact: Fact<Value>, on host: HostName
   ) throws(Diagnostic) -> Value {
     let id = fact.request.id.qualified(by: user)
-    if host == readingsHost, let reading = readings[id], let value = reading.value as? Value {
-      relied.insert(reading.usedFact)
+    if host == parsedFactsHost, let parsed = parsedFacts[id], let value = parsed.value as? Value {
+      usedFacts.insert(parsed.usedFact)
       return value
     }
     guard let answer = observation.answer(id, on: host) else {
@@ -88,45 +88,45 @@ package struct FactReader: Sendable {
     do {
       let value = try fact.parse(answer)
       let usedFact = UsedFact(host: host, fact: id, summary: fact.summary(value))
-      relied.insert(usedFact)
-      if host != readingsHost {
-        readingsHost = host
-        readings.removeAll(keepingCapacity: true)
+      usedFacts.insert(usedFact)
+      if host != parsedFactsHost {
+        parsedFactsHost = host
+        parsedFacts.removeAll(keepingCapacity: true)
       }
-      readings[id] = Reading(value: value, usedFact: usedFact)
+      parsedFacts[id] = ParsedFact(value: value, usedFact: usedFact)
       return value
     } catch {
-      var placed = error
-      placed.place = placed.place ?? .host(host, address: nil)
-      throw placed
+      var located = error
+      located.place = located.place ?? .host(host, address: nil)
+      throw located
     }
   }
 
-  /// What the age identities were shown to open, which the resource from now on relies on.
+  /// Returns the result of verifying the age identities, and records it as used by the current resource.
   ///
-  /// - Throws: a `Diagnostic` when nothing was shown.
+  /// - Throws: a `Diagnostic` if the identities were not verified.
   package mutating func identityCheck() throws(Diagnostic) -> IdentityCheck {
-    guard let proof = observation.identities else {
+    guard let check = observation.identities else {
       throw Diagnostic(
         "the age identities were not verified",
         reason: "the resource needs a verification that it did not request")
     }
-    relied.insert(
+    usedFacts.insert(
       UsedFact(
         host: .controller, fact: "age-identities",
-        summary: "\(proof.recipients.joined(separator: " ")), opens \(proof.files)"))
-    return proof
+        summary: "\(check.recipients.joined(separator: " ")), opens \(check.files)"))
+    return check
   }
 
-  /// What resources share; made once, however many ask.
+  /// Returns a view: a value that is derived from facts once and cached for all resources.
   ///
-  /// A view of many hosts has a type of its own; what is about one resource has its address.
+  /// The cache key is the view's type, plus `address` for a view of a single resource.
   package mutating func shared<Shared: Sendable>(
     _ type: Shared.Type, for address: ResourceAddress? = nil,
     make: (inout FactReader) throws(Diagnostic) -> Shared
   ) throws(Diagnostic) -> Shared {
     if let host = address?.host, host != viewsHost {
-      // Kept for the latest host alone, like its facts.
+      // Like parsed facts, per-resource views are cached only for the most recent host.
       viewsHost = host
       views = views.filter { $0.key.address == nil }
     }
@@ -136,23 +136,23 @@ package struct FactReader: Sendable {
       view = known
     } else {
       var inner = self
-      inner.relied = []
+      inner.usedFacts = []
       let result = Result<any Sendable, Diagnostic> { () throws(Diagnostic) in try make(&inner) }
-      view = View(result: result, relied: inner.relied)
+      view = View(result: result, usedFacts: inner.usedFacts)
       (views, viewsHost) = (inner.views, inner.viewsHost)
-      (readings, readingsHost) = (inner.readings, inner.readingsHost)
+      (parsedFacts, parsedFactsHost) = (inner.parsedFacts, inner.parsedFactsHost)
       views[id] = view
     }
-    relied.formUnion(view.relied)
+    usedFacts.formUnion(view.usedFacts)
     guard let value = try view.result.get() as? Shared else {
       throw Diagnostic("two shared views have one type: \(type)")
     }
     return value
   }
 
-  /// What was read since the last call, in order.
+  /// Returns the facts read since the last call, sorted.
   mutating func takeUsedFacts() -> [UsedFact] {
-    defer { relied.removeAll(keepingCapacity: true) }
-    return relied.sorted()
+    defer { usedFacts.removeAll(keepingCapacity: true) }
+    return usedFacts.sorted()
   }
 }

@@ -1,17 +1,17 @@
 package import HelixModel
 
-/// Who holds a server's copy of the lock.
+/// The run that holds a server's copy of the lock.
 package struct LockHolder: Hashable, Sendable {
   package let number: Int
   package let run: RunIdentity
-  /// Seconds since it took this copy, by the server's uptime.
+  /// The seconds since the run acquired this copy, measured by the server's uptime.
   package let held: Int
-  /// Seconds since it last renewed it.
+  /// The seconds since the last renewal.
   package let renewed: Int
-  /// Seconds after a renewal for which it counts.
+  /// The seconds for which the lock stays valid after a renewal.
   package let timeToLive: Int
 
-  /// For people: `alice on laptop (apply, process 4711, started 2026-11-21T05:45:32Z)`.
+  /// The display text: `alice on laptop (apply, process 4711, started 2026-11-21T05:45:32Z)`.
   package var description: String {
     "\(run.who) (\(run.command), process \(run.pid), started \(run.started))"
   }
@@ -40,34 +40,34 @@ extension LockHolder: Encodable {
 
 /// The state of a server's copy of the lock.
 package struct ServerLock: Hashable, Sendable {
-  /// Whether anybody holds it.
+  /// Whether the lock is held.
   package enum State: String, Hashable, Sendable {
     case free
     case live
-    /// Somebody did, and has not renewed it for too long, or the server has been rebooted since.
+    /// The holder did not renew the lock in time, or the server has rebooted.
     case expired
   }
 
-  /// What came of what was asked.
+  /// The result of a lock operation.
   package enum Verdict: String, Sendable {
     case seen, granted, renewed, removed
-    /// Another run holds it.
+    /// Another run holds the lock.
     case held
-    /// The number that was shown is not above all that the server knows.
+    /// The requested run number is not higher than every number that the server has seen.
     case outnumbered
-    /// Somebody else holds it than the one who was to be removed.
+    /// The lock was not removed, because its holder is not the expected one.
     case changed
   }
 
   package let verdict: Verdict
   package let state: State
   package let holder: LockHolder?
-  /// The highest number of all that were ever shown here.
+  /// The highest run number that the server has seen.
   package let highest: Int
 
-  /// Reads what a script about the lock printed.
+  /// Parses the output of a lock script.
   ///
-  /// - Throws: a `Diagnostic` when it makes no sense.
+  /// - Throws: a `Diagnostic` if the output is invalid.
   package init(_ output: String) throws(Diagnostic) {
     var values: [String: String] = [:]
     var verdict: Verdict?
@@ -77,9 +77,9 @@ package struct ServerLock: Hashable, Sendable {
       guard let key = words.first else { continue }
       let value = words.count > 1 ? words[1] : ""
       if key == LockQuery.mark {
-        let said = value.split(separator: " ").map(String.init)
-        verdict = said.first.flatMap(Verdict.init)
-        state = said.last.flatMap(State.init)
+        let fields = value.split(separator: " ").map(String.init)
+        verdict = fields.first.flatMap(Verdict.init)
+        state = fields.last.flatMap(State.init)
       } else {
         values[key] = value
       }
@@ -114,7 +114,7 @@ extension [String: String] {
 
 /// Paths on hosts; the script files contain them literally.
 package enum HostPaths {
-  /// The state that outlives connections, which only root can read.
+  /// The directory for state that persists across connections; only root can read it.
   package static let state = "/var/lib/helix-infra"
   package static let bootID = "/proc/sys/kernel/random/boot_id"
 }
@@ -126,19 +126,19 @@ extension ScriptLibrary {
 
 /// The identity of a run: stored with every lock it holds and every long step it starts.
 package struct RunIdentity: Hashable, Sendable, Codable {
-  /// One word that no other run has.
+  /// A unique ID without whitespace.
   package let id: String
   package let user: String
   package let host: String
   package let pid: Int
-  /// The command that the operator gave: `apply`.
+  /// The subcommand that the operator ran: `apply`.
   package let command: String
-  /// UTC, as `UTCTime.text` writes it; for people only.
+  /// The start time in the format of `UTCTime.text`, for display only.
   package let started: String
-  /// What tells this process from every other that had or will have its number.
+  /// An identifier that distinguishes this process from others that reuse its PID.
   package let process: String
 
-  /// For people: `alice on laptop`.
+  /// The user and host for display: `alice on laptop`.
   package var who: String { "\(user) on \(host)" }
 
   package init(
@@ -155,7 +155,7 @@ package struct RunIdentity: Hashable, Sendable, Codable {
   }
 }
 
-/// A text as part of a line that a shell reads word by word: no control characters, not too long.
+/// Sanitizes text for a line that a shell script parses: removes control characters and keeps at most 100 characters.
 package func oneLine(_ text: String) -> String {
   let plain = text.unicodeScalars.filter { !($0 < " " || ("\u{7F}"..."\u{9F}").contains($0)) }
   var line = String.UnicodeScalarView()

@@ -1,37 +1,35 @@
 package import HelixModel
 
-/// One thing the executor does; it interprets these and knows nothing else.
+/// A primitive operation of a step; the executor interprets only these and has no knowledge of resource types.
 package enum Instruction: Hashable, Sendable {
-  /// Runs POSIX sh as root; must do no harm when run twice.
+  /// Runs a POSIX shell script as root; the script must be idempotent.
   case run(script: String)
-  /// Runs POSIX sh as root that takes long: apart from any connection, with a record of its own on
-  /// the host.
+  /// Runs a long POSIX shell script as root, detached from the connection, and records its state on the host.
   case launch(BackgroundScript)
-  /// Reboots the host and waits until it answers from a new boot.
+  /// Reboots the host and waits until it is reachable with a new boot ID.
   case reboot(Reboot)
-  /// Runs POSIX sh as root with text on standard input; for what must not stand in a file.
+  /// Runs a POSIX shell script as root with text on stdin, for data that must not be written to disk.
   case feed(StdinScript)
-  /// Writes a file on the host: to a temporary beside it, flushed, then renamed.
+  /// Writes a file on the host atomically, by flushing and renaming a temporary file in the same directory.
   case write(FileWrite)
-  /// Brings a release artifact to the host, verified on both sides, then renamed into place.
+  /// Uploads a release artifact, verifies its checksum locally and on the host, and renames it into place.
   case install(ArtifactInstall)
-  /// Brings a file of this machine to the host, verified there.
+  /// Uploads a local file and verifies its checksum on the host.
   case upload(FileUpload)
-  /// Copies a file of the host to this machine.
+  /// Downloads a file from the host.
   case download(FileDownload)
-  /// Asks until a script, which changes nothing, succeeds.
+  /// Polls a read-only script until it succeeds.
   case wait(Wait)
-  /// Runs a script that changes nothing, and keeps its output, one line, under a name for later
-  /// steps.
+  /// Runs a read-only script, and stores its one line of output as a learned value for later steps.
   case learn(LearnedName, script: String)
-  /// Runs a script that changes nothing, and keeps its output in a local file.
+  /// Runs a read-only script, and saves its output to a local file.
   case fetch(Fetch)
   /// Makes a change through a provider's API, from this machine.
   case provider(AnyProviderChange)
 }
 
 extension Instruction {
-  /// What it writes on the far side, whose secrets are filled in at that moment.
+  /// The template that the instruction sends to the host; its secrets are resolved just before it is sent.
   package var content: TemplateText? {
     switch self {
     case .feed(let feed): feed.input
@@ -66,53 +64,54 @@ extension Instruction: EnumCodable {
   }
 
   package static func decodeCase(
-    _ word: AnyCodingKey, from container: KeyedDecodingContainer<AnyCodingKey>
+    _ caseName: AnyCodingKey, from container: KeyedDecodingContainer<AnyCodingKey>
   ) throws -> Instruction? {
-    switch word.stringValue {
-    case "run": return .run(script: try container.decode(String.self, forKey: word))
-    case "launch": return .launch(try container.decode(BackgroundScript.self, forKey: word))
-    case "reboot": return .reboot(try container.decode(Reboot.self, forKey: word))
-    case "feed": return .feed(try container.decode(StdinScript.self, forKey: word))
-    case "write": return .write(try container.decode(FileWrite.self, forKey: word))
-    case "install": return .install(try container.decode(ArtifactInstall.self, forKey: word))
-    case "upload": return .upload(try container.decode(FileUpload.self, forKey: word))
-    case "download": return .download(try container.decode(FileDownload.self, forKey: word))
-    case "wait": return .wait(try container.decode(Wait.self, forKey: word))
+    switch caseName.stringValue {
+    case "run": return .run(script: try container.decode(String.self, forKey: caseName))
+    case "launch": return .launch(try container.decode(BackgroundScript.self, forKey: caseName))
+    case "reboot": return .reboot(try container.decode(Reboot.self, forKey: caseName))
+    case "feed": return .feed(try container.decode(StdinScript.self, forKey: caseName))
+    case "write": return .write(try container.decode(FileWrite.self, forKey: caseName))
+    case "install": return .install(try container.decode(ArtifactInstall.self, forKey: caseName))
+    case "upload": return .upload(try container.decode(FileUpload.self, forKey: caseName))
+    case "download": return .download(try container.decode(FileDownload.self, forKey: caseName))
+    case "wait": return .wait(try container.decode(Wait.self, forKey: caseName))
     case "learn":
-      let learning = try container.decode(Learning.self, forKey: word)
+      let learning = try container.decode(Learning.self, forKey: caseName)
       return .learn(learning.name, script: learning.script)
-    case "fetch": return .fetch(try container.decode(Fetch.self, forKey: word))
+    case "fetch": return .fetch(try container.decode(Fetch.self, forKey: caseName))
     case let provider:
-      return try AnyProviderChange(provider: provider, from: container.superDecoder(forKey: word))
-        .map(Instruction.provider)
+      return try AnyProviderChange(
+        provider: provider, from: container.superDecoder(forKey: caseName)
+      )
+      .map(Instruction.provider)
     }
   }
 }
 
-/// A script that goes on when the connection is lost: the next who asks for it finds it running, or
-/// how it ended.
+/// A script that survives a lost connection; a later request reattaches to it or reads its result.
 package struct BackgroundScript: Hashable, Sendable, Codable {
-  /// In words: `drain worker-1`.
+  /// The display title: `drain worker-1`.
   package var title: String
-  /// Must do no harm when run twice, one after the other.
+  /// The script, which must be idempotent.
   package var script: String
-  /// Seconds after which the host itself ends it.
+  /// The seconds after which the host terminates the script.
   package var timeout: Int
-  /// Whether a success that no run has seen is as good as a new one for a while.
+  /// Whether a recent successful result that no run has collected is reused instead of running the script again.
   ///
-  /// Not where others may have taken back since what it did, as pods come back to a node.
+  /// Leave this false if the effect can be undone in the meantime, as when pods return to a drained node.
   package var keepsResult: Bool
-  /// The exit status of one that has taken its change back, and left the host as it was.
+  /// The exit status of a script that has rolled back its change.
   package static let rolledBackStatus = 81
-  /// The exit status that defers a change to a later run, if `failures` has it.
+  /// The exit status that defers a change to a later run; it applies only if it is a key of `failures`.
   package static let deferredStatus = 75
   /// The line of output that separates the failure of a change from the failure of its rollback.
   package static let failedRollbackHeading = "after the rollback:"
-  /// The start of a line that quotes a user's command, in which the diagnosis looks for no cause.
+  /// The prefix of output lines that quote a user's command, which the diagnosis ignores.
   package static let quotePrefix = "> "
-  /// What exit statuses of its own mean.
+  /// The diagnostics for script-specific exit statuses.
   package var failures: [Int: Diagnostic]?
-  /// What finds the cause in its output, by its name in the catalogue.
+  /// The catalogue name of the diagnosis that searches the output for the cause of a failure.
   package var diagnosis: String?
 
   package init(
@@ -128,17 +127,17 @@ package struct BackgroundScript: Hashable, Sendable, Codable {
   }
 }
 
-/// A reboot that is over when the host answers and its boot id is another one.
+/// A reboot, which is complete when the host responds with a new boot ID.
 package struct Reboot: Hashable, Sendable, Codable {
-  /// Seconds until it must answer again.
+  /// The seconds to wait for the host to respond again.
   package var timeout: Int
 
   package init(timeout: Int = 600) { self.timeout = timeout }
 }
 
-/// A script that reads text; must do no harm when run twice.
+/// An idempotent script with the text for its stdin.
 package struct StdinScript: Hashable, Sendable, Codable {
-  /// In words: `apply Secret flux-system/sops-age`.
+  /// The display title: `apply Secret flux-system/sops-age`.
   package var title: String
   package var script: String
   package var input: TemplateText
@@ -150,23 +149,23 @@ package struct StdinScript: Hashable, Sendable, Codable {
   }
 }
 
-/// A whole file with its owner and mode.
+/// The content, owner and mode of a file to write on a host.
 package struct FileWrite: Hashable, Sendable, Codable {
   package var path: String
   package var content: TemplateText
-  /// Four octal digits; behind a blank what chmod(1) changes of them, where the file's own may stay.
+  /// Four octal digits; if an existing mode may be kept, a space and a symbolic chmod(1) mode can follow.
   package var mode: String
   package var owner: String
   package var group: String
-  /// What stays as it is where a file has come to stand by the time; nil means nothing.
+  /// The attributes to preserve if the file exists when the step runs; nil for none.
   package var keeping: [Part]?
-  /// A shell command that must find the new file good before it stands there; `%s` is its path.
+  /// A shell command that must accept the new file before it is moved into place; `%s` is the file's path.
   package var validation: String?
-  /// The mode of missing folders on the way, which get the file's owner; nil leaves it to `umask`.
+  /// The mode of missing parent directories, which get the file's owner; nil uses `umask`.
   package var directoryMode: String?
   /// The umask for missing parent directories; nil means 022.
   package var umask: String?
-  /// Whether the content is Base64 of what the file is to hold; nil means no.
+  /// Whether `content` is base64 and must be decoded; nil means false.
   package var isEncoded: Bool?
 
   package enum Part: String, Hashable, Sendable, Codable, CaseIterable {
@@ -198,14 +197,14 @@ package struct FileWrite: Hashable, Sendable, Codable {
   }
 }
 
-/// A release artifact and where it goes.
+/// A release artifact and its destination on the host.
 package struct ArtifactInstall: Hashable, Sendable, Codable {
   package var artifact: ArtifactReference
-  /// Lower-case hex; checked on the host before the rename.
+  /// The checksum in lower-case hex, verified on the host before the rename.
   package var sha256: String
   package var path: String
   package var mode: String
-  /// Where the file that stood there is kept; only saved plans of older releases ask for it.
+  /// The backup path for the replaced file; only plans saved by older versions set it.
   package var keepingPreviousAt: String?
 
   package init(
@@ -220,11 +219,11 @@ package struct ArtifactInstall: Hashable, Sendable, Codable {
   }
 }
 
-/// A file of this machine and where on the host it goes; only root may read it there.
+/// A local file and its destination on the host, where only root can read it.
 package struct FileUpload: Hashable, Sendable, Codable {
   package var localPath: String
   package var path: String
-  /// Lower-case hex.
+  /// The checksum in lower-case hex.
   package var sha256: String
 
   package init(localPath: String, path: String, sha256: String) {
@@ -234,11 +233,11 @@ package struct FileUpload: Hashable, Sendable, Codable {
   }
 }
 
-/// A file of the host and where on this machine it goes; only its owner may read it here.
+/// A file on the host and its local destination, where only its owner can read it.
 package struct FileDownload: Hashable, Sendable, Codable {
-  /// POSIX sh that changes nothing and prints the file's path.
+  /// A read-only POSIX shell script that prints the file's path.
   package var script: String
-  /// The file keeps its name in it.
+  /// The local destination directory; the file keeps its name.
   package var folder: String
 
   package init(script: String, folder: String) {
@@ -247,23 +246,23 @@ package struct FileDownload: Hashable, Sendable, Codable {
   }
 }
 
-/// A condition on a host and how long it may take to come true.
+/// A condition that is polled on a host until it holds or times out.
 package struct Wait: Hashable, Sendable, Codable {
-  /// In words: `master-2 is a voter`.
+  /// The condition for display: `master-2 is a voter`.
   package var condition: String
-  /// POSIX sh; status 0 means it is so.
+  /// A POSIX shell script that exits with 0 when the condition holds.
   package var script: String
-  /// Seconds in all.
+  /// The total time limit, in seconds.
   package var timeout: Int
-  /// Seconds between two askings.
+  /// The polling interval, in seconds.
   package var interval: Int
-  /// The diagnosis to make when the time is up or a fatal cause shows, by its name in the catalogue.
+  /// The catalogue name of the diagnosis that explains a timeout or detects a fatal error.
   package var diagnosis: String?
-  /// What the diagnosis is of, as the positional parameters of its script; nil when it needs none.
+  /// The positional parameters of the diagnosis script; nil if it needs none.
   package var subject: [String]?
-  /// Whether it is asked over a connection of its own each time; nil means no.
+  /// Whether each poll opens a new connection; nil means false.
   package var isOnNewConnection: Bool?
-  /// True if the first checks follow each other quickly, and back off to `interval`.
+  /// Whether polling starts quickly and backs off to `interval`.
   package var backsOff: Bool?
 
   package init(
@@ -280,17 +279,17 @@ package struct Wait: Hashable, Sendable, Codable {
   }
 }
 
-/// A local file made from what a host prints; the text never passes through plan or log.
+/// A script whose output is saved to a local file; the output never appears in plans or logs.
 package struct Fetch: Hashable, Sendable, Codable {
-  /// What becomes of the local file.
+  /// The way in which the local file is updated.
   package enum Disposal: String, Hashable, Sendable, Codable {
     case replace
-    /// Laid into an existing kubeconfig beside what it holds of other clusters.
+    /// Merges the output into an existing kubeconfig, preserving other clusters.
     case mergeKubeconfig
   }
 
   package var script: String
-  /// As the user wrote it; `~` is the home folder.
+  /// The path as the user wrote it; `~` is the home directory.
   package var localPath: String
   package var mode: String
   package var disposal: Disposal
@@ -305,15 +304,15 @@ package struct Fetch: Hashable, Sendable, Codable {
   }
 }
 
-/// How to find out why a wait did not come true: what to read on the host, and what its lines mean.
+/// Explains a failed wait: a script collects evidence on the host, and known errors are matched against its output.
 package struct TimeoutDiagnosis: Hashable, Sendable {
-  /// A line that names a cause.
+  /// An error message pattern with its cause and fix.
   package struct KnownError: Hashable, Sendable {
-    /// Text that such a line contains.
+    /// The substring that a matching line contains.
     package var pattern: String
     package var cause: String
     package var remedy: String
-    /// Whether waiting longer is in vain.
+    /// Whether the error is permanent, so that waiting longer cannot help.
     package var isFatal: Bool
 
     package init(_ pattern: String, cause: String, remedy: String, fatal: Bool = false) {
@@ -336,11 +335,11 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
   }
 
   package var name: String
-  /// POSIX sh that prints the evidence, newest line last.
+  /// A POSIX shell script that prints the evidence, newest line last.
   package var script: String
-  /// Looked for in order; the first that matches the newest matching line wins.
+  /// The errors to search for; the newest matching line is used, with the first error that matches it.
   package var knownErrors: [KnownError]
-  /// The start of a line that is reported at once, because it never occurs during a normal start.
+  /// The prefix of lines that are reported immediately, because they never occur during a normal start.
   package var urgentPrefix: String?
 
   package init(
@@ -352,7 +351,7 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
     self.knownErrors = knownErrors
   }
 
-  /// The script with what it is of as its positional parameters.
+  /// Returns the script with `subject` as its positional parameters.
   package func script(of subject: [String]?) -> String {
     guard let subject, !subject.isEmpty else { return script }
     return "set -- \(subject.map(shellQuoted).joined(separator: " "))\n\(script)"

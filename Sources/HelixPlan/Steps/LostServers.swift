@@ -1,14 +1,14 @@
 import HelixModel
 
-/// The advice for servers that may never return.
+/// The suggested fixes for servers that may be permanently lost.
 package enum LostServers {
-  /// The remedy while the other servers have quorum.
+  /// Returns the fix to suggest if the remaining servers have quorum.
   package static func removal(of servers: [String]) -> String {
     "\(condition(servers)), remove \(servers.count == 1 ? "it" : "them") from the cluster: "
       + command(servers)
   }
 
-  /// The remedy when etcd has no quorum without the servers.
+  /// Returns the fix to suggest if etcd has no quorum without the lost servers.
   package static func recovery(from servers: [String]) -> String {
     "\(condition(servers)), recover etcd from a remaining server, which loses any writes that this server"
       + " has not received: \(command(servers))"

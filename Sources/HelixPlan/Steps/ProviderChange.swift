@@ -1,4 +1,4 @@
-/// A change that a provider's API makes, such as a cloud's.
+/// A change that is made through the API of a provider, such as a cloud.
 ///
 /// A feature defines the type, and the application layer registers a handler for it.
 package protocol ProviderChange: Hashable, Sendable, Codable {

@@ -1,8 +1,8 @@
 package import HelixModel
 
-/// How the votes of a cluster are counted just before a step that may cost one.
+/// The etcd health check that runs immediately before a step that may affect quorum.
 package struct QuorumCheck: Hashable, Sendable, Codable {
-  /// A server and the node it is.
+  /// A server's inventory host name and Kubernetes node name.
   package struct Server: Hashable, Sendable, Codable {
     package var host: HostName
     package var node: String
@@ -13,11 +13,11 @@ package struct QuorumCheck: Hashable, Sendable, Codable {
     }
   }
 
-  /// Every declared server, in inventory order; all are asked at once.
+  /// Every declared server, in inventory order; they are queried concurrently.
   package var seats: [Server]
-  /// POSIX sh that changes nothing and prints what one server knows; `EtcdStatus` reads it.
+  /// A read-only POSIX shell script that prints one server's view of etcd, which `EtcdStatus` parses.
   package var script: String
-  /// Seconds to wait for a unit before the step is given up.
+  /// The seconds that a step waits for the check to pass before it is abandoned.
   package var patience: Int
 
   package init(seats: [Server], script: String, patience: Int = 600) {
@@ -29,34 +29,34 @@ package struct QuorumCheck: Hashable, Sendable, Codable {
 
 /// The state of etcd on one server, as `QuorumCheck.script` prints it.
 package struct EtcdStatus: Hashable, Sendable {
-  /// What a member is called that has been added to etcd and has not started yet.
+  /// The placeholder name of a member that has been added to etcd but has not started yet.
   package static let joining = "unnamed"
 
-  /// What its own etcd says.
+  /// The health of the server's local etcd member.
   package enum Etcd: String, Hashable, Sendable {
     case healthy, unhealthy
-    /// There is none on it.
+    /// The server has no etcd.
     case absent
   }
 
   package var etcd: Etcd
   package var isLearner: Bool
   package var isLeader = false
-  /// Whether members of etcd have found that they hold different data.
+  /// Whether etcd has detected inconsistent data between its members.
   package var isCorrupt = false
-  /// What its etcd is called among the members; nil where nobody can tell.
+  /// The server's etcd member name; nil if unknown.
   package var member: String?
-  /// Whether each member of etcd votes, by name, as its etcd lists them; nil when it does not.
+  /// The etcd member list, which maps each name to whether the member votes; nil if unavailable.
   package var members: [String: Bool]?
-  /// The voting members that its etcd knows while it has no leader; empty otherwise.
+  /// The voting members known to the local etcd while it has no leader; empty otherwise.
   package var peers: Set<String> = []
-  /// Whether its API answers as ready.
+  /// Whether the server's Kubernetes API is ready.
   package var isReady: Bool
-  /// The nodes that its API lists as voters, and whether each is ready; nil when it does not answer.
+  /// The readiness of each node that the Kubernetes API lists as a voting member; nil if the API does not respond.
   package var voters: [String: Bool]?
-  /// Those of them of which etcd's leader says that they do not answer.
+  /// The voting members that the etcd leader reports as unresponsive.
   package var unhealthy: Set<String> = []
-  /// Nodes whose k3s a job of the cluster's own may restart at any moment.
+  /// The nodes on which an in-cluster upgrade job may restart k3s at any time.
   package var upgrading: Set<String>
 
   package init(
@@ -72,47 +72,49 @@ package struct EtcdStatus: Hashable, Sendable {
 }
 
 extension EtcdStatus {
-  /// Reads `etcd healthy|unhealthy|absent`, `corrupt`, `learner`, `leader`, `self MEMBER`, `member MEMBER voter|learner`,
-  /// `peer MEMBER`, `ready`, `voters`, `voter NODE True|Unhealthy|…`, `upgrading NODE` and the closing `whole`; nil when the
-  /// answer broke off.
+  /// Parses the output of `QuorumCheck.script`; returns nil if it is truncated.
+  ///
+  /// The lines are `etcd healthy|unhealthy|absent`, `corrupt`, `learner`, `leader`, `self MEMBER`,
+  /// `member MEMBER voter|learner`, `peer MEMBER`, `ready`, `voters`, `voter NODE True|Unhealthy|…`, `upgrading NODE`
+  /// and the end marker `whole`.
   package init?(_ output: String) {
-    var word = EtcdStatus(etcd: .absent, isLearner: false, isReady: false, voters: nil)
-    var isWhole = false
+    var status = EtcdStatus(etcd: .absent, isLearner: false, isReady: false, voters: nil)
+    var isComplete = false
     for line in output.split(separator: "\n") {
-      let cells = line.split(separator: " ", omittingEmptySubsequences: true)
-      switch cells.first {
-      case "etcd": word.etcd = cells.last.flatMap { Etcd(rawValue: String($0)) } ?? .absent
-      case "corrupt": word.isCorrupt = true
-      case "learner": word.isLearner = true
-      case "leader": word.isLeader = true
-      case "self" where cells.count == 2: word.member = String(cells[1])
-      case "member" where cells.count == 3:
-        word.members = word.members ?? [:]
-        word.members?[String(cells[1])] = cells[2] == "voter"
-      case "peer" where cells.count == 2: word.peers.insert(String(cells[1]))
-      case "ready": word.isReady = true
-      case "voters": word.voters = word.voters ?? [:]
-      case "voter" where cells.count >= 2:
-        word.voters = word.voters ?? [:]
-        word.voters?[String(cells[1])] = cells.count > 2 && cells[2] == "True"
-        if cells.last == "Unhealthy" { word.unhealthy.insert(String(cells[1])) }
-      case "upgrading" where cells.count == 2: word.upgrading.insert(String(cells[1]))
-      case "whole": isWhole = true
+      let fields = line.split(separator: " ", omittingEmptySubsequences: true)
+      switch fields.first {
+      case "etcd": status.etcd = fields.last.flatMap { Etcd(rawValue: String($0)) } ?? .absent
+      case "corrupt": status.isCorrupt = true
+      case "learner": status.isLearner = true
+      case "leader": status.isLeader = true
+      case "self" where fields.count == 2: status.member = String(fields[1])
+      case "member" where fields.count == 3:
+        status.members = status.members ?? [:]
+        status.members?[String(fields[1])] = fields[2] == "voter"
+      case "peer" where fields.count == 2: status.peers.insert(String(fields[1]))
+      case "ready": status.isReady = true
+      case "voters": status.voters = status.voters ?? [:]
+      case "voter" where fields.count >= 2:
+        status.voters = status.voters ?? [:]
+        status.voters?[String(fields[1])] = fields.count > 2 && fields[2] == "True"
+        if fields.last == "Unhealthy" { status.unhealthy.insert(String(fields[1])) }
+      case "upgrading" where fields.count == 2: status.upgrading.insert(String(fields[1]))
+      case "whole": isComplete = true
       default: break
       }
     }
-    guard isWhole else { return nil }
-    self = word
+    guard isComplete else { return nil }
+    self = status
   }
 }
 
-/// What a step takes from etcd's majority while it runs.
+/// The effect of a running step on etcd quorum.
 package enum QuorumCost: Hashable, Sendable {
-  /// It may stop the voter on a host: one unit.
+  /// The step may stop the voting member on a host.
   case voter(HostName)
-  /// It adds a member to etcd or takes one out: alone among all steps that spend.
+  /// The step adds or removes an etcd member; no other step that affects quorum may run at the same time.
   case membership
-  /// It takes a member out that is down for good.
+  /// The step removes a member that is permanently down.
   case removal
 
   package var changesMembers: Bool { self == .membership || self == .removal }
@@ -142,11 +144,11 @@ extension QuorumCost: StringCodable {
   }
 }
 
-/// The votes of a cluster that steps may cost.
+/// A cluster's etcd quorum at plan time, and the check that reads it again during apply.
 package struct Quorum: Sendable {
-  /// How they are counted just before such a step.
+  /// The check that runs before each step that affects quorum.
   package let counting: QuorumCheck
-  /// What was seen of them while planning.
+  /// The state of the members at plan time.
   package let seen: QuorumTracker
 
   package init(counting: QuorumCheck, seen: QuorumTracker) {

@@ -1,72 +1,70 @@
 import HelixModel
 
 extension QuorumTracker {
-  /// Whether a claim may be taken now, beside those that are held.
+  /// Decides whether a claim can be granted now, in addition to the claims in `held`.
   package func decide(_ claim: Claim, held: [GrantedClaim]) -> Decision {
-    ClaimCheck(self, claim, held: held.filter(isHeldStill)) { isSteadily(well: false, $0) }
+    ClaimCheck(self, claim, held: held.filter(isHeldStill)) { isConsistently(healthy: false, $0) }
       .decision
   }
 
-  /// Why a claim could not be granted however long it waits, if the servers stay as they are; nil
-  /// when it could.
+  /// Returns the reason that a claim can never be granted while the servers stay as they are; nil if it can be.
   package func obstacle(to claim: Claim) -> String? {
     let check = ClaimCheck(self, claim, held: []) { !votes.silent.contains(node(of: $0)) }
     guard case .refused(let message) = check.decision else { return nil }
     return message
   }
 
-  /// Whether a claim could be granted beside those held if all were healthy; if not, there is
-  /// no use in asking them.
+  /// Returns whether a claim could be granted if all servers were healthy; if not, they need not be queried.
   package func mightGrant(_ claim: Claim, held: [GrantedClaim]) -> Bool {
-    var check = ClaimCheck(self, claim, held: held, isSteady: { _ in false })
+    var check = ClaimCheck(self, claim, held: held, isStablyUnhealthy: { _ in false })
     check.votes.count(seats.map(\.node))
     return check.decision == .granted
   }
 
-  /// Whether a claim could not be granted beside those held even if all members were healthy.
+  /// Returns whether a claim would be refused, given the claims in `held`, even if all members were healthy.
   package func isHopeless(_ claim: Claim, held: [GrantedClaim]) -> Bool {
-    var check = ClaimCheck(self, claim, held: held, isSteady: { _ in false })
+    var check = ClaimCheck(self, claim, held: held, isStablyUnhealthy: { _ in false })
     check.votes.count(votes.voters + votes.learners)
     check.votes.comeTogether()
     return check.decision != .granted
   }
 
-  /// What a failed step did is over when its server has been healthy for a while.
+  /// Returns whether a claim is still held; a failed step's claim is released once its server is stably healthy.
   private func isHeldStill(_ held: GrantedClaim) -> Bool {
     guard held.state == .failed else { return true }
     guard let subject = held.claim.subject else {
-      return !seats.allSatisfy { isSteadily(well: true, $0.host) }
+      return !seats.allSatisfy { isConsistently(healthy: true, $0.host) }
     }
-    return !isSteadily(well: true, subject)
+    return !isConsistently(healthy: true, subject)
   }
 }
 
-/// One claim against one count of votes.
+/// Evaluates one claim against a snapshot of the etcd members.
 private struct ClaimCheck {
   var votes: QuorumTracker.Votes
   private let claim: QuorumTracker.Claim
   private let held: [QuorumTracker.GrantedClaim]
-  private let isSteady: (HostName) -> Bool
-  /// The node that the claim is about.
-  private let own: String?
-  /// Voters that others have claimed.
+  private let isStablyUnhealthy: (HostName) -> Bool
+  /// The node that the claim affects.
+  private let subjectNode: String?
+  /// The voting members that other steps have claimed.
   private let claimed: Set<String>
 
   init(
     _ tracker: QuorumTracker, _ claim: QuorumTracker.Claim, held: [QuorumTracker.GrantedClaim],
-    isSteady: @escaping (HostName) -> Bool
+    isStablyUnhealthy: @escaping (HostName) -> Bool
   ) {
     votes = tracker.votes
     self.claim = claim
     self.held = held
-    self.isSteady = isSteady
-    own = claim.subject.map(tracker.node)
+    self.isStablyUnhealthy = isStablyUnhealthy
+    subjectNode = claim.subject.map(tracker.node)
     var claimed: Set<String> = []
     for other in held.map(\.claim) {
       switch other.cost {
       case .voter(let host): claimed.insert(tracker.node(of: host))
       case .membership, .removal:
-        // It came half-way in, or half-way out: a voter in doubt.
+        // The member may be partly added or removed, so count it as a voting member that may be unhealthy.
         guard let subject = other.subject else { break }
         claimed.insert(tracker.node(of: subject))
         votes.doubt(tracker.node(of: subject))
@@ -76,10 +74,10 @@ private struct ClaimCheck {
   }
 
   var decision: QuorumTracker.Decision {
-    if let apart = votes.apart {
-      return .refused("\(apart.joined(separator: " and ")) belong to different etcd clusters")
+    if let servers = votes.apart {
+      return .refused("\(servers.joined(separator: " and ")) belong to different etcd clusters")
     }
-    // Another start could spread the damage, or end the last good copy.
+    // A restart could spread the corruption, or destroy the last good copy.
     if votes.isCorrupt {
       return .refused("etcd reports that its data is corrupt (alarm CORRUPT)")
     }
@@ -93,31 +91,34 @@ private struct ClaimCheck {
   }
 }
 
-// MARK: - The two claims
+// MARK: - Voter and membership claims
 
 extension ClaimCheck {
   private func voter(_ host: HostName) -> QuorumTracker.Decision {
-    guard let own, votes.voters.contains(own) else {
+    guard let subjectNode, votes.voters.contains(subjectNode) else {
       return votes.voters.isEmpty ? aloneWithoutVoters : .granted
     }
-    let others = claimed.subtracting([own])
+    let others = claimed.subtracting([subjectNode])
     let isAlone = others.isEmpty
     if votes.voters.count > 2 {
-      let left = votes.well.subtracting(others).subtracting([own]).count
-      if left >= votes.majority { return .granted }
-      if isAlone, mayMend(host, own) { return .granted }
-      return .refused("\(tally)\(inWork); \(rest(left, without: host.rawValue))")
+      let remaining = votes.well.subtracting(others).subtracting([subjectNode]).count
+      if remaining >= votes.majority { return .granted }
+      if isAlone, mayMend(host, subjectNode) { return .granted }
+      return .refused("\(tally)\(inWork); \(rest(remaining, without: host.rawValue))")
     }
-    if isAlone, votes.unwell.allSatisfy({ $0 == own }) || mayMend(host, own) { return .granted }
+    if isAlone, votes.unwell.allSatisfy({ $0 == subjectNode }) || mayMend(host, subjectNode) {
+      return .granted
+    }
     return .refused("\(tally)\(inWork); \(neverOne)")
   }
 
-  /// Whether an unhealthy voter may be restarted although the others are no healthy majority:
-  /// its vote is lost already, or etcd alone does well without it.
-  private func mayMend(_ host: HostName, _ own: String) -> Bool {
-    guard !votes.well.contains(own), isSteady(host) else { return false }
-    let voting = votes.voting.subtracting([own]).count
-    return !votes.voting.contains(own)
+  /// Returns whether an unhealthy member may be restarted although the other servers are not a healthy majority.
+  ///
+  /// This is safe if the member has already stopped voting, or if enough other members still vote.
+  private func mayMend(_ host: HostName, _ subjectNode: String) -> Bool {
+    guard !votes.well.contains(subjectNode), isStablyUnhealthy(host) else { return false }
+    let voting = votes.voting.subtracting([subjectNode]).count
+    return !votes.voting.contains(subjectNode)
       || voting >= min(votes.majority, votes.voters.count - 1)
   }
 
@@ -126,27 +127,27 @@ extension ClaimCheck {
       return .refused("etcd membership cannot change while another step may stop a member\(inWork)")
     }
     if !votes.isListed {
-      let holders = votes.holders.filter { $0 != own }
+      let holders = votes.holders.filter { $0 != subjectNode }
       guard votes.voting.isEmpty, holders.isEmpty || holders.allSatisfy(isSilent) else {
         return .refused("no server's API is responding, so etcd quorum cannot be checked")
       }
       return .granted
     }
-    if let learner = votes.learners.first(where: { $0 != own }) {
+    if let learner = votes.learners.first(where: { $0 != subjectNode }) {
       let name = learner == EtcdStatus.joining ? "a joining server" : learner
       return .refused("\(name) is still a learner, and etcd adds one member at a time")
     }
-    // One that is down can be taken out while others are, too (etcd server/etcdserver/server.go,
-    // mayRemoveMember); a new one joins only healthy ones.
+    // etcd can remove a failed member while others are also down (etcd server/etcdserver/server.go,
+    // mayRemoveMember), but adds a member only while all are healthy.
     let isEnough = claim.cost == .removal && votes.well.count >= votes.majority
-    guard isEnough || votes.unwell.allSatisfy({ $0 == own }) else {
+    guard isEnough || votes.unwell.allSatisfy({ $0 == subjectNode }) else {
       return .refused(
         "\(tally); etcd membership can change only while all voting members are healthy")
     }
     return .granted
   }
 
-  /// Before there are votes, and where there is no etcd, steps go one by one.
+  /// The decision if etcd has no voting members yet or is not used: steps run one at a time.
   private var aloneWithoutVoters: QuorumTracker.Decision {
     held.isEmpty
       ? .granted : .refused("etcd has no voting member yet, so steps run one at a time\(inWork)")
@@ -158,14 +159,14 @@ extension ClaimCheck {
 // MARK: - Messages
 
 extension QuorumTracker {
-  /// What people can do about a job of the cluster's own that may restart a server.
+  /// The suggested fix when an in-cluster upgrade job may restart a server.
   package static let jobRemedy =
     "wait for the job, or delete its UpgradePlan if it is no longer needed, then run apply again; to"
     + " see what blocks it: helix-infra upgrade status"
 
-  /// What people can do where etcd can spare no vote.
+  /// The suggested fix when etcd cannot tolerate the loss of another member.
   ///
-  /// A server that an upgrade job may restart is up, so bringing it back would mend nothing.
+  /// A server that an upgrade job may restart is still running, so the advice to recover it would not help.
   package var remedy: String {
     if votes.isCorrupt {
       return
@@ -180,17 +181,17 @@ extension QuorumTracker {
 extension ClaimCheck {
   private var tally: String {
     let count = votes.voters.count
-    let well = votes.voters.count - votes.unwell.count
+    let healthyCount = votes.voters.count - votes.unwell.count
     let names = votes.unwell.map { name in
       votes.upgrading.contains(name) ? "\(name), which an upgrade job may restart" : name
     }
-    let unwell = names.isEmpty ? "" : " (not healthy: \(names.joined(separator: " and ")))"
-    return "\(well) of \(count) \(count == 1 ? "etcd member" : "etcd members") "
-      + "\(well == 1 ? "is" : "are") healthy\(unwell)"
+    let unhealthyNote = names.isEmpty ? "" : " (not healthy: \(names.joined(separator: " and ")))"
+    return "\(healthyCount) of \(count) \(count == 1 ? "etcd member" : "etcd members") "
+      + "\(healthyCount == 1 ? "is" : "are") healthy\(unhealthyNote)"
   }
 
-  private func rest(_ left: Int, without whom: String) -> String {
-    "stopping \(whom) would leave \(max(0, left)), but quorum requires \(votes.majority)"
+  private func rest(_ remaining: Int, without member: String) -> String {
+    "stopping \(member) would leave \(max(0, remaining)), but quorum requires \(votes.majority)"
   }
 
   private var neverOne: String {

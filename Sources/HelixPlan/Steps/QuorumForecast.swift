@@ -1,34 +1,31 @@
 import HelixModel
 
-/// The best that can become of a graph's claims on etcd's majority.
+/// Simulates a step graph to find the steps that can never pass the quorum check.
 ///
-/// Whatever step can begin does, alone, and succeeds; the votes are counted after each as in a
-/// run. A step that still gets no vote when nothing else can begin would get none
-/// however long it waits.
+/// The simulation assumes the best case: steps run one at a time and succeed, and the members are counted again after
+/// each. A step that is still blocked when no other step can start would wait forever in a real run.
 package struct QuorumForecast {
-  /// A step that could never get its vote.
+  /// A step that can never pass the quorum check.
   package struct Refusal {
     package let step: Step
-    /// The arithmetic, with every voter counted that the plan brings back first.
+    /// The explanation, whose member counts include the members that the plan recovers first.
     package let reason: String
     fileprivate let remedy: String
   }
 
-  /// In the order of the graph.
-  ///
-  /// What waits for one of these is not among them.
+  /// The refused steps in graph order, excluding steps that only depend on a refused step.
   package private(set) var refusals: [Refusal] = []
 
   private let steps: [Step]
   private var tracker: QuorumTracker
   private var dependents: [[Int]] = []
-  /// How many steps each one still waits for.
+  /// The number of unfinished dependencies of each step.
   private var pendings: [Int] = []
   private var ready: [Int] = []
-  /// Steps that could begin but for the vote.
+  /// The steps that are blocked only by the quorum check.
   private var starving: [Int] = []
 
-  /// Walks a graph from the votes that were seen.
+  /// Runs the simulation, starting from the observed members.
   package init(_ graph: StepGraph, votes tracker: QuorumTracker) {
     steps = graph.steps
     self.tracker = tracker
@@ -63,7 +60,7 @@ package struct QuorumForecast {
 }
 
 extension QuorumForecast.Refusal {
-  /// Why the resource that the step serves is refused.
+  /// The diagnostic with which the step's resource is refused.
   var diagnostic: Diagnostic {
     Diagnostic(
       summary, reason: reason, remedy: remedy, at: .resource(step.id.address))

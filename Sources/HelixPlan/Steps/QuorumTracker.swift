@@ -1,26 +1,27 @@
 package import HelixModel
 
-/// The votes of a cluster as its servers tell of them, and whether one more of them may be spent.
+/// Tracks the health of etcd's voting members, and decides whether a step can run without losing quorum.
 ///
-/// The one arithmetic for both times at which it matters: when a plan is made, and just before a
-/// step runs. A voter is a node that any answering server lists as one, or whose own etcd votes.
-/// One that a job of the cluster's own may restart, an upgrade that goes on without us, counts as not
-/// well. What a claim costs:
+/// The same rules apply at plan time and immediately before a step runs. A node is a voting member (voter) if any
+/// reachable server lists it as one, or if its own etcd votes. A voter that an in-cluster upgrade job may restart
+/// counts as unhealthy. A step requests permission with a claim:
 ///
-/// - `voter`: the healthy voters, without its own and without those that other steps have
-///   claimed, must still be a majority of all.
-/// - `membership`: alone, and only while every voter but its own is healthy and nobody else is a
-///   learner, since etcd takes in one member at a time.
+/// - `voter` is granted if the healthy voters, excluding the step's own and those claimed by other steps, are still a
+///   majority.
+/// - `membership` is exclusive. It is granted only while all other voters are healthy and no other member is a learner,
+///   because etcd adds one member at a time.
 ///
-/// One or two voters can never spare one; there a restart is an outage which the plan announces. So
-/// a claim is granted alone, while every other voter is healthy. A voter that has said for a while
-/// that it is unhealthy has no vote to lose: it may be touched alone, whatever is left, or it could
-/// never be mended. A silent one may be alive for the others, and is not touched for that.
+/// There are two exceptions, each for one claim at a time:
+///
+/// - With one or two voters, every restart is an outage, which the plan announces. The claim is granted while the other
+///   voter is healthy.
+/// - A voter that consistently reports itself unhealthy has no vote to lose. It may be restarted without a majority,
+///   because otherwise it could never be repaired. This excludes an unreachable server, which may still be voting.
 package struct QuorumTracker: Sendable {
-  /// What a step asks for.
+  /// A step's request to stop a voting member or to change etcd membership.
   package struct Claim: Hashable, Sendable {
     package var cost: QuorumCost
-    /// The server that it is about.
+    /// The server that the step affects.
     package var subject: HostName?
 
     package init(_ cost: QuorumCost, subject: HostName? = nil) {
@@ -28,7 +29,7 @@ package struct QuorumTracker: Sendable {
       self.subject = subject
     }
 
-    /// What a step asks for, if it spends anything.
+    /// Creates the claim of a step; nil if the step does not affect quorum.
     package init?(_ step: Step) {
       guard let cost = step.spends else { return nil }
       if case .voter(let host) = cost {
@@ -41,12 +42,12 @@ package struct QuorumTracker: Sendable {
 
   /// A claim that has been granted.
   package struct GrantedClaim: Hashable, Sendable {
-    /// The state of the step that holds it.
+    /// The state of the step that holds the claim.
     package enum State: Hashable, Sendable {
       case running
-      /// It failed, and all it had begun has ended; what it stopped may come back late, or stop late.
+      /// The step failed and its commands have exited, but the member may still stop or recover after a delay.
       case failed
-      /// Nobody saw its end, so it may still go on.
+      /// The step's result is unknown, so it may still be running.
       case adrift
     }
 
@@ -59,67 +60,68 @@ package struct QuorumTracker: Sendable {
     }
   }
 
-  /// Whether a claim may be taken.
+  /// Whether a claim is granted.
   package enum Decision: Hashable, Sendable {
     case granted
     /// The reason, with the number of voters.
     case refused(String)
   }
 
-  /// For so long all readings must have said the same of a voter before more is concluded from it:
-  /// an election makes all of them look unwell for a moment, and what was just told to stop looks
-  /// well for one.
-  static let steadiness: Duration = .seconds(30)
-  /// Readings that are further apart than this are not of one row, and so many make one: two moments
-  /// may be two elections.
-  private static let widestGap: Duration = .seconds(60)
-  private static let fewestReadings = 3
+  /// The time for which a member's health must stay the same to count as stable.
+  ///
+  /// All members briefly look unhealthy during a leader election, and a stopping member briefly still looks healthy.
+  static let stabilityPeriod: Duration = .seconds(30)
+  /// The longest gap between the readings of one streak.
+  ///
+  /// A streak also needs `minimumReadings`, because two readings could coincide with two separate elections.
+  private static let maximumReadingGap: Duration = .seconds(60)
+  private static let minimumReadings = 3
 
-  /// Readings in a row with the same state of a server: healthy, unhealthy or unknown.
+  /// Consecutive readings in which a server has the same state: healthy, unhealthy or unknown.
   private struct Streak {
-    var isWell: Bool?
+    var isHealthy: Bool?
     var since: Duration
     var last: Duration
     var readings = 1
   }
 
   let seats: [QuorumCheck.Server]
-  /// The voters according to the latest answers.
+  /// The voting members according to the latest reading.
   package private(set) var votes = Votes()
   private var streaks: [HostName: Streak] = [:]
   private var now = Duration.zero
 
   package init(seats: [QuorumCheck.Server]) { self.seats = seats }
 
-  /// Takes in what the servers say at a moment; a silent one says nothing.
+  /// Records a reading of all servers; an unreachable server has no entry in `statuses`.
   package mutating func take(_ statuses: [HostName: EtcdStatus], at now: Duration) {
     votes = Votes(statuses, seats: seats)
     self.now = now
-    for seat in seats {
-      let isWell = statuses[seat.host] == nil ? nil : votes.well.contains(seat.node)
-      if var streak = streaks[seat.host], streak.isWell == isWell,
-        now - streak.last <= Self.widestGap
+    for server in seats {
+      let isHealthy = statuses[server.host] == nil ? nil : votes.well.contains(server.node)
+      if var streak = streaks[server.host], streak.isHealthy == isHealthy,
+        now - streak.last <= Self.maximumReadingGap
       {
         streak.last = now
         streak.readings += 1
-        streaks[seat.host] = streak
+        streaks[server.host] = streak
       } else {
-        streaks[seat.host] = Streak(isWell: isWell, since: now, last: now)
+        streaks[server.host] = Streak(isHealthy: isHealthy, since: now, last: now)
       }
     }
   }
 
-  /// From now on only later readings count for a server, since something was done to it.
+  /// Discards the health history of a server that a step has changed, or of all servers if `host` is nil.
   package mutating func doubt(_ host: HostName?) {
     guard let host else { return streaks = [:] }
     streaks[host] = nil
   }
 
-  /// Counts what a step changes when it has succeeded.
+  /// Updates the members as if the step had succeeded.
   package mutating func suppose(_ step: Step) {
     if let host = step.brings {
       let node = node(of: host)
-      // Who was taken out before its turn does not come back by a restart.
+      // A restart does not restore a member that an earlier step removed.
       if case .voter = step.spends, !votes.voters.contains(node) { return }
       votes.count([node])
     } else if step.spends?.changesMembers == true, let subject = step.id.address.host {
@@ -131,10 +133,10 @@ package struct QuorumTracker: Sendable {
     seats.first { $0.host == host }?.node ?? host.rawValue.lowercased()
   }
 
-  /// Whether a server has been healthy, or has reported itself unhealthy, for a while.
-  func isSteadily(well: Bool, _ host: HostName) -> Bool {
+  /// Returns whether a server has been consistently healthy, or consistently unhealthy, for `stabilityPeriod`.
+  func isConsistently(healthy: Bool, _ host: HostName) -> Bool {
     guard let streak = streaks[host] else { return false }
-    return streak.isWell == well && now - streak.since >= Self.steadiness
-      && streak.readings >= Self.fewestReadings
+    return streak.isHealthy == healthy && now - streak.since >= Self.stabilityPeriod
+      && streak.readings >= Self.minimumReadings
   }
 }

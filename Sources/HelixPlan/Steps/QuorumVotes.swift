@@ -1,28 +1,28 @@
 import HelixModel
 
 extension QuorumTracker {
-  /// The voters, as all servers together report them.
+  /// The etcd members and their health, combined from the reports of all servers.
   package struct Votes: Hashable, Sendable {
-    /// Node names, sorted.
+    /// The node names of the voting members, sorted.
     package fileprivate(set) var voters: [String] = []
     /// Voters whose etcd is healthy and whose API is ready.
     package fileprivate(set) var well: Set<String> = []
-    /// Voters whose etcd or API says that it reads through the majority.
+    /// Voters whose etcd or API reports successful quorum reads.
     package fileprivate(set) var voting: Set<String> = []
     package fileprivate(set) var learners: [String] = []
-    /// Servers that hold data of etcd, or cannot tell.
+    /// Servers that have etcd data, or may have it because they are unreachable.
     fileprivate(set) var holders: [String] = []
-    /// Servers that said nothing.
+    /// Servers that did not respond.
     fileprivate(set) var silent: [String] = []
     /// Voters that a job in the cluster may stop at any moment; they are not counted as healthy.
     fileprivate(set) var upgrading: Set<String> = []
-    /// Whether any server told who votes.
+    /// Whether any server returned a list of voting members.
     fileprivate(set) var isListed = false
-    /// The nodes of all members as etcd itself lists them, learners too; nil where it does not.
+    /// The node names in etcd's member list, including learners; nil if the list is unavailable.
     package fileprivate(set) var members: Set<String>?
     /// Whether etcd reports that its members hold different data.
     package fileprivate(set) var isCorrupt = false
-    /// Two servers that are in two clusters of etcd; nil where none are.
+    /// Two servers that belong to different etcd clusters; nil if there is no split brain.
     package fileprivate(set) var apart: [String]?
 
     package var majority: Int { voters.count / 2 + 1 }
@@ -33,8 +33,8 @@ extension QuorumTracker {
     init(_ statuses: [HostName: EtcdStatus], seats: [QuorumCheck.Server]) {
       var listed: [String: Bool] = [:]
       var unhealthy: Set<String> = []
-      for seat in seats {
-        guard let status = statuses[seat.host], let list = status.voters else { continue }
+      for server in seats {
+        guard let status = statuses[server.host], let list = status.voters else { continue }
         isListed = true
         listed.merge(list) { $0 && $1 }
         unhealthy.formUnion(status.unhealthy)
@@ -46,49 +46,49 @@ extension QuorumTracker {
         names = Set(members.filter(\.value).keys)
         learners = members.filter { !$0.value }.keys.sorted()
       }
-      for seat in seats {
-        listed[seat.node] = nil
-        guard let status = statuses[seat.host] else {
-          holders.append(seat.node)
-          silent.append(seat.node)
+      for server in seats {
+        listed[server.node] = nil
+        guard let status = statuses[server.host] else {
+          holders.append(server.node)
+          silent.append(server.node)
           continue
         }
-        if status.etcd != .absent { holders.append(seat.node) }
-        if status.isLearner, !learners.contains(seat.node) { learners.append(seat.node) }
-        // An API is ready only while its etcd reads through the majority: then the vote is there,
-        // though etcd's own listener does not say so.
+        if status.etcd != .absent { holders.append(server.node) }
+        if status.isLearner, !learners.contains(server.node) { learners.append(server.node) }
+        // The API is ready only while quorum reads succeed, so a ready API proves that the member votes even if
+        // etcd's own health check fails.
         guard status.etcd == .healthy || status.etcd == .unhealthy && status.isReady,
           !status.isLearner
         else { continue }
-        names.insert(seat.node)
-        guard !unhealthy.contains(seat.node) else { continue }
-        voting.insert(seat.node)
-        if status.isReady, status.etcd == .healthy { well.insert(seat.node) }
+        names.insert(server.node)
+        guard !unhealthy.contains(server.node) else { continue }
+        voting.insert(server.node)
+        if status.isReady, status.etcd == .healthy { well.insert(server.node) }
       }
-      // Of a voter that is not declared, its node is all that is known.
+      // A voter that is not in the inventory is not queried, so use the readiness of its node.
       for (name, isReady) in listed where isReady && names.contains(name) {
         voting.insert(name)
         well.insert(name)
       }
-      // Where nobody can tell who votes, everybody may who has not said otherwise.
+      // Without a member list, assume that every server votes unless it is a learner or has no etcd.
       if !isListed { names.formUnion(Set(holders).subtracting(learners)) }
       voters = names.sorted()
       for status in statuses.values { upgrading.formUnion(status.upgrading) }
       upgrading.formIntersection(names)
       well.subtract(upgrading)
-      apart = Self.apart(statuses, seats)
+      apart = Self.detectSplitBrain(statuses, seats)
       isCorrupt = statuses.values.contains(where: \.isCorrupt)
     }
 
-    /// Whether each member of etcd votes, by its node, as etcd itself lists them; nil where no etcd does.
+    /// Returns whether each etcd member votes, by node name; nil if no server returned etcd's member list.
     ///
-    /// Where lists differ, a voter to one is a voter.
+    /// If the lists differ, a member that votes in any list counts as a voter.
     private static func members(
       _ statuses: [HostName: EtcdStatus], _ seats: [QuorumCheck.Server]
     ) -> [String: Bool]? {
       var nodes: [String: String] = [:]
-      for seat in seats {
-        if let member = statuses[seat.host]?.member { nodes[member] = seat.node }
+      for server in seats {
+        if let member = statuses[server.host]?.member { nodes[member] = server.node }
       }
       var lists: [[String: Bool]] = []
       for status in statuses.values {
@@ -101,14 +101,14 @@ extension QuorumTracker {
       }
     }
 
-    /// Two servers that each read through a majority, and not through the same one.
-    private static func apart(
+    /// Returns two servers that each have quorum, but in different etcd clusters.
+    private static func detectSplitBrain(
       _ statuses: [HostName: EtcdStatus], _ seats: [QuorumCheck.Server]
     ) -> [String]? {
-      let healthy = seats.filter { seat in
-        statuses[seat.host].map { $0.etcd == .healthy && !$0.isLearner } ?? false
+      let healthy = seats.filter { server in
+        statuses[server.host].map { $0.etcd == .healthy && !$0.isLearner } ?? false
       }
-      // Mostly all have one list, in which all of them are.
+      // The common case: all healthy servers report the same member list, and are all in it.
       let lists = healthy.compactMap { statuses[$0.host]?.members }
       if lists.count == healthy.count, let list = lists.first,
         lists.dropFirst().allSatisfy({ $0 == list }),
@@ -136,7 +136,7 @@ extension EtcdStatus {
     String(member[..<(member.utf8.lastIndex(of: UInt8(ascii: "-")) ?? member.endIndex)])
   }
 
-  /// Whether its etcd lists another server's as a member; nil when it cannot be told.
+  /// Returns whether this server's etcd member list includes the other server; nil if unknown.
   fileprivate func knows(_ other: EtcdStatus) -> Bool? {
     guard let members, let member = other.member else { return nil }
     return members[member] != nil
@@ -160,10 +160,9 @@ extension QuorumTracker.Votes {
     isListed = true
   }
 
-  /// Takes servers that seemed to be in two clusters for those of one.
+  /// Clears a detected split brain, so that all servers count as one cluster.
   mutating func comeTogether() { apart = nil }
 
-  /// Forgets a member that was taken out.
   mutating func remove(_ node: String) {
     voters.removeAll { $0 == node }
     well.remove(node)

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// The name of a step: the resource it serves and what it does there.
+/// The identity of a step: the address of its resource, and a name that is unique within the resource.
 package struct StepID: Hashable, Sendable {
   package let address: ResourceAddress
   package let name: String
@@ -44,35 +44,37 @@ package struct StepUser: Hashable, Sendable, Codable {
   package var become: Become { name.map(Become.user) ?? .never }
 }
 
-/// A piece of work that is safe to do again.
+/// An idempotent unit of work in a plan.
 package struct Step: Hashable, Sendable, Codable {
   package var id: StepID
-  /// For people: `start k3s and wait until master-1 is ready`.
+  /// The display title: `start k3s and wait until master-1 is ready`.
   package var title: String
-  /// Where its instructions run; nil for a step that only marks a place in the order.
+  /// The host that runs the instructions; nil for a barrier, which only orders other steps.
   package var host: HostName?
-  /// Must have succeeded.
+  /// The steps that must succeed before this step starts.
   package var after: [StepID]
   /// The steps of `after` that do not block this one if they are deferred during the run.
   package var toleratesDeferralOf: [StepID]?
-  /// Must have ended, however they ended.
+  /// The steps that must finish, successfully or not, before this step starts.
   package var follows: [StepID]
   package var instructions: [Instruction]
-  /// Done when one of them has failed, so that the host is left as it was found; not when the run
-  /// was stopped, nor while it would cost a vote that etcd cannot spare.
-  package var undo: [Instruction]
-  package var spends: QuorumCost?
-  /// The server whose voter is healthy once it has succeeded.
+  /// The instructions that roll back the host if one of `instructions` fails.
   ///
-  /// A step that spends `membership` and names nobody takes a member out.
+  /// They do not run if the run was stopped, or while they would break etcd quorum.
+  package var undo: [Instruction]
+  /// The effect of the step on etcd quorum; nil if it has none.
+  package var spends: QuorumCost?
+  /// The server that is a healthy voting member after this step succeeds.
+  ///
+  /// If this is nil and `spends` is `membership`, the step removes a member.
   package var brings: HostName?
-  /// Seconds for the whole step.
+  /// The time limit for the whole step, in seconds.
   package var timeout: Int
-  /// What it will ask whoever applies the plan; nil for nothing.
+  /// The prompt that the step shows during apply; nil if it has none.
   package var question: String?
-  /// The user that runs its `run` and `write` instructions; nil for root.
+  /// The user that runs the `run` and `write` instructions; nil for root.
   package var user: StepUser?
-  /// The seconds for which it watches a canary; nil for other steps.
+  /// The seconds for which the step monitors a canary; nil for other steps.
   package var watch: Int?
 
   package init(

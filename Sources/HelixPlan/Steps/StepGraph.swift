@@ -1,13 +1,13 @@
 package import HelixModel
 
-/// Steps and what each waits for; a graph that exists has no doubles, no missing waits, no cycles.
+/// A validated dependency graph of steps, without duplicates, missing dependencies or cycles.
 package struct StepGraph: Hashable, Sendable {
-  /// In an order in which they could be done one by one; the order is always the same.
+  /// The steps in a deterministic topological order.
   package let steps: [Step]
 
   package static let empty = StepGraph(ordered: [])
 
-  /// - Throws: every double and every missing wait, or else every cycle, each by name.
+  /// - Throws: a diagnostic for each duplicate step and missing dependency, or else for each cycle.
   package init(_ steps: [Step]) throws(Diagnostics) {
     let problems = Self.doubles(in: steps) + Self.missingWaits(in: steps)
     guard problems.isEmpty else { throw Diagnostics(problems) }
@@ -49,7 +49,7 @@ extension StepGraph {
     return problems
   }
 
-  /// Kahn's algorithm; among steps that are free at once the earlier in the list goes first.
+  /// Sorts topologically with Kahn's algorithm; steps that become ready together keep their input order.
   private static func sort(_ steps: [Step]) -> (ordered: [Step], stuck: [Step]) {
     var links = steps.links()
     var ready = steps.indices.filter { links.waiting[$0] == 0 }
@@ -65,16 +65,16 @@ extension StepGraph {
     return (ready.map { steps[$0] }, stuck.map { steps[$0] })
   }
 
-  /// One message per cycle, each told from its smallest step on, so that the words never vary.
+  /// Returns one diagnostic per cycle, listed from its smallest step ID so that the message is deterministic.
   private static func cycles(in stuck: [Step]) -> [Diagnostic] {
     let byID = Dictionary(stuck.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
-    var told: Set<StepID> = []
+    var visited: Set<StepID> = []
     var problems: [Diagnostic] = []
-    for start in byID.keys.sorted() where !told.contains(start) {
+    for start in byID.keys.sorted() where !visited.contains(start) {
       var path: [StepID] = []
       var current = start
-      while !told.contains(current), let step = byID[current] {
-        told.insert(current)
+      while !visited.contains(current), let step = byID[current] {
+        visited.insert(current)
         path.append(current)
         guard let next = (step.after + step.follows).filter({ byID[$0] != nil }).min() else {
           break
@@ -97,7 +97,7 @@ extension StepGraph {
 }
 
 extension [Step] {
-  /// For each step the positions of those that wait for it, and for how many it waits itself.
+  /// Returns, for each step, the indices of its dependents and the number of its dependencies.
   func links() -> (dependents: [[Int]], waiting: [Int]) {
     var positions: [StepID: Int] = [:]
     positions.reserveCapacity(count)

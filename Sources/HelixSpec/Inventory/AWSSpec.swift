@@ -2,13 +2,13 @@ package import HelixModel
 
 /// The AWS failover targets as `inventory/aws.yaml` declares them.
 package struct AWSSpec: Sendable {
-  /// What a target runs.
+  /// The AWS service on which a target runs.
   package enum Platform: String, Sendable, CaseIterable {
-    /// The same k3s on EC2, started from an etcd snapshot.
+    /// The k3s cluster on EC2, restored from an etcd snapshot.
     case ec2
     /// EKS, restored with Velero.
     case eks
-    /// Single services on ECS.
+    /// Individual services on ECS.
     case ecs
   }
 
@@ -46,7 +46,7 @@ package struct AWSSpec: Sendable {
     package var dns: DNSRecord?
     /// The `namespace/name` of deployments that a drill does not start, in addition to the built-in list.
     package var quiet: [Located<String>] = []
-    /// How the data of node-bound volumes moves with the cluster; nil if it does not.
+    /// The restore settings for node-bound volumes; nil if their data does not move with the cluster.
     package var restore: Restore?
     /// The limits of the elastic group; nil if there is none.
     package var autoscale: ClosedRange<Int>?
@@ -54,7 +54,7 @@ package struct AWSSpec: Sendable {
     package var manifests: [String] = []
     /// The storage classes of the primary site that an EKS target provides with EBS.
     package var storageClasses = Target.defaultStorageClasses
-    /// What an ECS target runs.
+    /// The services of an ECS target.
     package var services: [Service] = []
 
     /// Whether the target can become the active site.
@@ -89,7 +89,7 @@ package struct AWSSpec: Sendable {
     }
   }
 
-  /// How traffic is switched to another site.
+  /// The method that switches traffic to another site.
   package enum DNSRecord: Sendable, Hashable {
     /// An A record in a Route 53 zone, and its addresses while the primary site is active.
     case route53(zone: String, name: String, home: [String])
@@ -136,9 +136,9 @@ package struct AWSSpec: Sendable {
     package var publicPort: Int?
     /// The number of tasks during a failover.
     package var count = Service.defaultCount
-    /// In 1/1024 of a vCPU.
+    /// The CPU allocation, in 1/1024 of a vCPU.
     package var cpu = Service.defaultCPU
-    /// In MiB.
+    /// The memory allocation, in MiB.
     package var memory = Service.defaultMemory
     package var environment: [String: String] = [:]
     /// The ARN of the secret or parameter with each variable's value.

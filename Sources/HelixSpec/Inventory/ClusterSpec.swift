@@ -103,7 +103,7 @@ extension YAMLNode {
   }
 }
 
-/// Where the cluster's kubeconfig is stored on the machine that runs helix-infra.
+/// The local destination of the cluster's kubeconfig.
 package struct KubeconfigSpec: Sendable {
   package static let defaultMerge = false
 
@@ -122,7 +122,7 @@ package struct KubeconfigSpec: Sendable {
 package struct RolloutSpec: Sendable {
   /// Seconds for which the canary must stay healthy before other nodes get the change.
   package var watch = 60
-  /// The commands that must keep succeeding on the canary during that time.
+  /// The commands that must keep succeeding on the canary during the `watch` period.
   package var checks: [HookCommand] = []
   /// The hooks that run before a node is changed, and after it has recovered.
   package var before: [HookCommand] = []
@@ -144,12 +144,12 @@ package struct HookCommand: Sendable, Hashable {
     case node
   }
 
-  /// POSIX sh.
+  /// A POSIX shell script.
   package var script: String
   package var place = Place.here
   /// The hosts that the command applies to; nil for all.
   package var hosts: Set<HostName>?
-  /// Seconds.
+  /// The time limit, in seconds.
   package var timeout = 300
 
   package init(_ script: String) { self.script = script }
@@ -197,12 +197,12 @@ package struct BootstrapSpec: Sendable {
   }
 }
 
-/// A Kubernetes Secret as a manifest declares it, its values by name.
+/// A Kubernetes Secret from a manifest, with placeholders for its secret values.
 package struct SecretManifest: Hashable, Sendable {
   /// One entry of the Secret's data.
   package struct Entry: Hashable, Sendable {
     package var key: String
-    /// The value as programs in the cluster see it, not its base64.
+    /// The decoded value, not its base64 form.
     package var value: TemplateText
 
     package init(key: String, value: TemplateText) {

@@ -2,11 +2,11 @@ package import HelixModel
 
 /// The contents of the inventory directory.
 package struct Inventory: Sendable {
-  /// The directory or hosts file that it was read from; nil if it was built in memory.
+  /// The path of the inventory directory or hosts file; nil if the inventory was built in memory.
   package var source: String?
-  /// Its hosts files, in the order in which Ansible merges them.
+  /// The hosts files, in the order in which Ansible merges them.
   package var hostsFiles: [String] = []
-  /// In the order in which Ansible would list them.
+  /// The hosts, in the order in which Ansible lists them.
   package var hosts: [Host]
   package var groups: [Group]
   package var cluster: ClusterSpec?
@@ -16,7 +16,6 @@ package struct Inventory: Sendable {
   package var autoscaler: LocalProgram?
   /// Nodes that the operator has marked as permanently lost; they are removed from `hosts`.
   package private(set) var lost = LostNodes()
-  /// Warnings: unusual, but not an error.
   package var warnings: [Diagnostic]
   /// The store for values that ansible-vault has encrypted; nil if the inventory was built in memory.
   package var vaultedValues: (any SecretStore)?
@@ -67,14 +66,13 @@ package struct Inventory: Sendable {
     return inventory
   }
 
-  /// The host with a name.
   package func host(_ name: HostName) -> Host? { hosts.first { $0.name == name } }
 }
 
 /// A local executable that is uploaded to hosts.
 package struct LocalProgram: Sendable, Hashable {
   package var path: String
-  /// Lower-case hex.
+  /// The checksum in lower-case hex.
   package var sha256: String
 
   package init(path: String, sha256: String) {
@@ -115,7 +113,7 @@ package struct Group: Sendable, Hashable {
 }
 
 extension Inventory {
-  /// Every secret that a variable holds, each once, in order.
+  /// The secrets in all host variables, in order and without duplicates.
   package var variableSecrets: [SecretName] {
     hosts.flatMap { $0.variables.entries.flatMap(\.value.value.secrets) }.uniqued()
   }

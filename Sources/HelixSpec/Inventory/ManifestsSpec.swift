@@ -29,7 +29,7 @@ package struct ManifestOptions: Hashable, Sendable {
     forcesConflicts = text(Self.forceKey) == "true"
   }
 
-  /// Returns the error in an annotation with the prefix, or nil if it is valid.
+  /// Validates a `helix.infra/` annotation; returns nil if it is valid.
   package static func problem(_ entry: Mapping.Entry) -> Diagnostic? {
     let text = entry.value.scalarText ?? ""
     let wanted: String
@@ -51,7 +51,7 @@ package struct ManifestOptions: Hashable, Sendable {
       at: entry.value.location)
   }
 
-  /// Returns an object without these annotations.
+  /// Returns the object without helix-infra's option annotations.
   package static func stripped(_ body: Mapping) -> Mapping {
     guard var metadata = body.entry("metadata"), let inner = metadata.value.mapping,
       var own = inner.entry("annotations"), let all = own.value.mapping,
@@ -94,13 +94,13 @@ package struct ManifestObject: Hashable, Sendable {
     self.location = location
   }
 
-  /// `apps` of `apps/v1`; empty for the core group.
+  /// The API group, such as `apps` in `apps/v1`; empty for the core group.
   package var group: String {
     let halves = apiVersion.split(separator: "/")
     return halves.count > 1 ? String(halves[0]) : ""
   }
 
-  /// Whether it is a core Secret, and not a custom resource of the same kind name.
+  /// Whether the object is a core Secret, rather than a custom resource whose kind is also `Secret`.
   package var isSecret: Bool { group.isEmpty && kind == "Secret" }
 
   /// The kind that a CustomResourceDefinition defines; nil for any other object.
@@ -137,7 +137,7 @@ package struct ManifestsSpec: Sendable {
 
 /// Objects that are applied together.
 package struct ManifestPhase: Sendable, Hashable {
-  /// The name; nil if there is only one phase, for which nothing waits.
+  /// The name; nil if there is only one phase, whose readiness nothing waits for.
   package var name: String?
   package var objects: [ManifestObject]
   /// Additional readiness checks.
@@ -155,7 +155,7 @@ package struct ManifestPhase: Sendable, Hashable {
 
 /// An additional condition for a phase to be ready.
 package enum ReadyCheck: Sendable, Hashable {
-  /// An object, by its type as kubectl takes it: `deployment.apps`.
+  /// An object that must be ready; `type` is a kubectl resource type such as `deployment.apps`.
   case object(type: String, namespace: String?, name: String)
   /// An API path whose response must contain the text.
   case answer(path: String, text: String)

@@ -45,9 +45,9 @@ extension UpgradeSpec {
     package var version: Located<String>
     /// A directory of manifests that replace the generated ones.
     package var manifests: Located<String>?
-    /// The objects in that directory; nil if there is none.
+    /// The objects in the `manifests` directory; nil if it is not set.
     package var objects: [ManifestObject]?
-    /// The registry that its images come from, instead of Docker Hub.
+    /// The registry for the controller's images, instead of Docker Hub.
     package var registry: Located<String>?
 
     package init(
@@ -65,11 +65,10 @@ extension UpgradeSpec {
   package struct PlanSpec: Sendable, Hashable {
     /// The number of nodes that are upgraded at once.
     package var concurrency = 1
-    /// Nil means that nodes are cordoned and not drained.
+    /// The drain options; nil means that nodes are cordoned but not drained.
     package var drain: Drain?
     package var cordon = true
-    /// Tolerations of the upgrade's pods, as Kubernetes writes them; nil means those that the
-    /// servers' taints need.
+    /// The Kubernetes tolerations of the upgrade pods; nil tolerates the servers' taints.
     package var tolerations: [YAMLNode]?
     /// Whether no other upgrade may run on a node at the same time.
     package var exclusive = false
@@ -88,7 +87,7 @@ extension UpgradeSpec {
 
   /// The options of `kubectl drain`.
   package struct Drain: Sendable, Hashable {
-    /// Seconds for the whole drain.
+    /// The time limit for the whole drain, in seconds.
     package var timeout: Int
     /// Seconds that a pod may take to terminate; nil uses the pod's own grace period.
     package var gracePeriod: Int?
@@ -104,11 +103,11 @@ extension UpgradeSpec {
     package init(timeout: Int = 300) { self.timeout = timeout }
   }
 
-  /// When upgrades may begin.
+  /// The maintenance window in which upgrades may start.
   package struct Window: Sendable, Hashable {
-    /// `monday` … `sunday`.
+    /// The weekdays, from `monday` to `sunday`.
     package var days: [Located<String>]
-    /// `HH:MM`.
+    /// The start time, as `HH:MM`.
     package var start: Located<String>
     package var end: Located<String>
     /// An IANA name such as `Europe/Zurich`; nil means UTC.
@@ -128,11 +127,11 @@ extension UpgradeSpec {
 
 /// The `os-update:` section of cluster.yaml: how the packages of nodes are updated.
 package struct OSUpdateSpec: Sendable, Hashable {
-  /// When a node reboots.
+  /// The reboot policy.
   package enum Reboot: String, Sendable, Hashable, CaseIterable {
-    /// When the system requires a reboot, or the update includes a package that will require one.
+    /// Reboots if the system requires it, or if the update includes a package that will require it.
     case whenRequired = "when-required"
-    /// After every update.
+    /// Reboots after every update.
     case always
     case never
   }
@@ -140,7 +139,7 @@ package struct OSUpdateSpec: Sendable, Hashable {
   package var reboot = Reboot.whenRequired
   /// The number of agents that are updated at once; servers are always updated one at a time.
   package var concurrency = 1
-  /// Nil means that nodes are cordoned and not drained.
+  /// The drain options; nil means that nodes are cordoned but not drained.
   package var drain: UpgradeSpec.Drain? = UpgradeSpec.Drain()
 
   package init() {}

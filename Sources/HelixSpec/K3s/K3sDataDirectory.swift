@@ -4,7 +4,7 @@
 package struct K3sDataDirectory: Sendable, Hashable {
   package static let key = "data-dir"
   package static let standard = K3sDataDirectory(path: "/var/lib/rancher/k3s")
-  /// The directory as shell text, for a script that is the same on all nodes and starts with data-dir.sh.
+  /// The directory as a shell variable, for scripts that are shared by all nodes and source data-dir.sh.
   package static let onHost = K3sDataDirectory(path: #""$helix_data""#)
 
   package let path: String
@@ -17,7 +17,7 @@ package struct K3sDataDirectory: Sendable, Hashable {
       (setting.hasPrefix("/") ? "/" : "") + setting.split(separator: "/").joined(separator: "/")
   }
 
-  /// Why the path cannot be declared; nil if it can.
+  /// The reason that the path is invalid; nil if it is valid.
   ///
   /// The kill and uninstall scripts contain the path unquoted, and compare it with the text of /proc/self/mounts.
   package var problem: String? {
@@ -30,7 +30,7 @@ package struct K3sDataDirectory: Sendable, Hashable {
       ? nil : "it may contain only ASCII letters, digits, \".\", \"_\", \"-\" and \"/\""
   }
 
-  /// The cluster's identity, its datastore and its snapshots.
+  /// The directory with the cluster's identity, datastore and snapshots.
   package var server: String { "\(path)/server" }
   /// The token that a server uses, always in the full form.
   package var serverToken: String { "\(server)/token" }

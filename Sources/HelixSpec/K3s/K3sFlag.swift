@@ -12,8 +12,9 @@ package struct K3sFlag: Sendable {
     case always
   }
 
-  /// How the values of the servers relate; k3s compares some when a server joins (`CriticalControlArgs` in
-  /// pkg/daemons/config/types.go).
+  /// Whether all servers must have the same value.
+  ///
+  /// k3s compares some flags when a server joins (`CriticalControlArgs` in pkg/daemons/config/types.go).
   package enum Sharing: Sendable {
     /// Different values are an error.
     case required
@@ -35,7 +36,7 @@ package struct K3sFlag: Sendable {
     case path
     /// A list that k3s also splits at commas (pkg/util/client.go, `SplitStringSlice`).
     case commaList
-    /// Such a list whose order has no effect.
+    /// A comma-separated list whose order has no effect.
     case commaSet
   }
 
@@ -62,7 +63,7 @@ package struct K3sFlag: Sendable {
   package let defaultValue: String
   package let secrecy: Secrecy
   package let sharing: Sharing?
-  /// Set if the value is fixed once the cluster exists.
+  /// The manual procedure for a value that is fixed once the cluster exists; nil for other flags.
   package let procedure: Procedure?
   package let form: Form?
   package let check: Check?
@@ -75,7 +76,7 @@ package struct K3sFlag: Sendable {
   ///
   /// Nil marks a minor version that never supported it. Minor versions beyond the list support it from patch 0.
   let since: [Int?]
-  /// The same for agents, which got some flags later than servers (k3s ff679fb3a).
+  /// The equivalent of `since` for agents, which gained some flags later than servers (k3s ff679fb3a).
   let sinceOnAgents: [Int?]
 
   init(

@@ -9,7 +9,7 @@ package enum K3sPaths {
   package static let authorities = "/var/lib/helix-infra/k3s-authorities"
   /// Marks a node whose certificates were rotated.
   ///
-  /// Their age is no evidence: an agent writes them at every start
+  /// File age does not prove a rotation, because an agent rewrites its certificates at every start
   /// (k3s pkg/agent/config/config.go, `get`).
   package static let rotatedCertificates = "/run/helix-infra-certificates"
   package static let config = "/etc/rancher/k3s/config.yaml"

@@ -26,7 +26,7 @@ package struct ModuleSpec: Sendable, Hashable {
     package var aliases: [String]
     package var type: ParameterType
     package var isRequired: Bool
-    /// The only values allowed, when not empty.
+    /// The allowed values; empty allows any value.
     package var choices: [String]
     /// Whether the value may contain secrets, which is allowed only if it is written to the host's own disk.
     package var mayHoldSecrets: Bool
@@ -44,7 +44,7 @@ package struct ModuleSpec: Sendable, Hashable {
     }
   }
 
-  /// Fully qualified first (`ansible.builtin.copy`), then the short forms.
+  /// The fully qualified name (`ansible.builtin.copy`), followed by the short names.
   package var names: [String]
   package var parameters: [Parameter]
   /// The note that docs/reference/playbooks.md shows next to the parameters.
@@ -67,7 +67,7 @@ package struct ModuleCatalogue: Sendable {
     self.roles = roles
   }
 
-  /// The module with a name, in any of its forms.
+  /// Returns the module with the given fully qualified or short name.
   package func module(_ name: String) -> ModuleSpec? {
     modules.first { $0.names.contains(name) }
   }

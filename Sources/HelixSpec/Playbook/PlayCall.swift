@@ -36,7 +36,7 @@ package struct PlayCall: Sendable {
 }
 
 extension [Diagnostic] {
-  /// Returns the first problem that `ansible-playbook` does not have, which is the reason to delegate the play.
+  /// Returns the first problem that delegating the play to `ansible-playbook` would avoid.
   package func reasonForAnsible(afterOthers: Bool = false) -> Diagnostic? {
     first { $0.delegation == .always || $0.delegation == .afterOthers && afterOthers }
   }
@@ -64,7 +64,7 @@ package struct AnsiblePlay: Sendable, Hashable {
   package var location: SourceLocation
   /// The first construct in the play that is not supported natively.
   package var reason: Diagnostic
-  /// The variables that it prompts for before it starts.
+  /// The variables that the play prompts for before it starts.
   package var prompts: [VariablePrompt]
 }
 
@@ -74,7 +74,7 @@ package struct VariablePrompt: Sendable, Hashable {
   package var question: String
   /// Whether the input is hidden.
   package var isPrivate: Bool
-  /// Whether it has to be typed twice.
+  /// Whether the value must be entered twice.
   package var isConfirmed: Bool
   /// The value for empty input; nil if input is required.
   package var defaultValue: String?
@@ -102,7 +102,7 @@ package enum PlayItem: Sendable {
 package struct TaskCall: Sendable {
   /// The module's fully qualified name.
   package var module: String
-  /// Rendered and checked against the module's spec; aliases already replaced.
+  /// The arguments, rendered and validated against the module's spec, with aliases resolved.
   package var arguments: Mapping
   /// The contents of the file to copy, if they are not text.
   package var bytes: [UInt8]?
@@ -115,7 +115,7 @@ package struct TaskCall: Sendable {
   /// Whether the name of the login user is a secret.
   package var isLoginSecret = false
   package var location: SourceLocation
-  /// The files and packages of earlier tasks of the play on its host, for tasks that act on changes.
+  /// The files and packages that the play's earlier tasks manage on this host, for tasks that react to changes.
   package var earlier: [ResourceAddress] = []
 
   package init(

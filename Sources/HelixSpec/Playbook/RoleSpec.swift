@@ -4,7 +4,7 @@ package struct RoleSpec: Sendable, Hashable {
 
   package init(name: String) { self.name = name }
 
-  // Modules below the ones that implement these roles refer to them.
+  // These roles are declared here because modules in lower layers than their implementations refer to them.
   package static let k3s = RoleSpec(name: "helix.infra.k3s")
   package static let systemUpgrade = RoleSpec(name: "helix.infra.system_upgrade")
   package static let rolloutUpdate: RoleSpec = RoleSpec(name: "helix.infra.rollout_update")

@@ -1,12 +1,12 @@
 package import HelixModel
 
-/// Why sudo or doas did not run a command.
+/// The reason that sudo or doas did not run a command.
 package enum BecomeProblem: Error, Hashable, Sendable {
   case passwordNeeded, passwordRefused, missing, terminalNeeded
   /// sudo prompted, but the password was not sent because another host has refused it.
   case passwordWithheld(refusedBy: HostName)
   case notAllowed(String)
-  /// sudo's `secure_path` does not lead to `sh`.
+  /// `sh` is not in sudo's `secure_path`.
   case pathTooShort(String)
   case other(String)
 
@@ -40,15 +40,15 @@ package enum BecomeProblem: Error, Hashable, Sendable {
     } else if !escalation.mayPrompt, line("PAM error: Authentication token manipulation") != nil {
       // With -n, sudo-rs 0.2.5 passes on the error of pam_unix if the PAM stack does not replace it.
       self = .passwordNeeded
-    } else if let said = line(
+    } else if let message = line(
       "not in the sudoers", "is not allowed to execute", "is not allowed to run sudo",
       " may not run ", "I'm afraid I can't do that", "doas: Operation not permitted")
     {
-      self = .notAllowed(said)
-    } else if let said = line(
+      self = .notAllowed(message)
+    } else if let message = line(
       "sudo: sh: command not found", "doas: sh: command not found", "'sh': command not found")
     {
-      self = .pathTooShort(said)
+      self = .pathTooShort(message)
     } else if status == 127, line("\(escalation.method.rawValue): command not found") != nil {
       self = .missing
     } else {
@@ -66,7 +66,7 @@ extension BecomeProblem {
   private static let refusedSummary = "sudo refused the password of"
   private static let withheldSummary = "the sudo password was not sent for"
 
-  /// The message for a user who tried the escalation.
+  /// Returns the diagnostic for a failed escalation by the login user `user`.
   package func diagnostic(_ escalation: PrivilegeEscalation, user: String) -> Diagnostic {
     var diagnostic = explanation(escalation, user: user)
     diagnostic.isAccessDenied = true
@@ -75,8 +75,8 @@ extension BecomeProblem {
 
   private func explanation(_ escalation: PrivilegeEscalation, user: String) -> Diagnostic {
     let tool = escalation.method.rawValue
-    let allowing = Self.allowing(user, with: escalation.method)
-    let correcting =
+    let passwordlessFix = Self.passwordlessFix(user, with: escalation.method)
+    let passwordFix =
       "correct ansible_become_password, or the password entered for --ask-become-pass"
     switch self {
     case .passwordNeeded:
@@ -86,27 +86,27 @@ extension BecomeProblem {
           ? "doas reads passwords only from a terminal, and there is none"
           : "ansible_become_password is not set for the host",
         remedy: escalation.method == .doas
-          ? allowing
+          ? passwordlessFix
           : "provide the password with --ask-become-pass or ansible_become_password; or"
-            + " \(allowing)")
+            + " \(passwordlessFix)")
     case .passwordRefused:
       return Diagnostic(
         "\(Self.refusedSummary) \(user)",
         reason: "the password is wrong or the account is locked; helix-infra does not try the"
           + " password again, to avoid locking the account",
-        remedy: "\(correcting); if it is correct, check for a lock as root on the host:"
+        remedy: "\(passwordFix); if it is correct, check for a lock as root on the host:"
           + " faillock --user \(shellQuoted(user))")
     case .passwordWithheld(let host):
       return Diagnostic(
         "\(Self.withheldSummary) \(user)",
         reason: "\(host) refused the same password, and each failure counts toward locking the"
           + " account",
-        remedy: "\(correcting); if only \(host) has a different password, set"
+        remedy: "\(passwordFix); if only \(host) has a different password, set"
           + " ansible_become_password for that host")
-    case .notAllowed(let said):
+    case .notAllowed(let message):
       return Diagnostic(
-        "\(user) is not allowed to use \(tool) to become \(escalation.user)", reason: said,
-        remedy: "\(allowing), or connect as \(escalation.user)")
+        "\(user) is not allowed to use \(tool) to become \(escalation.user)", reason: message,
+        remedy: "\(passwordlessFix), or connect as \(escalation.user)")
     case .missing:
       return Diagnostic(
         "\(tool) is not installed",
@@ -116,19 +116,19 @@ extension BecomeProblem {
       return Diagnostic(
         "sudo requires a terminal", reason: "requiretty is set in the host's sudoers",
         remedy: "add \"Defaults:\(user) !requiretty\" to /etc/sudoers.d/\(user) on the host")
-    case .pathTooShort(let said):
+    case .pathTooShort(let message):
       return Diagnostic(
-        "\(tool) cannot find sh", reason: "\(said); secure_path does not include /bin",
+        "\(tool) cannot find sh", reason: "\(message); secure_path does not include /bin",
         remedy: "add /usr/bin and /bin to secure_path in the host's sudoers")
-    case .other(let said):
+    case .other(let message):
       return Diagnostic(
-        "\(tool) did not run the command", reason: said,
+        "\(tool) did not run the command", reason: message,
         remedy: "test it on the host: \(tool) -u \(shellQuoted(escalation.user)) sh -c true")
     }
   }
 
   /// The sudoers or doas.conf line for privilege escalation without a password.
-  private static func allowing(_ user: String, with method: BecomeMethod.Method) -> String {
+  private static func passwordlessFix(_ user: String, with method: BecomeMethod.Method) -> String {
     switch method {
     case .sudo: "add \"\(user) ALL=(ALL) NOPASSWD:ALL\" to /etc/sudoers.d/\(user) on the host"
     case .doas: "add \"permit nopass \(user)\" to /etc/doas.conf on the host"

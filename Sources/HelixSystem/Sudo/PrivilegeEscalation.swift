@@ -24,7 +24,7 @@ package struct PrivilegeEscalation: Hashable, Sendable {
   /// The number of password prompts that get an answer.
   package var answers: Int { password == nil || withholdsPassword ? 0 : 1 }
 
-  /// The words before the command.
+  /// Returns the sudo or doas arguments that precede the command.
   package func commandPrefix(prompt: String) -> [String] {
     switch (method, mayPrompt) {
     case (.sudo, false): ["sudo", "-n", "-u", user, "--"]

@@ -62,7 +62,7 @@ package actor SudoPasswords {
     problems[Use(password: password, host: host)] != nil
   }
 
-  /// Blocks the password on a host that has not checked it, if it `isRefused`.
+  /// Blocks a password that `isRefused` on a host that has not tried it yet.
   package func blockIfRefused(_ password: SecretValue, on host: HostName) {
     let use = Use(password: password, host: host)
     guard problems[use] == nil, let other = refusingHost(of: password) else { return }
