@@ -1,27 +1,26 @@
 package import HelixModel
 
-/// What one file's key is wrapped for; see the age specification, "Recipient stanza".
+/// A public key or passphrase that a file key is wrapped for; see the age specification, "Recipient stanza".
 package protocol AgeRecipient: Sendable {
-  /// The recipient as people and headers write it, such as `age1…` or `ssh-ed25519 AAAA…`; empty for
-  /// a passphrase.
+  /// The text form, such as `age1…` or `ssh-ed25519 AAAA…`; empty for a passphrase.
   var text: String { get }
-  /// Labels that every recipient of a file must share, so that a weak one does not undo a strong one.
+  /// Labels that all recipients of a file must share, so that a weaker recipient type cannot weaken the encryption.
   var labels: Set<String> { get }
-  /// - Throws: an `AgeProblem` when this recipient cannot take a key.
+  /// - Throws: an `AgeProblem` if the key cannot be wrapped for this recipient.
   func wrap(_ fileKey: AgeFileKey) throws(AgeProblem) -> AgeStanza
 }
 
-/// Decrypts files; its description never shows the key.
+/// A private key or passphrase that decrypts files, and whose description never includes the secret.
 package protocol AgeIdentity: Sendable, CustomStringConvertible, CustomReflectable {
-  /// The recipients whose files it opens, as text; empty for a passphrase.
+  /// The corresponding recipients in text form; empty for a passphrase.
   var recipients: [String] { get }
-  /// Somebody may have to be asked before it opens anything, so that it is tried after the others.
+  /// Whether the identity may prompt for a passphrase, in which case it is tried last.
   var asks: Bool { get }
-  /// The identity as a line of a key file; nil for what cannot stand in one.
+  /// The identity as a line of an age key file; nil if it has no such encoding.
   var keyText: SecretValue? { get }
-  /// The file key in one of the stanzas; nil when none is for this identity.
+  /// Returns the file key, or nil if no stanza matches this identity.
   ///
-  /// - Throws: an `AgeProblem` when a stanza for it is malformed.
+  /// - Throws: an `AgeProblem` if a matching stanza is malformed.
   func unwrap(_ stanzas: [AgeStanza]) throws(AgeProblem) -> AgeFileKey?
 }
 
@@ -31,26 +30,26 @@ extension AgeIdentity {
   package var customMirror: Mirror { Mirror(self, children: []) }
 }
 
-/// Prompts for a passphrase and says what it is for; nil when there is no answer.
+/// Prompts for a passphrase, showing its purpose, and returns nil if none is entered.
 package typealias AgePassphrase = @Sendable (_ purpose: String) -> SecretValue?
 
-/// Why a file cannot be opened or made; cases as the test vectors of age tell them apart.
+/// An encryption or decryption error, classified as in the age test vectors.
 ///
-/// The texts say what is wrong in the middle of a sentence and never quote a secret.
+/// The associated messages are sentence fragments and never include a secret.
 package enum AgeProblem: Error, Hashable, Sendable {
   case armor(String)
   case header(String)
-  /// None of the identities opens it.
+  /// No identity matches the file's recipients.
   case noMatch
   case hmac
-  /// The payload is damaged or cut; what was released before is sound.
+  /// The payload is corrupt or truncated; any plaintext already written was authenticated.
   case payload(String)
-  /// A recipient or identity makes no sense, or cannot stand beside the others.
+  /// A recipient or identity is invalid, or the recipient types cannot be combined.
   case key(String)
 }
 
 extension AgeProblem {
-  /// What is wrong, in the middle of a sentence.
+  /// The error message, as a sentence fragment.
   package var reason: String {
     switch self {
     case .armor(let reason), .header(let reason), .payload(let reason), .key(let reason): reason
@@ -59,7 +58,6 @@ extension AgeProblem {
     }
   }
 
-  /// The message for a file that cannot be opened or made.
   package func diagnostic(at place: Diagnostic.Place? = nil) -> Diagnostic {
     switch self {
     case .armor:

@@ -93,7 +93,7 @@ extension AgeFile {
     try pipeline.run()
   }
 
-  /// A file's bytes out of their armor.
+  /// Returns a reader for the binary form of the file, decoding ASCII armor if present.
   static func content(of feed: BufferedReader, _ form: Form?) throws -> BufferedReader {
     let isArmored = try form.map { $0 == .armored } ?? Armor.isAhead(in: feed)
     return isArmored ? BufferedReader(capacity: 1 << 12, ArmorReader(feed).read) : feed
@@ -102,11 +102,11 @@ extension AgeFile {
   private static func key(
     of header: AgeHeader, with identities: [any AgeIdentity]
   ) throws(AgeProblem) -> AgeFileKey {
-    // A passphrase says who made the file, which another recipient beside it would undo.
+    // A passphrase also authenticates the sender. A second recipient would break that guarantee.
     guard header.stanzas.count == 1 || !header.stanzas.contains(where: { $0.type == "scrypt" })
     else { throw .header("a passphrase must be the file's only recipient") }
     let ordered = identities.filter { !$0.asks } + identities.filter(\.asks)
-    // Who cannot be unlocked keeps nobody behind it from trying.
+    // If an identity cannot be unlocked, still try the remaining identities.
     var locked: AgeProblem?
     for identity in ordered {
       do throws(AgeProblem) {
@@ -138,7 +138,7 @@ extension AgeFile {
     return outcome
   }
 
-  /// One chunk, and what follows it.
+  /// An encrypted chunk and the state of the input after it.
   private struct Opening {
     let memory: UnsafeMutableRawBufferPointer
     let number: UInt64
@@ -146,7 +146,7 @@ extension AgeFile {
 
     private var isFull: Bool { memory.count == Payload.head + Payload.sealedSize }
 
-    /// What the chunk held if it is sound, and what is wrong with it or behind it.
+    /// Decrypts the chunk, returning the plaintext if it is authentic and any error in or after the chunk.
     func open(_ payload: Payload) -> (Data?, (any Error)?) {
       let damaged = AgeProblem.payload("the payload failed authentication")
       switch ending {

@@ -1,18 +1,18 @@
-/// Files encrypted by age's first format, in its binary form or in armor.
+/// Encrypts and decrypts age v1 files, in binary or ASCII-armored form.
 ///
 /// These functions block until they are done; they use several cores for large files.
 package enum AgeFile {
-  /// How a file is written.
+  /// The encoding of an age file.
   package enum Form: Hashable, Sendable {
     case binary, armored
   }
 
-  /// Reads some bytes into memory and says how many; none at the end.
+  /// Reads into the buffer and returns the byte count, or 0 at the end of the input.
   package typealias Source = (UnsafeMutableRawBufferPointer) throws -> Int
-  /// Takes all of the bytes.
+  /// Writes the entire buffer.
   package typealias Sink = (UnsafeRawBufferPointer) throws -> Void
 
-  /// A file for several recipients, from a plaintext at hand.
+  /// Encrypts in-memory plaintext for the given recipients.
   package static func encrypt(
     _ plaintext: [UInt8], to recipients: [any AgeRecipient], armored: Bool = false
   ) throws(AgeProblem) -> [UInt8] {
@@ -27,12 +27,12 @@ package enum AgeFile {
     return file
   }
 
-  /// What a file at hand holds.
+  /// Decrypts an in-memory file.
   package static func decrypt(
     _ file: [UInt8], with identities: [any AgeIdentity], form: Form? = nil
   ) throws(AgeProblem) -> [UInt8] {
     var plaintext: [UInt8] = []
-    // Room at once, so that no copies are left behind when it grows.
+    // Reserve capacity first, because reallocation would leave copies of the plaintext in memory.
     plaintext.reserveCapacity(file.count)
     try known {
       try file.withUnsafeBytes { bytes in
@@ -46,7 +46,7 @@ package enum AgeFile {
 
   /// Encrypts a stream for several recipients, in constant memory.
   ///
-  /// - Throws: an `AgeProblem`, or what the source or sink throws.
+  /// - Throws: an `AgeProblem`, or an error from the source or sink.
   package static func encrypt(
     from source: @escaping Source, to sink: @escaping Sink, for recipients: [any AgeRecipient],
     armored: Bool = false
@@ -54,11 +54,11 @@ package enum AgeFile {
     try encrypt(BufferedReader(source), size: nil, to: sink, for: recipients, armored: armored)
   }
 
-  /// Decrypts a stream in constant memory; the sink is only given what has proved sound.
+  /// Decrypts a stream in constant memory, passing only authenticated plaintext to the sink.
   ///
-  /// What a file holds before its damage is given, too, before the problem is thrown.
+  /// If a chunk is corrupt, the sink receives all earlier chunks before the error is thrown.
   ///
-  /// - Throws: an `AgeProblem`, or what the source or sink throws.
+  /// - Throws: an `AgeProblem`, or an error from the source or sink.
   package static func decrypt(
     from source: @escaping Source, to sink: @escaping Sink, with identities: [any AgeIdentity],
     form: Form? = nil
@@ -66,7 +66,7 @@ package enum AgeFile {
     try decrypt(BufferedReader(source), size: nil, to: sink, with: identities, form: form)
   }
 
-  /// The stanzas of a file at hand, which tell the sorts of its recipients.
+  /// Returns the header stanzas of an in-memory file, which identify the recipient types.
   package static func stanzas(of file: [UInt8]) throws(AgeProblem) -> [AgeStanza] {
     var stanzas: [AgeStanza] = []
     try known {
@@ -77,14 +77,14 @@ package enum AgeFile {
     return stanzas
   }
 
-  /// Runs something that throws nothing but an `AgeProblem`.
+  /// Runs `body` and narrows its error type to `AgeProblem`.
   private static func known(_ body: () throws -> Void) throws(AgeProblem) {
     do {
       try body()
     } catch let problem as AgeProblem {
       throw problem
     } catch {
-      // Only ciphers throw other errors, and only for lengths and keys that do not occur.
+      // Unreachable: only the ciphers throw other errors, for invalid lengths or keys.
       throw .payload("\(error)")
     }
   }

@@ -1,13 +1,12 @@
 import Crypto
 import Foundation
 
-/// The sixteen bytes that a file's payload is encrypted under.
+/// The 16-byte key that protects a file's payload.
 package struct AgeFileKey: Sendable {
   static let size = 16
 
   let secret: AgeSecret
 
-  /// A key drawn for a new file.
   static func random() -> AgeFileKey {
     AgeFileKey(secret: AgeSecret(count: size) { Self.fill($0) })
   }
@@ -18,19 +17,18 @@ package struct AgeFileKey: Sendable {
     for place in memory.indices { memory[place] = generator.next() }
   }
 
-  /// The header's MAC.
   func headerMAC(over header: [UInt8]) -> [UInt8] {
     let key = derived(salt: [], info: "header")
     return Array(HMAC<SHA256>.authenticationCode(for: header, using: key))
   }
 
-  /// Whether a MAC is the header's, compared in constant time.
+  /// Verifies the header's MAC in constant time.
   func isValidMAC(_ code: [UInt8], over header: [UInt8]) -> Bool {
     let key = derived(salt: [], info: "header")
     return HMAC<SHA256>.isValidAuthenticationCode(code, authenticating: header, using: key)
   }
 
-  /// The key for the payload that follows a nonce.
+  /// Derives the payload key from the file key and the nonce.
   func payloadKey(nonce: [UInt8]) -> SymmetricKey { derived(salt: nonce, info: "payload") }
 
   private func derived(salt: [UInt8], info: String) -> SymmetricKey {
@@ -44,10 +42,10 @@ package struct AgeFileKey: Sendable {
 
 extension AgeFileKey {
   private static let tagSize = 16
-  /// How long the body of a stanza is that holds a key sealed with ChaCha20-Poly1305.
+  /// The size of a stanza body that contains a file key encrypted with ChaCha20-Poly1305.
   static let sealedSize = size + tagSize
 
-  /// The key sealed under one that is used only once, so that the nonce may be zero.
+  /// Encrypts the file key with `key`, which must be single-use because the nonce is zero.
   func sealed(under key: SymmetricKey) throws(AgeProblem) -> [UInt8] {
     let box = secret.withBytes { bytes in
       Result { try ChaChaPoly.seal(bytes, using: key, nonce: Self.zeroNonce()) }
@@ -56,7 +54,7 @@ extension AgeFileKey {
     return Array(box.ciphertext + box.tag)
   }
 
-  /// Opens what `sealed` made; nil when it was made with another key.
+  /// Decrypts the output of `sealed(under:)`; returns nil if the key is wrong.
   init?(opening body: [UInt8], under key: SymmetricKey) {
     guard body.count == Self.sealedSize,
       let box = try? ChaChaPoly.SealedBox(
@@ -72,7 +70,7 @@ extension AgeFileKey {
 }
 
 extension AgeSecret {
-  /// Takes over the bytes of what a cipher returned and wipes that.
+  /// Copies `bytes` into a new secret and wipes the original.
   static func taking(_ bytes: inout Data) -> AgeSecret {
     let secret = bytes.withUnsafeBytes { AgeSecret($0) }
     bytes.withUnsafeMutableBytes { wipe($0) }

@@ -1,7 +1,7 @@
 private import Glibc
 
-// @unchecked: only the initializer writes, before anybody else holds it.
-/// Memory for key material, which is wiped when its last owner lets go; it shows nothing of itself.
+// @unchecked: the buffer is written only during initialization, before the instance is shared.
+/// A buffer for key material that is wiped on deallocation and hidden from descriptions and reflection.
 package final class AgeSecret: @unchecked Sendable {
   private let memory: UnsafeMutableRawBufferPointer
 
@@ -14,7 +14,7 @@ package final class AgeSecret: @unchecked Sendable {
     self.init(count: bytes.count) { memory in memory.copyBytes(from: bytes) }
   }
 
-  /// Memory of so many bytes, filled by the closure.
+  /// Allocates `count` bytes and initializes them with `fill`.
   init(count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
     memory = .allocate(byteCount: count, alignment: 16)
     memory.initializeMemory(as: UInt8.self, repeating: 0)
@@ -28,20 +28,20 @@ package final class AgeSecret: @unchecked Sendable {
 
   package var count: Int { memory.count }
 
-  /// Hands the bytes to a closure, which must not keep them.
+  /// Calls `body` with the bytes; the pointer must not escape.
   package func withBytes<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) rethrows
     -> Result
   {
     try body(UnsafeRawBufferPointer(memory))
   }
 
-  /// Overwrites memory with a function that the optimiser may not drop.
+  /// Zeroes memory in a way that the optimizer cannot remove.
   static func wipe(_ memory: UnsafeMutableRawBufferPointer) {
     guard let start = memory.baseAddress else { return }
     explicit_bzero(start, memory.count)
   }
 
-  /// Takes over an array's bytes and wipes the array.
+  /// Copies `bytes` into a new secret and wipes the original.
   static func taking(_ bytes: inout [UInt8]) -> AgeSecret {
     let secret = AgeSecret(bytes)
     bytes.withUnsafeMutableBytes { wipe($0) }

@@ -8,7 +8,7 @@ import Testing
 struct AgeFileTests {
   static let sizes = [0, 1, 47, 48, 65_535, 65_536, 65_537, 4 * 65_536, 4 * 65_536 + 1, 1_048_576]
 
-  @Test("decrypt to what was encrypted", arguments: sizes, [false, true])
+  @Test("round-trips plaintext in binary and armored form", arguments: sizes, [false, true])
   func roundTrip(size: Int, armored: Bool) throws {
     let (plain, pair) = (pattern(size), try pair(.x25519))
     let file = try AgeFile.encrypt(plain, to: [pair.recipient], armored: armored)
@@ -16,7 +16,7 @@ struct AgeFileTests {
     #expect(file.starts(with: armored ? Armor.begin : AgeHeader.intro))
   }
 
-  @Test("are encrypted for every type of recipient", arguments: ["ed25519", "rsa"])
+  @Test("encrypts for SSH recipients", arguments: ["ed25519", "rsa"])
   func ssh(key: String) throws {
     let recipient = try keys.recipient(try fixtureText("\(key).pub"))
     let file = try AgeFile.encrypt([1, 2, 3], to: [recipient])
@@ -26,7 +26,7 @@ struct AgeFileTests {
     }
   }
 
-  @Test("are encrypted for post-quantum keys")
+  @Test("encrypts for post-quantum recipients")
   func hybrid() throws {
     let (first, second) = (try pair(.hybrid), try pair(.hybrid))
     let file = try AgeFile.encrypt([1, 2, 3], to: [first.recipient, second.recipient])
@@ -38,7 +38,7 @@ struct AgeFileTests {
     }
   }
 
-  @Test("refuse recipients of which one would weaken another")
+  @Test("rejects incompatible recipients and an empty recipient list")
   func labels() throws {
     let (classic, quantum) = (try pair(.x25519).recipient, try pair(.hybrid).recipient)
     let word = try PassphraseRecipient(SecretValue("open sesame"), logN: 1)
@@ -50,7 +50,7 @@ struct AgeFileTests {
     }
   }
 
-  @Test("are encrypted with a passphrase")
+  @Test("encrypts with a passphrase")
   func passphrase() throws {
     let recipient = try PassphraseRecipient(SecretValue("open sesame"), logN: 4)
     let file = try AgeFile.encrypt([1], to: [recipient])
@@ -62,7 +62,7 @@ struct AgeFileTests {
     #expect(throws: AgeProblem.self) { try PassphraseRecipient(SecretValue("")) }
   }
 
-  @Test("are refused when any byte is changed")
+  @Test("rejects a file in which any byte is modified")
   func damage() throws {
     let pair = try pair(.x25519)
     let file = try AgeFile.encrypt(pattern(20), to: [pair.recipient])
@@ -75,7 +75,7 @@ struct AgeFileTests {
     }
   }
 
-  @Test("release all chunks before a damaged one, and nothing of that one")
+  @Test("outputs only the chunks before a corrupt chunk")
   func released() throws {
     let (plain, pair) = (pattern(40 * 65_536), try pair(.x25519))
     var file = try AgeFile.encrypt(plain, to: [pair.recipient])
@@ -94,7 +94,7 @@ struct AgeFileTests {
     #expect(released == Array(plain[..<(33 * 65_536)]))
   }
 
-  @Test("pass on errors of the source and the sink")
+  @Test("propagates errors from the source and the sink")
   func foreignErrors() throws {
     struct Broken: Error {}
     let pair = try pair(.x25519)
@@ -107,7 +107,7 @@ struct AgeFileTests {
     }
   }
 
-  @Test("show the types of their recipients")
+  @Test("lists the recipient types of a file")
   func stanzas() throws {
     let types = try AgeFile.stanzas(of: try fixture("several.age")).map(\.type)
     #expect(types == ["X25519", "ssh-ed25519", "ssh-rsa"])

@@ -6,9 +6,9 @@ import Testing
 
 @testable import HelixAge
 
-@Suite("keys of age")
+@Suite("age keys")
 struct AgeKeysTests {
-  @Test("are written as they are read", arguments: [AgeKeyPair.Sort.x25519, .hybrid])
+  @Test("parses generated keys and key files", arguments: [AgeKeyPair.Sort.x25519, .hybrid])
   func text(sort: AgeKeyPair.Sort) throws {
     var chance = SeededGenerator(seed: 7)
     let pair = try AgeKeyPair(sort, using: &chance)
@@ -22,7 +22,7 @@ struct AgeKeysTests {
     #expect(try keys.identities(in: file, path: "keys.txt").map(\.recipients) == [[pair.recipient]])
   }
 
-  @Test("are never printed")
+  @Test("omits key material from debug output")
   func hidden() throws {
     for name in ["classic.txt", "quantum.txt", "ed25519", "rsa", "ed25519-locked"] {
       var shown = ""
@@ -37,7 +37,7 @@ struct AgeKeysTests {
   }
 
   @Test(
-    "are refused with the reason and without a quote",
+    "explains why a recipient is invalid without echoing it",
     arguments: [
       (
         "AGE-SECRET-KEY-1QQ",
@@ -80,7 +80,7 @@ struct AgeKeysTests {
     #expect(throws: AgeProblem.key(reason)) { try keys.recipient(text) }
   }
 
-  @Test("of SSH convert to X25519, public and private halves alike")
+  @Test("converts ed25519 public and private keys to a matching X25519 pair")
   func montgomery() throws {
     for _ in 0..<20 {
       let key = Curve25519.Signing.PrivateKey()
@@ -90,20 +90,20 @@ struct AgeKeysTests {
       #expect(
         EdwardsPoint.montgomery(point) == Array(wanted.publicKey.rawRepresentation))
     }
-    // Half of all numbers are no point's; 2 is one of them.
+    // Half of all y values, including 2, are not on the curve.
     #expect(EdwardsPoint.montgomery([2] + [UInt8](repeating: 0, count: 31)) == nil)
   }
 
   // Computed from the formulas of RFC 7748 and RFC 8032 with Python's integers.
   @Test(
-    "of SSH convert to known X25519 keys, also at the edges of the field",
+    "converts ed25519 keys to known X25519 keys, including boundary values",
     arguments: [
       // The base point, which is u = 9.
       (
         "5866666666666666666666666666666666666666666666666666666666666666",
         "0900000000000000000000000000000000000000000000000000000000000000"
       ),
-      // The same with the sign bit.
+      // The base point with the sign bit.
       (
         "58666666666666666666666666666666666666666666666666666666666666e6",
         "0900000000000000000000000000000000000000000000000000000000000000"
@@ -170,7 +170,7 @@ struct AgeKeysTests {
     #expect(EdwardsPoint.montgomery(bytes(edwards).dropLast()) == nil)
   }
 
-  @Test("of low order are refused")
+  @Test("rejects low-order points")
   func lowOrder() throws {
     // The point with y = 1, and zero.
     for first in [UInt8(1), 0] {
@@ -184,7 +184,7 @@ struct AgeKeysTests {
     #expect(throws: AgeProblem.self) { try zero.wrap(AgeFileKey.random()) }
   }
 
-  @Test("of SSH that are too weak are refused")
+  @Test("rejects weak RSA keys")
   func weak() throws {
     let blob = [0, 0, 0, 7] + Array("ssh-rsa".utf8) + [0, 0, 0, 1, 3, 0, 0, 0, 2, 200, 1]
     let key = try #require(SSHPublicKey(blob: blob))
@@ -196,14 +196,14 @@ struct AgeKeysTests {
 
 @Suite("key files")
 struct KeyFileTests {
-  @Test("hold several identities, comments and empty lines, and may end lines as on Windows")
+  @Test("accepts multiple identities, comments, blank lines and CRLF")
   func several() throws {
     let (first, second) = (try line("classic.txt"), try line("quantum.txt"))
     let text = "# one\r\n\(first)\r\n\r\n#two\n\(second)"
     #expect(try keys.identities(in: SecretValue(text), path: "keys.txt").count == 2)
   }
 
-  @Test("report the line of an invalid identity without quoting it")
+  @Test("reports the line number of an invalid identity without echoing it")
   func broken() throws {
     let key = try line("classic.txt")
     for bad in [
@@ -220,7 +220,7 @@ struct KeyFileTests {
     }
   }
 
-  @Test("may be encrypted with a passphrase, which is asked for when a file is opened")
+  @Test("prompts for the passphrase of an encrypted key file on first use")
   func encrypted() throws {
     let recipient = try PassphraseRecipient(SecretValue("open sesame"), logN: 4)
     for armored in [false, true] {

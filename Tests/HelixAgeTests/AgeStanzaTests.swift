@@ -4,7 +4,7 @@ import Testing
 
 @Suite("stanzas")
 struct AgeStanzaTests {
-  @Test("differ by every part")
+  @Test("equality compares the type, arguments and body")
   func parts() {
     let stanza = AgeStanza(type: "X25519", arguments: ["a"], body: [1])
     #expect(stanza != AgeStanza(type: "x25519", arguments: ["a"], body: [1]))

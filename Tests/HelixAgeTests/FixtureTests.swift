@@ -11,19 +11,19 @@ struct FixtureTests {
     ("several.age", "rsa"), ("hybrid.age", "quantum.txt"),
   ]
 
-  @Test("are opened by each of their recipients", arguments: openings)
+  @Test("decrypts a file with each recipient's identity", arguments: openings)
   func readable(file: String, key: String) throws {
     let plain = try AgeFile.decrypt(try fixture(file), with: try keys.identities(key))
     #expect(plain == (try fixture("greeting")))
   }
 
-  @Test("may be empty")
+  @Test("decrypts an empty file")
   func empty() throws {
     let identities = try keys.identities("classic.txt")
     #expect(try AgeFile.decrypt(try fixture("empty.age"), with: identities) == [])
   }
 
-  @Test("are opened with their passphrase, and with no other")
+  @Test("decrypts a file with its passphrase")
   func passphrase() throws {
     let file = try fixture("passphrase.age")
     let right = PassphraseIdentity(SecretValue("open sesame"))
@@ -31,7 +31,7 @@ struct FixtureTests {
   }
 
   @Test(
-    "are opened by encrypted keys, prompting once", arguments: ["ed25519-locked", "rsa-locked"])
+    "decrypts with an encrypted SSH key and prompts only once", arguments: ["ed25519-locked", "rsa-locked"])
   func locked(key: String) throws {
     let asked = Asked("open sesame")
     let identities = try asked.keys.identities(key)
@@ -43,7 +43,7 @@ struct FixtureTests {
     #expect(asked.times == 1)
   }
 
-  @Test("an encrypted PEM key is matched by the public key beside it")
+  @Test("requires the .pub file for an encrypted PEM key")
   func lockedPEM() throws {
     let asked = Asked("open sesame")
     #expect(throws: Diagnostic.self) { try asked.keys.identities("rsa-pem-locked") }
@@ -60,7 +60,7 @@ struct FixtureTests {
     #expect(throws: AgeProblem.noMatch) {
       try AgeFile.decrypt(try fixture("ed25519.age"), with: locked)
     }
-    // An open key is tried before a locked one, whatever their order.
+    // Unencrypted keys are tried before encrypted keys, regardless of their order.
     let both = locked + (try keys.identities("classic.txt"))
     let classic = try keys.recipient(try #require(both.last?.recipients.first))
     let file = try AgeFile.encrypt(
@@ -69,7 +69,7 @@ struct FixtureTests {
     #expect(asked.times == 0)
   }
 
-  @Test("a mistyped passphrase is prompted for again, three times at most")
+  @Test("allows three attempts to enter the passphrase")
   func mistyped() throws {
     let asked = Asked("open", "sesame", "open sesame")
     let identities = try asked.keys.identities("ed25519-locked")
@@ -78,7 +78,7 @@ struct FixtureTests {
     #expect(asked.times == 3)
   }
 
-  @Test("a prompt without an answer is an error, and is not repeated")
+  @Test("fails without prompting again if no passphrase is entered")
   func noAnswer() throws {
     let asked = Asked(nil)
     let identities = try asked.keys.identities("ed25519-locked")

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("base64, bech32 and armor")
 struct FormatTests {
-  @Test("base64 has exactly one encoding for each content")
+  @Test("base64 accepts only the canonical encoding")
   func base64() {
     for count in 0..<70 {
       let bytes = pattern(count)
@@ -43,7 +43,7 @@ struct FormatTests {
     #expect(throws: AgeProblem.self) { try AgeFile.decrypt(armored + far, with: identities) }
   }
 
-  @Test("headers without end are refused before they fill the memory")
+  @Test("rejects an endless header before memory is exhausted")
   func endless() {
     for text in ["-> a\n\n", "-> a\n" + String(repeating: "A", count: 64) + "\n", "->", "-> a a"] {
       let piece = Array(text.utf8)

@@ -3,15 +3,15 @@ import HelixAge
 import Synchronization
 import Testing
 
-/// scripts/fuzz-secrets does the same with as many inputs as one likes, and measures.
+/// Short fuzz runs; scripts/fuzz-secrets runs any number of inputs and also measures resource use.
 @Suite("mutated age files")
 struct FuzzTests {
-  @Test("are read or refused", arguments: FuzzTarget.age.map(\.name))
+  @Test("parses or rejects mutated files without crashing", arguments: FuzzTarget.age.map(\.name))
   func mutations(name: String) throws {
     try FuzzRun(target(name), seed: 42).read(0..<3000)
   }
 
-  @Test("are the same for the same seed")
+  @Test("generates the same inputs for the same seed")
   func deterministic() throws {
     let (one, two) = (
       try FuzzRun(target("age-header"), seed: 1), try FuzzRun(target("age-header"), seed: 1)
@@ -20,7 +20,7 @@ struct FuzzTests {
     #expect((0..<50).map(one.input) != (50..<100).map(one.input))
   }
 
-  @Test("reach every part of the reader")
+  @Test("mutations reach every stage of decryption")
   func depth() throws {
     let run = try FuzzRun(target("age-header"), seed: 3)
     let identities = try keys.identities("classic.txt")
@@ -36,7 +36,7 @@ struct FuzzTests {
     #expect(outcomes == ["opened", "header", "hmac", "noMatch", "payload", "armor"])
   }
 
-  @Test("that take too much memory or time are detected")
+  @Test("detects inputs that use too much memory or time")
   func findings() throws {
     let run = try FuzzRun(target("age-header"), seed: 1)
     let started = Mutex<[Int]>([])

@@ -3,8 +3,8 @@ import Testing
 
 @testable import HelixAge
 
-/// What the vectors of age say too, for a clone that does not have them.
-@Suite("headers and payloads are read strictly")
+/// Cases that overlap with the age test vectors, for checkouts where the vectors are not available.
+@Suite("strict header and payload parsing")
 struct HeaderTests {
   @Test("stanzas of unknown types are ignored")
   func grease() throws {
@@ -14,7 +14,7 @@ struct HeaderTests {
   }
 
   @Test(
-    "what is malformed is refused, wherever it is",
+    "rejects malformed stanzas",
     arguments: [
       "-> x\r\n\n", "-> x\n\r\n", "-> x \n\n", "->  x\n\n", "-> \n\n", "->\n\n", "->x\n\n",
       "> x\n\n",
@@ -36,7 +36,7 @@ struct HeaderTests {
   }
 
   @Test(
-    "the last line has one form",
+    "rejects a malformed MAC line",
     arguments: [
       ("--- ", "---"), ("--- ", "---  "), ("--- ", "---- "), ("\n\n--- ", "\n--- "),
     ])
@@ -48,7 +48,7 @@ struct HeaderTests {
     #expect(problem != .noMatch)
   }
 
-  @Test("a payload has full chunks, a marked last one, and no trailing data")
+  @Test("rejects a truncated payload and trailing data")
   func payload() throws {
     let size = Payload.chunkSize
     let sealed = try sealed(pattern(2 * size))
@@ -66,7 +66,7 @@ struct HeaderTests {
     #expect(problem == .header("the file is truncated before the payload"))
   }
 
-  @Test("an empty chunk ends nothing but an empty payload")
+  @Test("rejects an empty final chunk in a non-empty payload")
   func emptyChunk() throws {
     let key = AgeFileKey.random()
     let recipient = try keys.recipient(try identity().recipients[0])
@@ -114,7 +114,7 @@ struct HeaderTests {
     try AgeFile.encrypt(plain, to: [keys.recipient(try identity().recipients[0])])
   }
 
-  /// A file with more text before its last line, covered by its code.
+  /// Returns a file with an extra header stanza and a valid MAC.
   private func file(inserting stanza: String) throws -> [UInt8] {
     let key = AgeFileKey.random()
     let recipient = try keys.recipient(try identity().recipients[0])
@@ -131,6 +131,6 @@ struct HeaderTests {
   }
 }
 
-/// Thirty-two zeros in base64, which is also how long a wrapped key is.
+/// The base64 encoding of 32 zero bytes, which is also the size of a wrapped key.
 private let zero = String(repeating: "A", count: 43)
 private let line = String(repeating: "A", count: 64)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixAge
 
-/// The benchmark Benchmarks/age-speed does the same with a gigabyte.
+/// A smaller version of Benchmarks/age-speed, which uses a gigabyte.
 @Suite(
   "large files",
   .enabled(
@@ -15,7 +15,7 @@ struct LargeFileTests {
   private static let size = 128 << 20
   private static let mostKiB = 32 << 10
 
-  @Test("are processed in constant memory")
+  @Test("encrypts and decrypts in constant memory")
   func memory() throws {
     let folder = try Folder()
     let pair = try keys.identities("classic.txt")[0].recipients[0]
@@ -33,7 +33,7 @@ struct LargeFileTests {
     #expect(same.status == 0, "\(same.all)")
   }
 
-  /// The most memory in KiB that a run took.
+  /// Runs age-speed and returns its peak memory use in KiB.
   private static func ageSpeed(_ arguments: [String]) throws -> Int {
     let ran = try run(builtProgram("age-speed"), arguments)
     try #require(ran.status == 0, "\(ran.all)")
@@ -46,7 +46,7 @@ struct LargeFileTests {
     defer { try? file.close() }
     let block = pattern(1 << 20)
     for number in 0..<(Self.size >> 20) {
-      // Every block differs, so that one in the wrong place shows.
+      // Make every block unique so that reordering is detected.
       file.write(Data(withUnsafeBytes(of: number) { Array($0) } + block[8...]))
     }
   }

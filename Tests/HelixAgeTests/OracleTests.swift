@@ -7,14 +7,13 @@ import Testing
 
 private let python = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map { "\($0)/bin/python" }
 
-/// Needs Debian's age, or pyrage among the programs that tests compare with; where one is missing its
-/// half is skipped.
+/// Each test requires Debian's age or pyrage in `HELIX_ORACLES`, and is skipped if its program is missing.
 @Suite("compatibility with age and pyrage, in both directions")
 struct OracleTests {
   private static let sizes = [0, 1, 65_535, 65_536, 65_537, 1_048_576]
 
   @Test(
-    "age", .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed"),
+    "interoperates with age", .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed"),
     arguments: ["classic.txt", "ed25519", "rsa"], sizes)
   func age(key: String, size: Int) throws {
     let (folder, plain) = (try Folder(), pattern(size))
@@ -28,7 +27,7 @@ struct OracleTests {
       let opened = try run(
         "age", ["-d", "-i", path, "-o", folder.path("opened"), folder.path("ours")])
       try #require(opened.status == 0, "\(opened.all)")
-      // age makes no file when there is nothing to put into it.
+      // age creates no output file for empty plaintext.
       #expect(try plain.isEmpty || folder.read("opened") == plain)
 
       let sealed = try run(
@@ -41,7 +40,7 @@ struct OracleTests {
   }
 
   @Test(
-    "age opens what a passphrase closed",
+    "age decrypts a passphrase-encrypted file",
     .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed")
   )
   func agePassphrase() throws {
@@ -56,7 +55,7 @@ struct OracleTests {
   }
 
   @Test(
-    "pyrage", .enabled(if: python != nil, "pyrage is not in $HELIX_ORACLES"),
+    "interoperates with pyrage", .enabled(if: python != nil, "pyrage is not in $HELIX_ORACLES"),
     arguments: ["classic.txt", "ed25519", "rsa"], sizes)
   func pyrage(key: String, size: Int) throws {
     let (folder, plain) = (try Folder(), pattern(size))
@@ -72,7 +71,7 @@ struct OracleTests {
     #expect(try AgeFile.decrypt(folder.read("theirs"), with: identities) == plain)
   }
 
-  /// Opens `ours` and makes `theirs` from `plain`.
+  /// Decrypts the file `ours`, and encrypts `plain` to `theirs`.
   private static let script = """
     import sys, pyrage
     path, recipient, folder = sys.argv[1:]
@@ -89,7 +88,7 @@ struct OracleTests {
     open(folder + "/theirs", "wb").write(pyrage.encrypt(plain, [recipient]))
     """
 
-  /// A copy that only its owner reads, whatever the modes of a checkout are.
+  /// Copies a key fixture with mode 600, regardless of its mode in the checkout.
   private static func privateCopy(of key: String, in folder: Folder) throws -> String {
     try folder.write(try fixture(key), to: key)
     chmod(folder.path(key), 0o600)

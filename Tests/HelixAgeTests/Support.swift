@@ -18,10 +18,10 @@ func fixtureText(_ name: String) throws -> String {
   String(decoding: try fixture(name), as: UTF8.self).trimmingCharacters(in: .newlines)
 }
 
-/// Reads keys without asking anybody.
+/// A key parser that never prompts.
 let keys = AgeKeys(ssh: EncryptionKeys())
 
-/// Gives passphrases, and counts how often it was asked.
+/// A passphrase prompt that returns scripted answers and counts its calls.
 final class Asked: Sendable {
   private let answers: [String?]
   private let count = Mutex(0)
@@ -42,13 +42,13 @@ final class Asked: Sendable {
 }
 
 extension AgeKeys {
-  /// The identities in a file of the fixtures.
+  /// Returns the identities in a fixture file.
   func identities(_ name: String, publicKey: String? = nil) throws -> [any AgeIdentity] {
     try identities(in: SecretValue(try fixture(name)), path: name, publicKey: publicKey)
   }
 }
 
-/// Bytes that look like chance and are the same every time.
+/// Returns deterministic pseudorandom bytes.
 func pattern(_ count: Int) -> [UInt8] {
   var word: UInt32 = 1
   return (0..<count).map { _ in
@@ -57,7 +57,7 @@ func pattern(_ count: Int) -> [UInt8] {
   }
 }
 
-/// A folder of a test's own.
+/// A temporary directory for one test.
 final class Folder {
   let url = FileManager.default.temporaryDirectory
     .appendingPathComponent("helix-age-\(UUID().uuidString)")

@@ -10,9 +10,9 @@ private let folder = PublicData.age.directory.path
 private let names =
   (try? FileManager.default.contentsOfDirectory(atPath: folder).sorted()) ?? []
 
-@Suite("the test vectors of age", .needsPublicData(.age))
+@Suite("age test vectors", .needsPublicData(.age))
 struct VectorTests {
-  @Test("give the expected results", arguments: names)
+  @Test("produces the expected result for each vector", arguments: names)
   func outcome(name: String) throws {
     let vector = try Vector(path: "\(folder)/\(name)")
     var released: [UInt8] = []
@@ -23,13 +23,13 @@ struct VectorTests {
     #expect(digest == payload, "\(released.count) bytes were released")
   }
 
-  @Test("are all there")
+  @Test("finds all 143 vectors")
   func count() {
     #expect(names.count == 143)
   }
 }
 
-/// One of the vectors: what should come of it, the keys, and an age file.
+/// A test vector: the expected result, the identities and an age file.
 private struct Vector {
   let expected: String
   let payload: String?
@@ -63,7 +63,7 @@ private struct Vector {
     do {
       try AgeFile.decrypt(
         from: { memory in
-          // Odd sizes, so that nothing depends on how reads fall.
+          // Use an odd read size to check that the result does not depend on read boundaries.
           let count = min(memory.count, rest.count, 1013)
           memory.copyBytes(from: rest.prefix(count))
           rest = rest.dropFirst(count)

@@ -14,13 +14,13 @@ struct MemoryReader: SourceReader {
 private let alice = "age1alice"
 private let bob = "age1bob"
 
-@Suite("what .sops.yaml says")
+@Suite(".sops.yaml parsing")
 struct SOPSConfigTests {
   private func rules(_ text: String) throws -> [CreationRule] {
     try #require(try SOPSConfig.read(text, file: ".sops.yaml").rules)
   }
 
-  /// The mistakes of a config as `line:column summary`.
+  /// Returns a config's errors as `line:column summary`.
   private func mistakes(_ text: String) -> [String] {
     do {
       _ = try SOPSConfig.read(text, file: ".sops.yaml")
@@ -36,7 +36,7 @@ struct SOPSConfigTests {
     }
   }
 
-  @Test("a rule has its keys, its selection and its place")
+  @Test("parses a rule's keys, selection and source location")
   func oneRule() throws {
     let rule = try #require(
       rules(
@@ -64,7 +64,7 @@ struct SOPSConfigTests {
     #expect(rule.shamirThreshold == nil)
   }
 
-  @Test("keys are named in one text, in a list, or over aliases")
+  @Test("accepts keys as a string, a list or aliases")
   func namedKeys() throws {
     let all = try rules(
       """
@@ -92,7 +92,7 @@ struct SOPSConfigTests {
     #expect(all[1].selectionRule == .standard)
   }
 
-  @Test("groups are kept apart, merge others, and count instead of the rule's own keys")
+  @Test("key groups support merging and override the rule's other keys")
   func groups() throws {
     let text = """
       creation_rules:
@@ -125,7 +125,7 @@ struct SOPSConfigTests {
   }
 
   @Test(
-    "every mistake has its place",
+    "reports each error with its line and column",
     arguments: [
       (
         "a: b: c",
@@ -191,7 +191,7 @@ struct SOPSConfigTests {
     #expect(mistakes(text) == expected)
   }
 
-  @Test("a secret key in the wrong place is not printed")
+  @Test("does not print a secret key that is given as a recipient")
   func secretKeyIsNotQuoted() {
     do {
       _ = try SOPSConfig.read(
@@ -203,7 +203,7 @@ struct SOPSConfigTests {
     }
   }
 
-  @Test("what SOPS silently ignores is a warning")
+  @Test("warns about settings that SOPS silently ignores")
   func passedOver() throws {
     #expect(
       try warnings("creation_rules:\n- encrypted_regexp: ^data$\n  age: age1a\n  zzz: 1")
@@ -223,7 +223,7 @@ struct SOPSConfigTests {
     #expect(try warnings("keys: [a]\ndestination_rules: []\nstores: {}").isEmpty)
   }
 
-  @Test("no creation_rules is as no file, an empty list is a list")
+  @Test("distinguishes missing creation_rules from an empty list")
   func noRules() throws {
     for text in ["", "# only a remark", "stores: {}", "creation_rules:", "creation_rules: ~"] {
       let config = try SOPSConfig.read(text, file: ".sops.yaml")
@@ -236,7 +236,7 @@ struct SOPSConfigTests {
     #expect(decision.explanation == ["no rule applies to \"a.yaml\""])
   }
 
-  @Test("only the first document counts, and merges bring what is not there")
+  @Test("reads only the first document and applies YAML merge keys")
   func mergesAndDocuments() throws {
     let rule = try #require(
       rules(
@@ -266,7 +266,7 @@ struct SOPSConfigTests {
   }
 }
 
-@Suite("which rule applies to a file")
+@Suite("creation rule matching")
 struct RuleDecisionTests {
   private func config(at file: String = "/repo/.sops.yaml") throws -> SOPSConfig {
     try SOPSConfig.read(
@@ -281,7 +281,7 @@ struct RuleDecisionTests {
   }
 
   @Test(
-    "the first that matches the path below the config's folder, or the whole path elsewhere",
+    "selects the first rule that matches the relative path, or the absolute path for outside files",
     arguments: [
       ("secrets/a.yaml", "/repo", 1, "secrets/a.yaml"),
       ("../secrets/a.yaml", "/repo/x", 1, "secrets/a.yaml"),
@@ -297,7 +297,7 @@ struct RuleDecisionTests {
     #expect(decision.passedOver.count == number - 1)
   }
 
-  @Test("says why it is this one")
+  @Test("explains why each rule does or does not apply")
   func explanation() throws {
     let decision = try #require(
       try config(at: ".sops.yaml").decision(for: "a.yaml", workingFolder: "/repo"))
@@ -311,7 +311,7 @@ struct RuleDecisionTests {
   }
 }
 
-@Suite("where the config is")
+@Suite(".sops.yaml lookup")
 struct ConfigSearchTests {
   private let text = "creation_rules: [{age: age1a}]"
 
@@ -326,7 +326,7 @@ struct ConfigSearchTests {
   }
 
   @Test(
-    "the nearest above the folder",
+    "finds the nearest config in the directory or its ancestors",
     arguments: [
       (["/a/b/.sops.yaml", "/a/.sops.yaml"], "/a/b/c", "/a/b/.sops.yaml"),
       (["/.sops.yaml"], "/a/b", "/.sops.yaml"), ([".sops.yaml"], ".", ".sops.yaml"),
@@ -339,7 +339,7 @@ struct ConfigSearchTests {
     #expect(search.warnings.isEmpty)
   }
 
-  @Test("or the one that is named, before the one of the environment")
+  @Test("prefers an explicit path to SOPS_CONFIG, and both to the search")
   func named() throws {
     let files = [".sops.yaml", "x.yaml", "y.yaml"]
     #expect(try find(files, named: "x.yaml", variable: "y.yaml").config?.file == "x.yaml")
@@ -349,7 +349,7 @@ struct ConfigSearchTests {
     #expect(throws: Diagnostics.self) { try find(files, variable: "z.yaml") }
   }
 
-  @Test("and .sops.yml is nothing but a warning")
+  @Test("ignores .sops.yml with a warning")
   func otherName() throws {
     let with = try find([".sops.yml", "../.sops.yaml"])
     #expect(with.config?.file == "../.sops.yaml")

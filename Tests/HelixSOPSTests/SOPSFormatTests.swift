@@ -2,10 +2,10 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("a file's format")
+@Suite("file format detection")
 struct SOPSFormatTests {
   @Test(
-    "comes from its name, and is binary where the name says nothing",
+    "infers the format from the extension and defaults to binary",
     arguments: [
       ("a.yaml", SOPSFormat.yaml), ("b.yml", .yaml), ("c.json", .json), ("d.env", .dotenv),
       (".env", .dotenv), ("e.ini", .ini), ("f.yaml.sops", .binary), (".env.local", .binary),

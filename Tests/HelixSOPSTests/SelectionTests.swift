@@ -3,7 +3,7 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("which values are encrypted")
+@Suite("selection of values to encrypt")
 struct SelectionTests {
   private func selects(
     _ rule: SelectionRule, _ keys: [String], comments: [String] = []
@@ -11,7 +11,7 @@ struct SelectionTests {
     try ValueSelection(rule).selects(keys: keys, comments: comments.map { Array($0.utf8) })
   }
 
-  @Test("without a rule, all but what ends in _unencrypted")
+  @Test("the default rule encrypts everything except keys ending in _unencrypted")
   func standard() throws {
     #expect(try selects(.standard, ["a"]))
     #expect(try selects(.standard, []))
@@ -20,7 +20,7 @@ struct SelectionTests {
     #expect(try selects(.standard, ["_unencrypted_"]))
   }
 
-  @Test("a match high up covers what is below")
+  @Test("a matching key applies to its entire subtree")
   func subtree() throws {
     let rule = SelectionRule.encryptedRegex("^(data|stringData)$")
     #expect(try selects(rule, ["data", "password"]))
@@ -33,7 +33,7 @@ struct SelectionTests {
     #expect(try !selects(.encryptedSuffix("_secret"), ["secret"]))
   }
 
-  @Test("lookahead is reported with what SOPS would do")
+  @Test("rejects lookahead and explains how SOPS would behave")
   func dangerIsNamed() throws {
     let rule = SelectionRule.encryptedRegex("^(?!metadata)")
     do {
@@ -54,7 +54,7 @@ struct SelectionTests {
     #expect(try selects(.encryptedSuffix("\u{301}"), ["cafe\u{301}"]))
   }
 
-  @Test("comments decide where the rule uses them")
+  @Test("comment rules match comments instead of keys")
   func comments() throws {
     #expect(try selects(.encryptedCommentRegex("sops:enc"), ["a"], comments: [" x", " sops:enc"]))
     #expect(try !selects(.encryptedCommentRegex("sops:enc"), ["sops:enc"], comments: [" x"]))
@@ -62,7 +62,7 @@ struct SelectionTests {
     #expect(try selects(.unencryptedCommentRegex("plain"), ["plain"]))
   }
 
-  @Test("a comment keeps itself plain, but does not encrypt itself")
+  @Test("a comment that matches a comment rule stays unencrypted")
   func commentsOfThemselves() throws {
     let place = SourceLocation(file: "a.yaml", line: 1, column: 1)
     let item = SOPSItem(

@@ -8,7 +8,7 @@ import Testing
 
 private let oracles = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
 
-@Suite("what ansible-vault has encrypted")
+@Suite("ansible-vault decryption")
 struct AnsibleVaultTests {
   private static let place = SourceLocation(file: "group_vars/all/vault.yml", line: 1, column: 1)
   /// `top secret`, encrypted by ansible-vault with the password `horse` and the vault id `prod`.
@@ -45,7 +45,7 @@ struct AnsibleVaultTests {
   }
 
   @Test(
-    "is decrypted, or refused, as Ansible does, also where people and editors have changed it",
+    "decrypts or rejects the same data as Ansible, including modified files",
     .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
   func sameAsAnsible() throws {
     var chance = SeededGenerator(seed: 34)
@@ -64,7 +64,7 @@ struct AnsibleVaultTests {
     }
   }
 
-  @Test("takes its password from a file, a program or a person")
+  @Test("reads the password from a file, a script or a prompt")
   func sources() throws {
     try folder.write(" horse\r\n", to: "file")
     try folder.program("#!/bin/sh\necho horse\n", "plain.sh")
@@ -83,7 +83,7 @@ struct AnsibleVaultTests {
       questions.withLock(\.self) == ["Vault password (prod): ", "Vault password (default): "])
   }
 
-  @Test("names every source that was tried, and why one gave nothing")
+  @Test("lists every password source tried and its error")
   func refusals() throws {
     #expect(throws: Diagnostic.self) { try decrypt(with: []) }
     try folder.write("cow", to: "wrong")
@@ -108,7 +108,7 @@ struct AnsibleVaultTests {
     }
   }
 
-  @Test("Ansible's own programs get the same passwords in files, and ask nobody again")
+  @Test("passes passwords to Ansible in files so that it does not prompt again")
   func environment() throws {
     try folder.write("horse", to: "file")
     var settings = VaultSettings()
@@ -127,7 +127,7 @@ struct AnsibleVaultTests {
     settings.identities = ["\(folder.path)/none"]
     settings.asks = false
     #expect(throws: Diagnostic.self) { try AnsibleVault(settings) { _ in nil }.environment() }
-    // Ansible would ask, or end without any.
+    // Without a dummy password, Ansible would prompt or exit.
     settings.isLocked = true
     #expect(
       try AnsibleVault(settings) { _ in nil }.environment().files["HELIX_VAULT_PASSWORD_0"]

@@ -26,7 +26,7 @@ struct AtomicFileTests {
     (try? FileManager.default.contentsOfDirectory(atPath: scratch.path).sorted()) ?? []
   }
 
-  @Test("a file keeps its mode, and a link stays a link")
+  @Test("preserves the file mode and symlinks")
   func modeAndLink() throws {
     _ = try write("old", to: "a")
     try FileManager.default.setAttributes([.posixPermissions: 0o640], ofItemAtPath: path("a"))
@@ -40,7 +40,7 @@ struct AtomicFileTests {
     #expect(names == ["a", "link"])
   }
 
-  @Test("changes by others in the meantime are not overwritten")
+  @Test("does not overwrite a concurrent change")
   func foreignChange() throws {
     let file = try write("old", to: "a")
     _ = try write("theirs", to: "a")
@@ -50,10 +50,10 @@ struct AtomicFileTests {
     #expect(names == ["a"])
   }
 
-  @Test("several files are written all or none")
+  @Test("replaces either all files or none")
   func allOrNothing() throws {
     let files = [try write("1", to: "a"), try write("2", to: "b"), try write("3", to: "c")]
-    // A folder in the place of the last one lets its rename fail after the others' went well.
+    // Replace the last file with a directory to make the operation fail.
     let last = files[2]
     try FileManager.default.removeItem(atPath: path("c"))
     try FileManager.default.createDirectory(atPath: path("c"), withIntermediateDirectories: false)

@@ -46,7 +46,7 @@ struct CombinedSecretStoreTests {
     String(decoding: value.reveal(), as: UTF8.self)
   }
 
-  @Test("a name is a key of an encrypted file, a place in one, or a plain file")
+  @Test("resolves a name to a top-level key, a path in an encrypted file, or a plaintext file")
   func places() throws {
     let file = try seal(
       "k3s-token: abc\nstringData: { \"tls.crt\": pem }\n---\nstringData: { a: second }\n",
@@ -65,7 +65,7 @@ struct CombinedSecretStoreTests {
     #expect(text(try store.value(of: .ageIdentities)).contains("# public key: \(pair.recipient)\n"))
   }
 
-  @Test("what is in two places, nowhere, or in a file that cannot be opened is an error")
+  @Test("reports duplicate secrets, missing secrets and unreadable files")
   func errors() throws {
     let file = try seal("twice: abc\n", as: "cluster.sops.yaml")
     try NewFile.write([65], to: "\(scratch.path)/plain/twice")
@@ -80,7 +80,7 @@ struct CombinedSecretStoreTests {
     #expect(nowhere?.remedy?.contains("generate") == false)
     let broken = "\(scratch.path)/broken.sops.yaml"
     try NewFile.write(Array("sops: [\n".utf8), to: broken)
-    // Nobody knows whether the broken file has it: no other place may then speak for it.
+    // The unreadable file may define the secret, so the lookup must not fall back to another source.
     #expect(throws: Diagnostic.self) { try store([broken, file]).value(of: SecretName("twice")) }
   }
 }

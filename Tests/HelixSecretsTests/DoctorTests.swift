@@ -6,7 +6,7 @@ import Testing
 
 @testable import HelixSecrets
 
-@Suite("the doctor's findings in a cluster")
+@Suite("secrets doctor cluster checks")
 struct DoctorTests {
   private let pair: AgeKeyPair
   private let finding: IdentityFinding
@@ -41,27 +41,27 @@ struct DoctorTests {
     .init(namespace: namespace, key: key, recipients: recipients, unknown: unknown)
   }
 
-  @Test("nothing, when the Secret holds an identity that opens the files")
+  @Test("reports nothing if the Secret has an identity that decrypts the files")
   func well() {
     #expect(problems([entry("flux-system", "age.agekey", [pair.recipient])]).isEmpty)
     #expect(problems([entry("flux-system", "age.agekey", [], unknown: 1)]).isEmpty)
   }
 
-  @Test("a Secret that is missing, or in another namespace, is not Flux's")
+  @Test("reports a Secret that is missing or in the wrong namespace")
   func missing() {
     #expect(problems([])[0].hasPrefix("Secret flux-system/sops-age does not exist in the cluster"))
     let elsewhere = problems([entry("default", "age.agekey", [pair.recipient])])
     #expect(elsewhere[0].hasSuffix("a Secret with this name exists in default"))
   }
 
-  @Test("an entry whose name does not end in .agekey is ignored by Flux")
+  @Test("reports a Secret with no key ending in .agekey")
   func name() {
     let found = problems([entry("flux-system", "age.key", [pair.recipient])])
     #expect(found[0].hasPrefix("Secret flux-system/sops-age contains no age key for Flux"))
     #expect(found[0].hasSuffix("age.key"))
   }
 
-  @Test("files that the cluster's identities do not open are named")
+  @Test("reports files that the cluster cannot decrypt")
   func closed() throws {
     var random = SystemRandomNumberGenerator()
     let other = try AgeKeyPair(.x25519, using: &random).recipient

@@ -5,7 +5,7 @@ import Testing
 @testable import HelixSecrets
 
 @Suite(
-  "plain text in memory", .serialized,
+  "temporary files for the editor", .serialized,
   .enabled(if: FileManager.default.isWritableFile(atPath: "/dev/shm"), "/dev/shm is not writable"))
 struct EditorTempFileTests {
   private func folder() throws -> String {
@@ -14,7 +14,7 @@ struct EditorTempFileTests {
     return path
   }
 
-  @Test("files of a killed edit are removed, and symlinks there are not followed")
+  @Test("removes files left by a killed edit session without following symlinks")
   func stale() throws {
     let scratch = try ScratchFolder()
     let elsewhere = try scratch.write("not ours to wipe", to: "elsewhere")
@@ -28,7 +28,7 @@ struct EditorTempFileTests {
     edit.wipe()
   }
 
-  @Test("what somebody edits at this moment stays")
+  @Test("keeps the files of an active edit session")
   func living() throws {
     let first = try EditorTempFile(name: "a.yaml", Array("a: b\n".utf8))
     let second = try EditorTempFile(name: "b.yaml", [])

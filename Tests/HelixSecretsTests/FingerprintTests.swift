@@ -4,7 +4,7 @@ import HelixSecrets
 import TestSupport
 import Testing
 
-/// What a host runs for its own copy of a value, as `Fingerprinter` documents it.
+/// The script that computes a fingerprint on a host, as documented by `Fingerprinter`.
 private let hostScript = #"""
   IFS= read -r key
   inner=$({ printf '%s:' "$key"; cat FILE; } | sha256sum | cut -c1-64)
@@ -38,7 +38,7 @@ struct FingerprintTests {
     #expect(try fingerprinter.fingerprint(of: TemplateText(value)) == theirs)
   }
 
-  @Test("secrets are filled in before the fingerprint is taken")
+  @Test("substitutes secrets before computing the fingerprint")
   func filled() throws {
     let named: TemplateText = "token: \(secret: SecretName("token"))\n"
     let filled: TemplateText = "token: canary-7f3c9a51\n"
@@ -46,7 +46,7 @@ struct FingerprintTests {
       try fingerprinter.fingerprint(of: named) == fingerprinter.fingerprint(of: filled))
   }
 
-  @Test("fingerprints the rest of a secret only after its own prefix")
+  @Test("fingerprints the part of a secret after a prefix only if the prefix matches")
   func afterPrefix() throws {
     let token = SecretName("token")
     #expect(
@@ -55,7 +55,7 @@ struct FingerprintTests {
     #expect(try fingerprinter.fingerprint(of: token, after: "7f") == nil)
   }
 
-  @Test("another key gives another fingerprint")
+  @Test("different keys produce different fingerprints")
   func keyed() throws {
     let other = try FingerprintKeyFile(path: "\(scratch.path)/other-key").key()
     let stranger = KeyedFingerprinter(key: other, secrets: FolderSecretStore(folder: scratch.path))
@@ -77,7 +77,7 @@ struct FingerprintTests {
     #expect(!shown(problem).contains("canary"))
   }
 
-  @Test("what a foreign store throws is not quoted")
+  @Test("omits the contents of unknown store errors from diagnostics")
   func foreignError() throws {
     let careless = KeyedFingerprinter(key: key, secrets: CarelessStore())
     let problem = try #require(throws: Diagnostic.self) {
@@ -86,7 +86,7 @@ struct FingerprintTests {
     #expect(!shown(problem).contains("canary"))
   }
 
-  @Test("a digest is what sha256sum prints", arguments: ["", "abc", "é\n"])
+  @Test("computes the same digest as sha256sum", arguments: ["", "abc", "é\n"])
   func digest(text: String) throws {
     let line = try output(of: "/bin/sh", ["-c", "sha256sum | cut -c1-64"], input: text)
     #expect(fingerprinter.digest(of: text) == line)
@@ -98,7 +98,7 @@ struct FingerprintTests {
   }
 }
 
-/// A store whose errors give the value away.
+/// A store whose errors contain the secret value.
 private struct CarelessStore: SecretStore {
   struct Told: Error { let value: String }
 
@@ -107,13 +107,13 @@ private struct CarelessStore: SecretStore {
   }
 }
 
-@Suite("the fingerprint key's file")
+@Suite("fingerprint key file")
 struct FingerprintKeyFileTests {
   let scratch: ScratchFolder
 
   init() throws { scratch = try ScratchFolder() }
 
-  @Test("a key is generated once, in a file and folder only its owner can access")
+  @Test("generates the key once, with owner-only file and directory permissions")
   func drawnOnce() throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/state/fingerprint-key")
     let key = try file.key().reveal()
@@ -125,7 +125,7 @@ struct FingerprintKeyFileTests {
     #expect(left == ["fingerprint-key"])
   }
 
-  @Test("runs that start at once agree on one key")
+  @Test("concurrent runs use the same key")
   func race() async throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/state/fingerprint-key")
     let keys = try await withThrowingTaskGroup(of: [UInt8].self) { group in
@@ -136,7 +136,7 @@ struct FingerprintKeyFileTests {
   }
 
   @Test(
-    "a file that is not a key is refused and left alone",
+    "rejects an invalid key file without modifying it",
     arguments: ["", "canary", String(repeating: "A", count: 64), String(repeating: "a", count: 65)])
   func notAKey(text: String) throws {
     let path = try scratch.write(text, to: "fingerprint-key")
@@ -154,14 +154,14 @@ struct FingerprintKeyFileTests {
     #expect(problem.remedy == "chmod 600 \(path)")
   }
 
-  @Test("a folder that cannot be created is an error")
+  @Test("fails if the directory cannot be created")
   func noFolder() throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/not/there/key")
     let problem = try #require(throws: Diagnostic.self) { try file.key() }
     #expect(problem.summary.hasPrefix("cannot save the fingerprint key "))
   }
 
-  @Test("the environment can name another file; an empty value names none")
+  @Test("HELIX_FINGERPRINT_KEY_FILE overrides the path unless it is empty")
   func environment() {
     let name = "HELIX_FINGERPRINT_KEY_FILE"
     #expect(FingerprintKeyFile(environment: [name: "/keys/a"]).path == "/keys/a")

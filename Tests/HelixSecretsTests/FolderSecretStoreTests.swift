@@ -4,10 +4,10 @@ import HelixSecrets
 import TestSupport
 import Testing
 
-/// A value that must never be seen; every refused file holds it.
+/// A secret that must never appear in output, stored in the files that the tests expect to be rejected.
 private let canary = "canary-7f3c9a51"
 
-@Suite("secrets of a folder")
+@Suite("secrets directory")
 struct FolderSecretStoreTests {
   let scratch: ScratchFolder
   let store: FolderSecretStore
@@ -17,13 +17,13 @@ struct FolderSecretStoreTests {
     store = FolderSecretStore(folder: try scratch.folder("secrets"))
   }
 
-  @Test("a value is the file without its last newline", arguments: ["", "\n"])
+  @Test("returns the file's contents without the trailing newline", arguments: ["", "\n"])
   func value(ending: String) throws {
     try scratch.write(canary + ending, to: "secrets/token")
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
 
-  @Test("a run sees one value, even when the file changes meanwhile")
+  @Test("returns the cached value after the file changes")
   func readOnce() throws {
     try scratch.write(canary, to: "secrets/token")
     _ = try store.value(of: SecretName("token"))
@@ -31,7 +31,7 @@ struct FolderSecretStoreTests {
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
 
-  @Test("a file that was refused is read again after it was put right")
+  @Test("reads a rejected file again after it is fixed")
   func refusedThenRight() throws {
     try scratch.write(canary, to: "secrets/token", mode: 0o644)
     #expect(throws: Diagnostic.self) { try store.value(of: SecretName("token")) }
@@ -39,7 +39,7 @@ struct FolderSecretStoreTests {
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
 
-  @Test("an unknown name gets the nearest one and the command that stores a value")
+  @Test("suggests a similar name and a command to store the value for an unknown secret")
   func unknown() throws {
     try scratch.write(canary, to: "secrets/k3s-token")
     let problem = try refusal(of: "k3s-tokn")
@@ -51,14 +51,14 @@ struct FolderSecretStoreTests {
   }
 
   @Test(
-    "a missing or empty secret is to be recovered, not generated", arguments: ["none", "empty"])
+    "advises recovering a missing or empty secret instead of generating it", arguments: ["none", "empty"])
   func neverGenerated(name: String) throws {
     try scratch.write("", to: "secrets/empty")
     let remedy = try #require(try refusal(of: name).remedy)
     #expect(remedy.contains("recover") && !remedy.contains("openssl"), "\(remedy)")
   }
 
-  @Test("the command of the remedy makes a secret that is then accepted")
+  @Test("the suggested command creates a valid secret")
   func recipeWorks() throws {
     let store = FolderSecretStore(folder: "\(scratch.path)/new folder")
     let problem = try refusal(of: "k3s-token", in: store)
@@ -70,7 +70,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test(
-    "a file that others can reach is refused",
+    "rejects a file that other users can access",
     arguments: [0o640, 0o604, 0o644, 0o660, 0o620, 0o666])
   func mode(bits: Int) throws {
     try scratch.write(canary, to: "secrets/token", mode: bits)
@@ -79,14 +79,14 @@ struct FolderSecretStoreTests {
     #expect(problem.remedy == "chmod 600 \(scratch.path)/secrets/token")
   }
 
-  @Test("a file that only its owner can reach is accepted", arguments: [0o600, 0o400])
+  @Test("accepts a file that only its owner can access", arguments: [0o600, 0o400])
   func ownMode(bits: Int) throws {
     try scratch.write(canary, to: "secrets/token", mode: bits)
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
 
   @Test(
-    "what is not one line of text is refused",
+    "rejects content that is not a single line of text",
     arguments: [
       ("", "is empty"), ("\n", "is empty"), (" \t\n", "is empty"),
       ("\(canary)\nmore", "multiple lines"), ("\(canary)\n\n", "multiple lines"),
@@ -117,7 +117,7 @@ struct FolderSecretStoreTests {
     #expect(try refusal(of: name).summary.contains("invalid secret name"))
   }
 
-  @Test("a symlink that points outside the folder is refused, one within it is followed")
+  @Test("follows symlinks only within the secrets directory")
   func links() throws {
     let outside = try scratch.write(canary, to: "outside")
     try scratch.write(canary, to: "secrets/inside")
@@ -130,7 +130,7 @@ struct FolderSecretStoreTests {
     #expect(try store.value(of: SecretName("alias")).reveal() == Array(canary.utf8))
   }
 
-  @Test("a folder whose name only begins like the secrets folder is outside")
+  @Test("rejects a symlink into a sibling directory with the same name prefix")
   func siblingFolder() throws {
     try scratch.folder("secrets-old")
     let old = try scratch.write(canary, to: "secrets-old/token")
@@ -140,7 +140,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test(
-    "a folder or a named pipe is not a secret, and no one waits for the pipe",
+    "rejects a directory or named pipe without blocking",
     .timeLimit(.minutes(1)))
   func notFiles() throws {
     try scratch.folder("secrets/folder")
@@ -149,7 +149,7 @@ struct FolderSecretStoreTests {
     #expect(try refusal(of: "pipe").summary.contains("not a regular file"))
   }
 
-  @Test("names lists what could be a secret, in order")
+  @Test("lists secret names in sorted order and skips other files")
   func listing() throws {
     for name in ["b", "a", ".hidden", "README.md", "cluster.sops.yaml"] {
       try scratch.write(canary, to: "secrets/\(name)")
@@ -165,7 +165,7 @@ struct FolderSecretStoreTests {
     #expect(!shown(store).contains(canary))
   }
 
-  /// The diagnostic of a refused name, which must not show the canary in any way.
+  /// Returns the error for a name, after checking that it does not contain the canary.
   private func refusal(
     of name: String, in other: FolderSecretStore? = nil,
     sourceLocation: Testing.SourceLocation = #_sourceLocation
@@ -179,7 +179,7 @@ struct FolderSecretStoreTests {
   }
 }
 
-/// Everything that printing, dumping and mirroring say about a value.
+/// Returns the combined description, dump and reflection output for a value.
 func shown(_ value: Any) -> String {
   var text = String(describing: value) + String(reflecting: value)
   dump(value, to: &text)

@@ -20,7 +20,7 @@ struct GitTests {
     try scratch.write("canary", to: "project/secrets/token")
   }
 
-  @Test("a file that git does not know is accepted")
+  @Test("accepts an untracked file")
   func untracked() throws {
     try scratch.write("x", to: "project/other")
     try inRepository("add", "project/other")
@@ -36,7 +36,7 @@ struct GitTests {
     #expect(problem.summary.hasSuffix("project/secrets/token is tracked by git"))
   }
 
-  @Test("a tracked file whose path only ends the same way does not matter")
+  @Test("ignores a tracked file whose path only shares a suffix")
   func sameEnding() throws {
     try scratch.folder("copy/project/secrets")
     try scratch.write("x", to: "copy/project/secrets/token")
@@ -44,7 +44,7 @@ struct GitTests {
     _ = try store.value(of: SecretName("token"))
   }
 
-  @Test("a worktree has an index of its own")
+  @Test("uses the worktree's own index")
   func worktree() throws {
     try scratch.write("x", to: "project/other")
     try inRepository("add", "project/other")

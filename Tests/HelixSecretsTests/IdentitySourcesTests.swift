@@ -6,7 +6,7 @@ import Testing
 
 @testable import HelixSecrets
 
-@Suite("where identities come from")
+@Suite("identity sources")
 struct IdentitySourcesTests {
   private let scratch: ScratchFolder
 
@@ -37,7 +37,7 @@ struct IdentitySourcesTests {
       run: run)
   }
 
-  @Test("all sources are used, in the order of sops, cluster.yaml's first")
+  @Test("loads the cluster.yaml identity first, then all other sources in SOPS order")
   func order() throws {
     let keys = try (0..<6).map { _ in try key() }
     let printed = text(keys[4])

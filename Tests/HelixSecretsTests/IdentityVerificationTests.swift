@@ -43,7 +43,7 @@ struct IdentityVerificationTests {
       .proof()
   }
 
-  @Test("files are counted, one per rule is decrypted, and files for others are reported")
+  @Test("counts matching files, decrypts one per rule, and lists files for other recipients")
   func well() throws {
     for name in ["a1.yaml", "a2.yaml", "b.yaml"] { try seal(name, for: own) }
     try seal("c.yaml", for: other)
@@ -56,7 +56,7 @@ struct IdentityVerificationTests {
     #expect(proof.closedFiles.map { $0.suffix(6) } == ["c.yaml"])
   }
 
-  @Test("a file that is not encrypted for them, contrary to its rule, is an error")
+  @Test("fails if a file lacks the cluster recipient that its rule lists")
   func notForThem() throws {
     try seal("a.yaml", for: other)
     let proof = try proof(["a.yaml"], rules: [("^a", own)])
@@ -64,14 +64,14 @@ struct IdentityVerificationTests {
     #expect(proof.problems.first?.summary.contains("is not encrypted for") == true)
   }
 
-  @Test("rules for others, or nothing to open, prove nothing")
+  @Test("fails if no rule or no file lists the cluster's recipients")
   func nothing() throws {
     try seal("a.yaml", for: other)
     #expect(try proof(["a.yaml"], rules: [("^a", other)]).problems.count == 1)
     #expect(try proof([], rules: [("^a", own)]).problems.count == 1)
   }
 
-  @Test("a file that was damaged is no proof")
+  @Test("fails if an encrypted file is corrupt")
   func damaged() throws {
     try seal("a.yaml", for: own)
     let path = "\(scratch.path)/a.yaml"

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// What a command printed, without the last newline; it must end well.
+/// Runs a command and returns its stdout without surrounding newlines; throws on a nonzero exit status.
 func output(of program: String, _ arguments: [String], input: String = "") throws -> String {
   let ran = try run(program, arguments, input: input)
   guard ran.status == 0 else { throw CommandFailed(line: arguments, said: ran.all) }

@@ -1,15 +1,15 @@
 import HelixModel
 
-/// The text before a file's payload: the file's key for each recipient, and a MAC over all of it.
+/// The header of an age file: a wrapped file key for each recipient, followed by a MAC.
 struct AgeHeader: Sendable {
   var stanzas: [AgeStanza]
   var mac: [UInt8]
-  /// What the MAC covers.
+  /// The header bytes that the MAC covers.
   var covered: [UInt8]
 
   static let intro = Array("age-encryption.org/v1\n".utf8)
   private static let footer = Array("---".utf8)
-  /// More than the keys of a thousand recipients of the longest sort.
+  /// The maximum header size, enough for over 1,000 recipients of the largest type.
   private static let limit = 4 << 20
   private static let maxStanzas = 1 << 16
   static let bodyColumns = 64
@@ -23,12 +23,12 @@ struct AgeHeader: Sendable {
     mac = key.headerMAC(over: covered)
   }
 
-  /// The header as it stands in a file.
+  /// The serialized header.
   var bytes: [UInt8] { covered + Array(" \(Base64.encode(mac, isPadded: false))\n".utf8) }
 
-  /// Reads a header and leaves the feed at the payload.
+  /// Parses a header and leaves the reader at the start of the payload.
   ///
-  /// - Throws: an `AgeProblem`, or what the feed throws.
+  /// - Throws: an `AgeProblem`, or an error from the reader.
   init(_ feed: BufferedReader) throws {
     (stanzas, mac, covered) = ([], [], [])
     guard try takeLine(feed, { Array($0) == Self.intro.dropLast() }) else {
@@ -112,7 +112,7 @@ extension AgeStanza {
     header += Array("-> \(([type] + arguments).joined(separator: " "))\n".utf8)
     let text = Array(Base64.encode(body, isPadded: false).utf8)
     var rest = text[...]
-    // A body ends with a line that is not full, so one that fills its lines has an empty one behind.
+    // A body must end with a short line, so an empty line follows a full last line.
     repeat {
       header += rest.prefix(AgeHeader.bodyColumns)
       header.append(0x0a)
@@ -136,7 +136,7 @@ package struct AgeStanza: Hashable, Sendable {
 }
 
 extension [AgeStanza] {
-  /// The file key in the first stanza of a type that gives one.
+  /// Returns the file key from the first stanza of the given type that `unwrap` decrypts.
   func firstKey(
     of type: String, _ unwrap: (AgeStanza) throws(AgeProblem) -> AgeFileKey?
   ) throws(AgeProblem) -> AgeFileKey? {

@@ -1,38 +1,37 @@
 import HelixModel
 
-/// The text form of an age file: lines of base64 between two marks.
+/// The ASCII armor of an age file: base64 lines between BEGIN and END markers.
 enum Armor {
   static let begin = Array("-----BEGIN AGE ENCRYPTED FILE-----".utf8)
   static let end = Array("-----END AGE ENCRYPTED FILE-----".utf8)
   static let columns = 64
   static let lineBytes = 48
-  /// How much white space may stand before and after.
+  /// The maximum number of whitespace bytes before or after the armor.
   static let maxBlank = 1024
 
   static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0d).contains(byte) }
 
-  /// Whether a file starts as one in armor does, as far as its first bytes tell.
+  /// Detects armor from the first bytes of the input, without consuming them.
   static func isAhead(in feed: BufferedReader) throws -> Bool {
     let ahead = try feed.peek(maxBlank + 5)
     return ahead.drop(while: isBlank).starts(with: begin.prefix(5))
   }
 }
 
-/// Reads what a file in armor holds.
+/// Decodes ASCII armor.
 ///
-/// The rules are strict, so that a content has one text: no headers, no blank lines, full lines but
-/// for the last.
+/// Only the canonical encoding is accepted: no headers, no blank lines, and no short line except the last.
 final class ArmorReader {
   private enum State { case start, lines, over }
 
   private let feed: BufferedReader
   private var state = State.start
-  /// The rest of a line for which there was no room.
+  /// Decoded bytes that did not fit into the caller's buffer.
   private var rest: [UInt8] = []
 
   init(_ feed: BufferedReader) { self.feed = feed }
 
-  /// A `BufferedReader.Pull` of what is inside.
+  /// Decodes into the buffer and returns the byte count, or 0 at the end of the input.
   func read(_ memory: UnsafeMutableRawBufferPointer) throws -> Int {
     if state == .start { try begin() }
     if !rest.isEmpty {
@@ -74,7 +73,7 @@ final class ArmorReader {
     }
   }
 
-  /// Reads a line into memory that has room for it and says how many bytes it held.
+  /// Decodes one line into a buffer that is large enough, and returns the byte count.
   private func line(into memory: UnsafeMutableRawBufferPointer) throws -> Int {
     var isLast = false
     let count = try takeLine { line -> Int in
@@ -106,7 +105,7 @@ final class ArmorReader {
   {
     let tooLong = AgeProblem.armor("a line is too long")
     let result = try feed.line(limit: Armor.maxBlank + 80, problem: tooLong) { line, _ in
-      // Lines may end as on Windows.
+      // Accept CRLF line endings.
       try body(UnsafeRawBufferPointer(rebasing: line.last == 0x0d ? line.dropLast() : line[...]))
     }
     guard let result else { throw AgeProblem.armor("the file is truncated") }
@@ -124,12 +123,12 @@ final class ArmorReader {
   }
 }
 
-/// Writes a file in armor.
+/// Encodes a stream as ASCII armor.
 final class ArmorWriter {
   typealias Write = (UnsafeRawBufferPointer) throws -> Void
 
   private let write: Write
-  /// What does not fill a line yet.
+  /// Buffered bytes that do not fill a line yet.
   private var kept: [UInt8] = []
   private var text: [UInt8]
 

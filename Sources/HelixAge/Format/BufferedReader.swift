@@ -1,8 +1,8 @@
 private import Glibc
 
-/// Reads ahead from a source, so that what follows can be looked at line by line.
+/// Buffers a byte source to support peeking and reading by line.
 final class BufferedReader {
-  /// Reads some bytes into memory and says how many; none at the end.
+  /// Reads into the buffer and returns the byte count, or 0 at the end of the input.
   typealias Pull = (UnsafeMutableRawBufferPointer) throws -> Int
 
   private let pull: Pull
@@ -15,7 +15,7 @@ final class BufferedReader {
     memory = .allocate(byteCount: capacity, alignment: 16)
   }
 
-  /// A feed over bytes at hand, which must stay until it was read.
+  /// Creates a reader over `bytes`, which must remain valid until reading is complete.
   convenience init(over bytes: UnsafeRawBufferPointer) {
     var rest = bytes[...]
     self.init(capacity: min(1 << 14, max(64, bytes.count))) { memory in
@@ -28,7 +28,7 @@ final class BufferedReader {
 
   deinit { memory.deallocate() }
 
-  /// Fills the memory as far as the source reaches; fewer bytes mean that it is at its end.
+  /// Fills `target` and returns the byte count, which is short only at the end of the input.
   func fill(_ target: UnsafeMutableRawBufferPointer) throws -> Int {
     var count = min(target.count, end - start)
     target.copyBytes(from: memory[start..<start + count])
@@ -41,13 +41,15 @@ final class BufferedReader {
     return count
   }
 
-  /// The next bytes, which stay; fewer at the end.
+  /// Returns the next `count` bytes without consuming them, or fewer at the end of the input.
   func peek(_ count: Int) throws -> UnsafeRawBufferPointer {
     while end - start < count, try more() {}
     return UnsafeRawBufferPointer(rebasing: memory[start..<min(end, start + count)])
   }
 
-  /// Hands the next line to a closure, without its line feed, and whether it has one; nil at the end.
+  /// Calls `body` with the next line, or returns nil at the end of the input.
+  ///
+  /// The line excludes its line feed. The second argument is whether the line had one.
   ///
   /// - Throws: `problem` when the line is longer than the limit.
   func line<Result>(
@@ -77,7 +79,7 @@ final class BufferedReader {
     return UnsafeRawPointer(found) - UnsafeRawPointer(base) - start
   }
 
-  /// Reads some more behind what is kept; false at the end.
+  /// Appends more input to the buffer; returns false at the end of the input.
   private func more() throws -> Bool {
     guard !isOver else { return false }
     if end == memory.count { makeRoom() }

@@ -1,27 +1,29 @@
 import Crypto
 import Foundation
 
-/// Seals and opens the chunks of a payload; see the age specification, "Payload".
+/// Encrypts and decrypts payload chunks; see the age specification, "Payload".
 struct Payload: Sendable {
   static let nonceSize = 16
   static let chunkSize = 1 << 16
   static let tagSize = 16
   static let sealedSize = chunkSize + tagSize
-  /// The room for a chunk's nonce before it, so that a chunk need not be copied to be opened.
+  /// The bytes reserved for the nonce before a chunk, so that the chunk can be decrypted without a copy.
   static let head = 12
 
   private let key: SymmetricKey
 
   init(_ key: AgeFileKey, nonce: [UInt8]) { self.key = key.payloadKey(nonce: nonce) }
 
-  /// The chunk sealed, behind its nonce.
+  /// Returns the nonce followed by the encrypted chunk.
   func seal(_ chunk: UnsafeRawBufferPointer, number: UInt64, isLast: Bool) throws -> Data {
     let nonce = try ChaChaPoly.Nonce(data: Self.nonce(number, isLast))
     let bytes = chunk.bindMemory(to: UInt8.self)
     return try ChaChaPoly.seal(bytes, using: key, nonce: nonce).combined
   }
 
-  /// The chunk that lies sealed in memory behind room for its nonce; nil when it is not sound.
+  /// Decrypts a chunk, or returns nil if authentication fails.
+  ///
+  /// `sealed` must start with space for the nonce.
   func open(_ sealed: UnsafeMutableRawBufferPointer, number: UInt64, isLast: Bool) -> Data? {
     sealed.copyBytes(from: Self.nonce(number, isLast))
     let bytes = UnsafeRawBufferPointer(sealed).bindMemory(to: UInt8.self)

@@ -1,21 +1,20 @@
 import Dispatch
 import Foundation
 
-/// Works on batches of chunks on several cores at once, in constant memory: whoever is idle reads
-/// the next batch, works on it and writes what came of it when its turn has come.
-// @unchecked: the source is only touched under 'reading', the sink only by the one worker whose turn
-// it is, and the fields below 'turns' only under it.
+/// Processes batches of chunks in parallel, in constant memory, and writes the results in input order.
+// @unchecked: `reading` guards the source. Only the worker whose ticket equals `turn` uses the sink. `turns` guards the
+// fields declared after it.
 final class Pipeline: @unchecked Sendable {
-  /// How a batch ends.
+  /// The state of the input after a batch.
   enum Ending {
-    /// Something follows.
+    /// More input follows.
     case more
     case over
     case failed(any Error)
   }
 
-  /// Some chunks in a row, in memory of the worker's own, with room before the first for a nonce.
-  // @unchecked: only one worker ever holds it.
+  /// Consecutive chunks in a worker's buffer, preceded by space for a nonce.
+  // @unchecked: only one worker ever accesses a batch.
   struct Batch: @unchecked Sendable {
     let memory: UnsafeMutableRawBufferPointer
     let count: Int
@@ -29,7 +28,7 @@ final class Pipeline: @unchecked Sendable {
     }
   }
 
-  /// What came of a batch; the problem stands behind the pieces.
+  /// The output chunks of a batch, and any error that occurred after them.
   struct Outcome {
     var pieces: [Data] = []
     var problem: (any Error)?
@@ -49,7 +48,7 @@ final class Pipeline: @unchecked Sendable {
   private let feed: BufferedReader
   private var nextTicket = 0
   private var isOver = false
-  /// The first byte of the next batch, which had to be read to know that there is one.
+  /// The first byte of the next batch, read ahead to detect the end of the input.
   private var ahead: UInt8?
 
   private let write: Write
@@ -57,7 +56,7 @@ final class Pipeline: @unchecked Sendable {
   private var turn = 0
   private var problem: (any Error)?
 
-  /// Chunks are of `unit` bytes in the source, which is of `size` bytes at most, if that is known.
+  /// Creates a pipeline for input chunks of `unit` bytes; `size` is the maximum input size, if known.
   init(
     _ feed: BufferedReader, unit: Int, size: Int?, write: @escaping Write, work: @escaping Work
   ) {
@@ -65,15 +64,15 @@ final class Pipeline: @unchecked Sendable {
     capacity = Payload.head + min(unit * Self.chunks, size ?? .max - 1) + 1
   }
 
-  /// Works until the source is at its end.
+  /// Processes the entire input.
   ///
-  /// - Throws: the first problem in the order of the source; all before it was written.
+  /// - Throws: the first error in input order, after all earlier output has been written.
   func run() throws {
     withMemory { memory in
       guard let first = read(memory) else { return }
       guard case .more = first.ending else { return handle(first) }
       Self.keepFreedMemory()
-      // Somebody who finds no thread only leaves more to the others.
+      // If a worker gets no thread, the other workers process its share.
       DispatchQueue.concurrentPerform(iterations: Self.workers) { worker in
         guard worker == 0 else { return withMemory { loop($0) } }
         handle(first)
@@ -83,18 +82,18 @@ final class Pipeline: @unchecked Sendable {
     if let problem { throw problem }
   }
 
-  /// Lets what a chunk frees serve the next one.
+  /// Raises glibc's mmap threshold so that freed chunk buffers are reused.
   ///
-  /// The cipher's library allocates and grows memory for every chunk. glibc would map each such piece
-  /// anew, which costs a third of the time, until it has seen a piece of this size freed.
+  /// The cipher library allocates and grows a buffer for every chunk. Until a block of this size has been freed, glibc
+  /// calls mmap for each buffer, which takes a third of the run time.
   private static func keepFreedMemory() {
     let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: 4 << 20, alignment: 16)
-    // Something must be done with it, or the compiler leaves it out.
+    // Write to the block so that the compiler cannot remove the allocation.
     AgeSecret.wipe(UnsafeMutableRawBufferPointer(rebasing: memory[..<1]))
     memory.deallocate()
   }
 
-  /// Memory for a batch, which is wiped, because it holds what somebody found worth encrypting.
+  /// Calls `body` with a batch buffer, then wipes the buffer because it may contain plaintext.
   private func withMemory(_ body: (UnsafeMutableRawBufferPointer) -> Void) {
     let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: capacity, alignment: 16)
     body(memory)
@@ -145,7 +144,7 @@ final class Pipeline: @unchecked Sendable {
     pass(outcome.problem)
   }
 
-  /// Returns when all batches before are written; false when one of them failed.
+  /// Waits until all earlier batches are written; returns false if any of them failed.
   private func waitForTurn(_ ticket: Int) -> Bool {
     turns.lock()
     defer { turns.unlock() }

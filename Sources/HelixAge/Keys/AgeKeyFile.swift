@@ -1,14 +1,14 @@
 package import HelixModel
 
 extension AgeKeys {
-  /// The identities in a file: a key file, one encrypted with a passphrase, or a private SSH key.
+  /// Parses the identities in an age key file, a passphrase-encrypted key file, or an SSH private key.
   ///
   /// - Parameters:
-  ///   - text: what the file holds
-  ///   - path: how messages name it
-  ///   - publicKey: what the `.pub` file beside it holds, which only locked PEM keys need
-  /// - Throws: a `Diagnostic` that tells lines and quotes nothing of them.
-  /// - Returns: at least one; locked ones ask for their passphrase when they are first needed.
+  ///   - text: The file's contents.
+  ///   - path: The path to show in messages.
+  ///   - publicKey: The contents of the matching `.pub` file, needed only for encrypted PEM keys.
+  /// - Throws: a `Diagnostic` that includes the line number but not the line's contents.
+  /// - Returns: At least one identity. Encrypted identities prompt for their passphrase on first use.
   package func identities(
     in text: SecretValue, path: String, publicKey: String? = nil
   ) throws(Diagnostic) -> [any AgeIdentity] {
@@ -45,7 +45,7 @@ extension AgeKeys {
     return identities
   }
 
-  /// The lines that say something, with their numbers; they may end as on Windows.
+  /// Returns the lines that are neither empty nor comments, with their line numbers; accepts CRLF.
   private func lines(of text: [UInt8]) -> [(Int, ArraySlice<UInt8>)] {
     let lines = text.split(separator: 0x0a, omittingEmptySubsequences: false)
     return lines.enumerated().compactMap { number, line in
@@ -55,7 +55,7 @@ extension AgeKeys {
   }
 }
 
-// MARK: - Locked files
+// MARK: - Encrypted key files
 
 extension AgeKeys {
   private func encryptedFile(
@@ -117,7 +117,7 @@ extension AgeKeys {
     }
   }
 
-  /// An identity that asks for its passphrase when a file has a stanza for it.
+  /// Returns an identity that prompts for its passphrase only if a file has a matching stanza.
   private static func locked(
     _ key: any SSHKeyText, beside: SSHPublicKey?, path: String,
     _ passphrase: @escaping AgePassphrase

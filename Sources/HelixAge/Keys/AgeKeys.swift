@@ -1,21 +1,20 @@
 package import HelixModel
 
-/// Reads recipients and identities as people and files write them.
+/// Parses age recipients and identities.
 package struct AgeKeys: Sendable {
   let ssh: (any SSHKeys)?
   let passphrase: AgePassphrase?
 
   /// - Parameters:
-  ///   - ssh: what keys of SSH need; without it only ed25519 recipients are known
-  ///   - passphrase: asks for the passphrases of locked keys; without it they are refused
+  ///   - ssh: The SSH key implementation. If nil, SSH support is limited to ed25519 recipients.
+  ///   - passphrase: The prompt for encrypted keys. If nil, encrypted keys are rejected.
   package init(ssh: (any SSHKeys)? = nil, passphrase: AgePassphrase? = nil) {
     (self.ssh, self.passphrase) = (ssh, passphrase)
   }
 
-  /// The recipient that a text names: `age1…`, `age1pq1…`, `ssh-ed25519 …` or `ssh-rsa …`.
+  /// Parses a recipient: `age1…`, `age1pq1…`, `ssh-ed25519 …` or `ssh-rsa …`.
   ///
-  /// - Throws: an `AgeProblem` that says what is wrong and does not quote the text, which may have
-  ///   been meant to stay secret.
+  /// - Throws: an `AgeProblem` that omits `text`, because it may be a private key.
   package func recipient(_ text: String) throws(AgeProblem) -> any AgeRecipient {
     let low = text.prefix(80).lowercased()
     if low.hasPrefix("age-") || low.contains("private key") {
@@ -50,9 +49,9 @@ package struct AgeKeys: Sendable {
     }
   }
 
-  /// The identity in one line of a key file: `AGE-SECRET-KEY-1…` or `AGE-SECRET-KEY-PQ-1…`.
+  /// Parses one line of a key file: `AGE-SECRET-KEY-1…` or `AGE-SECRET-KEY-PQ-1…`.
   ///
-  /// - Throws: an `AgeProblem` that says what is wrong and quotes nothing.
+  /// - Throws: an `AgeProblem` that omits `text`.
   package func identity(_ text: String) throws(AgeProblem) -> any AgeIdentity {
     if text.hasPrefix("age1") || text.hasPrefix("ssh-") {
       throw .key("expected an identity (private key), but found a recipient (public key)")
@@ -74,16 +73,16 @@ package struct AgeKeys: Sendable {
 
 /// A new identity and its recipient.
 package struct AgeKeyPair: Sendable {
-  /// Sorts of keys that can be made.
+  /// The key types that can be generated.
   package enum Sort: Sendable {
     case x25519
-    /// Holds against quantum computers, too.
+    /// A post-quantum hybrid key.
     case hybrid
   }
 
-  /// The public half, `age1…`.
+  /// The public key, `age1…`.
   package let recipient: String
-  /// The secret half, `AGE-SECRET-KEY-…`.
+  /// The private key, `AGE-SECRET-KEY-…`.
   package let identity: SecretValue
 
   /// Generates a random key pair; only tests may pass their own generator.
@@ -101,7 +100,7 @@ package struct AgeKeyPair: Sendable {
     }
   }
 
-  /// The text of a key file as `age-keygen` writes it, with the time as RFC 3339.
+  /// Returns a key file in `age-keygen` format; `created` is an RFC 3339 timestamp.
   package func keyFile(created: String) -> SecretValue {
     let head = "# created: \(created)\n# public key: \(recipient)\n"
     return SecretValue(Array(head.utf8) + identity.reveal() + [0x0a])

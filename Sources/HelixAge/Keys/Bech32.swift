@@ -1,6 +1,6 @@
-/// Bech32 (BIP 173) without its limit on length, as age writes keys.
+/// The encoding of age keys: Bech32 (BIP 173) without the length limit.
 enum Bech32 {
-  /// A text taken apart; the prefix is in the case of the text.
+  /// A decoded string, whose prefix keeps its original letter case.
   struct Decoded {
     var prefix: String
     var bytes: [UInt8]
@@ -20,7 +20,7 @@ enum Bech32 {
     return prefix == prefix.uppercased() ? text.uppercased() : text
   }
 
-  /// - Throws: an `AgeProblem` that quotes nothing.
+  /// - Throws: an `AgeProblem` that omits `text`.
   static func decode(_ text: String) throws(AgeProblem) -> Decoded {
     let bytes = Array(text.utf8)
     guard bytes.allSatisfy({ (33...126).contains($0) }) else {
@@ -65,9 +65,9 @@ enum Bech32 {
     return sum
   }
 
-  /// The same bits in groups of another size; nil when bits are left over that are not zero.
+  /// Converts between bit group sizes; returns nil if the padding is invalid.
   ///
-  /// Going to smaller groups, the last one is filled up with zeros.
+  /// When converting to a smaller size, the last group is padded with zeros.
   private static func regroup(
     _ values: some Collection<UInt8>, from: Int, to: Int
   ) -> [UInt8]? {

@@ -1,17 +1,17 @@
 import Foundation
 import HelixModel
 
-/// Encrypted identities; the passphrase is prompted for once, when a file may need them.
-// @unchecked: 'opened' is only touched under 'lock', which also keeps two from asking at once.
+/// Encrypted identities that prompt for the passphrase on first use and cache the result.
+// @unchecked: `lock` guards `opened` and also prevents concurrent prompts.
 final class LockedIdentity: AgeIdentity, @unchecked Sendable {
-  /// What trying a passphrase came to.
+  /// The result of trying a passphrase.
   enum Attempt {
     case identities([any AgeIdentity])
     case wrongPassphrase
     case problem(AgeProblem)
   }
 
-  /// How often somebody may mistype a passphrase.
+  /// The maximum number of passphrase prompts.
   private static let tries = 3
 
   private let purpose: String
@@ -23,11 +23,11 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
   private var opened: Result<[any AgeIdentity], AgeProblem>?
 
   /// - Parameters:
-  ///   - purpose: what the passphrase is for, such as the name of a file
-  ///   - known: the recipients, as far as they are known before it is unlocked
-  ///   - passphrase: asks for it
-  ///   - isWanted: whether the identities could open a file
-  ///   - unlock: tries a passphrase
+  ///   - purpose: The subject of the prompt, such as a file name.
+  ///   - known: The recipients that are known before unlocking.
+  ///   - passphrase: Prompts for the passphrase.
+  ///   - isWanted: Returns whether the identities could match a file's stanzas.
+  ///   - unlock: Tries a passphrase.
   init(
     purpose: String, known: [String], passphrase: @escaping AgePassphrase,
     isWanted: @escaping @Sendable ([AgeStanza]) -> Bool = { _ in true },
@@ -70,7 +70,7 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
       guard let answer = passphrase(purpose) else {
         return .failure(.key("no passphrase was entered for \(purpose)"))
       }
-      // What always gives the same answer need not be tried again.
+      // Stop retrying if the prompt returns the same wrong passphrase again.
       if answer == last { break }
       switch unlock(answer) {
       case .identities(let identities): return .success(identities)

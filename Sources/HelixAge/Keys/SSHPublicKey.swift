@@ -2,15 +2,15 @@ import Crypto
 import Foundation
 import HelixModel
 
-/// A public SSH key as headers and recipients name it.
+/// An SSH public key used as an age recipient.
 struct SSHPublicKey: Hashable, Sendable {
   let algorithm: String
-  /// As the SSH protocol has it.
+  /// The key in SSH wire format.
   let blob: [UInt8]
-  /// The fields behind the algorithm.
+  /// The fields after the algorithm name.
   private let fields: [ArraySlice<UInt8>]
 
-  /// What stands for the key in stanzas, so that not every key must be tried.
+  /// A short hash that identifies the key in stanzas, so that other keys need not be tried.
   var tag: String { Base64.encode(Array(SHA256.hash(data: blob).prefix(4)), isPadded: false) }
 
   var text: String { "\(algorithm) \(Base64.encode(blob))" }
@@ -31,7 +31,7 @@ struct SSHPublicKey: Hashable, Sendable {
     self.fields = Array(fields.dropFirst())
   }
 
-  /// From `ssh-ed25519 AAAA… comment`.
+  /// Parses a line such as `ssh-ed25519 AAAA… comment`.
   init?(_ text: String) {
     let words = text.split(whereSeparator: { $0 == " " || $0 == "\t" })
     guard words.count >= 2, let blob = Base64.decode(words[1]),
@@ -46,7 +46,7 @@ struct SSHPublicKey: Hashable, Sendable {
       ? Array(fields[0]) : nil
   }
 
-  /// How long the modulus of an RSA key is.
+  /// The modulus length in bits; nil unless this is an RSA key.
   var rsaBits: Int? {
     guard algorithm == "ssh-rsa", fields.count == 2 else { return nil }
     let digits = fields[1].drop { $0 == 0 }

@@ -2,7 +2,7 @@ import Crypto
 import Foundation
 package import HelixModel
 
-/// A public key that holds against quantum computers, too: `age1pq1…`.
+/// A post-quantum hybrid public key, `age1pq1…`.
 package struct HybridRecipient: AgeRecipient {
   static let prefix = "age1pq"
   static let stanzaType = "mlkem768x25519"
@@ -20,7 +20,7 @@ package struct HybridRecipient: AgeRecipient {
     guard let key = try? XWingMLKEM768X25519.PublicKey(rawRepresentation: bytes) else {
       throw .key("the key has the wrong length")
     }
-    // Only using it shows whether its numbers are in range.
+    // The key's coefficients are range-checked only on use, so try an encapsulation.
     guard (try? key.encapsulate()) != nil else { throw .key("the value is not a valid public key") }
     self.key = key
   }
@@ -44,12 +44,12 @@ package struct HybridRecipient: AgeRecipient {
   }
 }
 
-/// A secret key that holds against quantum computers, too: `AGE-SECRET-KEY-PQ-1…`.
+/// A post-quantum hybrid private key, `AGE-SECRET-KEY-PQ-1…`.
 package struct HybridIdentity: AgeIdentity {
   static let prefix = "AGE-SECRET-KEY-PQ-"
 
   private let key: XWingMLKEM768X25519.PrivateKey
-  /// Its public half.
+  /// The corresponding public key.
   package let recipient: HybridRecipient
 
   init(_ seed: AgeSecret) throws(AgeProblem) {
@@ -65,7 +65,7 @@ package struct HybridIdentity: AgeIdentity {
   package var description: String { "‹identity of \(recipient.text.prefix(20))…›" }
   package var keyText: SecretValue? { text }
 
-  /// The key as key files have it.
+  /// The key as a line of a key file.
   package var text: SecretValue {
     var bytes = Array(key.seedRepresentation)
     defer { bytes.withUnsafeMutableBytes { AgeSecret.wipe($0) } }
@@ -77,8 +77,8 @@ package struct HybridIdentity: AgeIdentity {
   }
 
   private func unwrap(_ stanza: AgeStanza) throws(AgeProblem) -> AgeFileKey? {
-    // Another key's share gives some other secret, which only opening the body shows; what fails here
-    // is a share that is no use to anybody.
+    // Only a malformed share fails here. A share for another key yields a different secret, and fails later when the
+    // body is decrypted.
     guard stanza.arguments.count == 1,
       let share = Base64.decode(stanza.arguments[0], isPadded: false),
       share.count == HybridRecipient.shareSize, stanza.body.count == AgeFileKey.sealedSize,

@@ -3,12 +3,12 @@ import CryptoExtras
 import Foundation
 package import HelixModel
 
-/// A passphrase, made costly by scrypt; it is a file's only recipient.
+/// A passphrase stretched with scrypt, which must be a file's only recipient.
 package struct PassphraseRecipient: AgeRecipient {
   static let stanzaType = "scrypt"
-  /// Costs a second and 256 MiB.
+  /// The default scrypt work factor, which takes about one second and 256 MiB.
   package static let defaultLogN = 18
-  /// More would cost an attacker's victim minutes and gigabytes.
+  /// The maximum work factor, which stops a malicious file from consuming minutes and gigabytes.
   static let maxLogN = 22
   private static let label = Array("age-encryption.org/v1/scrypt".utf8)
 
@@ -16,14 +16,14 @@ package struct PassphraseRecipient: AgeRecipient {
   private let logN: Int
   package let labels: Set<String>
 
-  /// - Throws: an `AgeProblem` for an empty passphrase or a cost that nobody would read.
+  /// - Throws: an `AgeProblem` if the passphrase is empty or the work factor is out of range.
   package init(_ passphrase: SecretValue, logN: Int = defaultLogN) throws(AgeProblem) {
     guard !passphrase.reveal().isEmpty else { throw .key("the passphrase is empty") }
     guard (1...Self.maxLogN).contains(logN) else {
       throw .key("the scrypt work factor is out of range")
     }
     (self.passphrase, self.logN) = (passphrase, logN)
-    // Like no other recipient's, so that none can stand beside it.
+    // A unique label prevents combining the passphrase with any other recipient.
     labels = ["passphrase \(UInt64.random(in: .min ... .max))"]
   }
 
@@ -49,7 +49,7 @@ package struct PassphraseRecipient: AgeRecipient {
   }
 }
 
-/// Opens files that were encrypted with a passphrase.
+/// Decrypts files that were encrypted with a passphrase.
 package struct PassphraseIdentity: AgeIdentity {
   private let passphrase: SecretValue
 
@@ -78,7 +78,7 @@ package struct PassphraseIdentity: AgeIdentity {
     return AgeFileKey(opening: stanza.body, under: key)
   }
 
-  /// A number without a sign and without zeros before it.
+  /// Parses the work factor: a decimal number with no sign or leading zeros.
   private static func cost(_ text: String) -> Int? {
     guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) }), !text.hasPrefix("0") else {
       return nil

@@ -2,7 +2,7 @@ import Crypto
 import Foundation
 import HelixModel
 
-/// An ed25519 key of SSH, used as one of X25519.
+/// An SSH ed25519 public key, converted to X25519.
 struct SSHEd25519Recipient: AgeRecipient {
   static let stanzaType = "ssh-ed25519"
   fileprivate static let info = Array("age-encryption.org/v1/ssh-ed25519".utf8)
@@ -32,9 +32,9 @@ struct SSHEd25519Recipient: AgeRecipient {
       body: try fileKey.sealed(under: wrapping))
   }
 
-  /// The key both sides come to; nil when everybody would.
+  /// Derives the key that wraps the file key; returns nil for a low-order point.
   ///
-  /// The shared secret is multiplied with a number made from the SSH key, which binds it to that.
+  /// The shared secret is bound to the SSH key by multiplying it with a scalar derived from that key.
   fileprivate static func wrappingKey(
     _ secret: Curve25519.KeyAgreement.PrivateKey, with other: Curve25519.KeyAgreement.PublicKey,
     share: [UInt8], recipient: Curve25519.KeyAgreement.PublicKey, publicKey: SSHPublicKey
@@ -57,12 +57,12 @@ struct SSHEd25519Recipient: AgeRecipient {
   }
 }
 
-/// A private ed25519 key of SSH.
+/// An SSH ed25519 private key.
 struct SSHEd25519Identity: AgeIdentity {
   let publicKey: SSHPublicKey
   private let key: Curve25519.KeyAgreement.PrivateKey
 
-  /// Nil when it is another sort of key.
+  /// Returns nil for other key types.
   init?(_ key: any SSHPrivateKey) {
     var isEd25519 = false
     let seed = AgeSecret(count: 32) { isEd25519 = key.copyEd25519Seed(to: $0) }

@@ -1,10 +1,10 @@
 import HelixModel
 
-/// An RSA key of SSH.
+/// An SSH RSA public key.
 struct SSHRSARecipient: AgeRecipient {
   static let stanzaType = "ssh-rsa"
   static let label = Array("age-encryption.org/v1/ssh-rsa".utf8)
-  /// Shorter keys are too weak to be trusted with anything.
+  /// Shorter keys are insecure.
   private static let leastBits = 2048
 
   let publicKey: SSHPublicKey
@@ -28,12 +28,12 @@ struct SSHRSARecipient: AgeRecipient {
   }
 }
 
-/// A private RSA key of SSH.
+/// An SSH RSA private key.
 struct SSHRSAIdentity: AgeIdentity {
   let publicKey: SSHPublicKey
   private let key: any SSHPrivateKey
 
-  /// Nil when it is another sort of key.
+  /// Returns nil for other key types.
   init?(_ key: any SSHPrivateKey) {
     guard let publicKey = SSHPublicKey(blob: key.publicBlob), publicKey.rsaBits != nil else {
       return nil

@@ -2,7 +2,7 @@ import Crypto
 import Foundation
 package import HelixModel
 
-/// A public key of age's usual sort, `age1…`.
+/// A native age public key, `age1…`.
 package struct X25519Recipient: AgeRecipient {
   static let prefix = "age"
   static let stanzaType = "X25519"
@@ -43,12 +43,12 @@ package struct X25519Recipient: AgeRecipient {
   }
 }
 
-/// A secret key of age's usual sort, `AGE-SECRET-KEY-1…`.
+/// A native age private key, `AGE-SECRET-KEY-1…`.
 package struct X25519Identity: AgeIdentity {
   static let prefix = "AGE-SECRET-KEY-"
 
   private let key: Curve25519.KeyAgreement.PrivateKey
-  /// Its public half.
+  /// The corresponding public key.
   package let recipient: X25519Recipient
 
   init(_ secret: AgeSecret) throws(AgeProblem) {
@@ -65,7 +65,7 @@ package struct X25519Identity: AgeIdentity {
   package var description: String { "‹identity of \(recipient.text)›" }
   package var keyText: SecretValue? { text }
 
-  /// The key as key files have it.
+  /// The key as a line of a key file.
   package var text: SecretValue {
     var bytes = Array(key.rawRepresentation)
     defer { bytes.withUnsafeMutableBytes { AgeSecret.wipe($0) } }
@@ -89,9 +89,9 @@ package struct X25519Identity: AgeIdentity {
 }
 
 extension Curve25519.KeyAgreement.PrivateKey {
-  /// What both sides know; nil for a public key with which everybody would know it.
+  /// Returns the X25519 shared secret, or nil if `key` is a low-order point.
   ///
-  /// For points of low order the result is zero, which the library does not refuse.
+  /// A low-order point yields an all-zero secret, which swift-crypto does not reject.
   func sharedSecret(with key: Curve25519.KeyAgreement.PublicKey) -> SharedSecret? {
     guard let secret = try? sharedSecretFromKeyAgreement(with: key) else { return nil }
     return secret.withUnsafeBytes { $0.reduce(0, |) } == 0 ? nil : secret

@@ -1,21 +1,21 @@
 internal import HelixAge
 
-/// Looks for a file's data key among its master keys and groups.
+/// Recovers a file's data key from its master keys and key groups.
 ///
-/// Age keys are tried before PGP keys and identities that ask somebody last, over all groups, so
-/// that nobody is asked for a passphrase that is not needed.
+/// To avoid needless passphrase prompts, age identities that never prompt are tried first, across all groups. The other
+/// age identities are next, then PGP keys.
 struct DataKeyRecovery {
   private let keyring: Keyring
   private let groups: [[SOPSMetadata.Entry]]
   private let needed: Int
   private var outcomes: [[MasterKeyAttempt.Outcome?]]
   private var parts: [[UInt8]?]
-  /// How many groups gave their part.
+  /// The number of groups whose share has been decrypted.
   private var found = 0
 
-  /// The data key of a file.
+  /// Decrypts a file's data key.
   ///
-  /// - Throws: what was tried for each of its master keys.
+  /// - Throws: a `DataKeyProblem` with the result for each master key.
   static func dataKey(
     of metadata: SOPSMetadata, with keyring: Keyring
   ) throws(DataKeyProblem) -> DataKey {
@@ -55,7 +55,7 @@ struct DataKeyRecovery {
     }
   }
 
-  /// Tries the keys of a sort in the groups that are still closed, as long as groups are missing.
+  /// Tries the candidate keys of each remaining group until enough groups are decrypted.
   private mutating func attempt(
     _ identities: [any AgeIdentity] = [], _ isCandidate: (MasterKey) -> Bool
   ) {
@@ -90,11 +90,11 @@ struct DataKeyRecovery {
   }
 }
 
-/// No master key, or not enough groups of them, opened a file.
+/// The error thrown when no master key, or too few key groups, can decrypt the data key.
 package struct DataKeyProblem: Error, Hashable, Sendable {
-  /// What was tried, by group.
+  /// The decryption attempts, by key group.
   package var attempts: [[MasterKeyAttempt]]
-  /// How many groups must be opened, and how many were.
+  /// The number of key groups required; `found` is the number decrypted.
   package var needed: Int
   package var found: Int
 }

@@ -1,22 +1,22 @@
 import HelixSystem
 
-/// The `gpg` of this machine, with its keyring and its agent.
+/// Runs the local `gpg` with its keyring and agent.
 package struct GPGProgram: Sendable {
-  /// No message that holds a data key comes near to it, and a pipe takes it whole.
+  /// The size limit, which far exceeds any wrapped data key and fits in a pipe buffer.
   private static let maxLength = 65_536
 
   private let program: String
   private let environment: [String: String]
 
-  /// - Parameter environment: What `gpg` sees; `SOPS_GPG_EXEC` names another program, as upstream
-  ///   has it, and `GNUPGHOME` another folder of keys.
+  /// - Parameter environment: The environment for `gpg`. As in SOPS, `SOPS_GPG_EXEC` overrides the program. `GNUPGHOME`
+  ///   overrides the key directory.
   package init(environment: [String: String]) {
     let other = environment["SOPS_GPG_EXEC"] ?? ""
     program = other.hasPrefix("/") ? other : "gpg"
     self.environment = environment
   }
 
-  /// Encrypts a few bytes for the key with this fingerprint; armored, without a line end behind.
+  /// Encrypts `bytes` for a key and returns an armored message without a trailing newline.
   package func encrypt(
     _ bytes: [UInt8], for fingerprint: String
   ) throws(PGPProblem) -> String {
@@ -26,7 +26,7 @@ package struct GPGProgram: Sendable {
     guard (16...64).contains(bare.count), bare.allSatisfy(\.isHexDigit) else {
       throw .notFingerprint(fingerprint)
     }
-    // Who is in the rule is trusted by being there, so no web of trust is asked.
+    // Keys listed in the creation rule are trusted, so skip the web of trust.
     let message = try run(
       [
         "--batch", "--yes", "--no-default-recipient", "--no-encrypt-to", "--trust-model", "always",
@@ -37,7 +37,7 @@ package struct GPGProgram: Sendable {
     return text
   }
 
-  /// Opens an armored message with whatever secret key is at hand.
+  /// Decrypts an armored message with any available secret key.
   package func decrypt(_ message: String) throws(PGPProblem) -> [UInt8] {
     try run(["--batch", "--quiet", "--decrypt"], Array(message.utf8))
   }
@@ -57,14 +57,14 @@ package struct GPGProgram: Sendable {
   }
 }
 
-/// Why a PGP program failed.
+/// An error from running `gpg`.
 package enum PGPProblem: Error, Hashable, Sendable {
-  /// It is not installed, or cannot be started.
+  /// The program is not installed or cannot be started.
   case cannotStart(program: String)
-  /// It failed; the last lines of its output, which name keys but contain none.
+  /// The program failed; its last stderr lines may contain key IDs but no key material.
   case failed(status: Int, lastLines: [String])
-  /// Only fingerprints name a key without doubt.
+  /// The key is not specified by fingerprint, the only unambiguous identifier.
   case notFingerprint(String)
-  /// More than any message that holds a data key.
+  /// The message is too long to be a wrapped data key.
   case tooLong
 }

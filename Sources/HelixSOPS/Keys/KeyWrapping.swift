@@ -1,12 +1,12 @@
 package import HelixAge
 
-/// Why a data key cannot be wrapped for a master key.
+/// An error from wrapping a data key for a master key.
 package enum WrapProblem: Hashable, Sendable, Error {
   case age(MasterKey, AgeProblem)
   case pgp(MasterKey, PGPProblem)
-  /// There is no PGP program to ask.
+  /// No PGP program is available.
   case noProgram(MasterKey)
-  /// Only a cloud or vault that this version does not ask could do it.
+  /// The key is in a cloud KMS or Vault, which are not supported.
   case remote(MasterKey)
   case noKeys
   /// A threshold must be at least two and at most the number of groups.
@@ -14,7 +14,7 @@ package enum WrapProblem: Hashable, Sendable, Error {
 }
 
 extension EncryptionTools {
-  /// A file's entries for a data key.
+  /// Wraps a data key for every master key and returns the metadata entries by group.
   func entries(
     _ dataKey: DataKey, for groups: [KeyGroup], threshold: Int?,
     random: inout some RandomNumberGenerator
@@ -40,7 +40,7 @@ extension EncryptionTools {
     return entries
   }
 
-  /// One entry for the bytes of a data key or of a share.
+  /// Wraps a data key, or a Shamir share of it, for one master key.
   func entry(
     _ part: [UInt8], for key: MasterKey
   ) throws(WrapProblem) -> SOPSMetadata.Entry {
@@ -66,7 +66,7 @@ extension EncryptionTools {
 }
 
 extension KeyGroup {
-  /// Its keys without repetitions.
+  /// The group's keys without duplicates.
   var distinct: [MasterKey] {
     var seen: Set<MasterKey> = []
     return keys.filter { seen.insert($0.canonical).inserted }

@@ -5,7 +5,7 @@ package struct Keyring: Sendable {
   package var identities: [any AgeIdentity]
   /// Nil when PGP keys are not used.
   package var pgp: GPGProgram?
-  /// Asks for the identities of one recipient; only when none at hand opens a file.
+  /// Fetches the identities for a recipient; called only if `identities` cannot decrypt a file.
   package var identitiesOfRecipient: (@Sendable (_ recipient: String) -> [any AgeIdentity])?
 
   package init(
@@ -20,21 +20,20 @@ package struct Keyring: Sendable {
 
 /// The result of decrypting a file with one of its master keys.
 package struct MasterKeyAttempt: Hashable, Sendable {
-  /// How an attempt ended.
   package enum Outcome: Hashable, Sendable {
     case opened
-    /// Another key of its group was enough.
+    /// The key was not tried because other keys were sufficient.
     case notNeeded
-    /// No age identity at hand is its.
+    /// No available age identity matches the key.
     case noIdentity
     case age(AgeProblem)
     case noProgram
     case pgp(PGPProblem)
-    /// It is kept by somebody whom this version does not ask.
+    /// The key is in a cloud KMS or Vault, which are not supported.
     case remote
     /// The entry holds no wrapped key.
     case empty
-    /// What was wrapped is no data key.
+    /// The decrypted value is not a valid data key.
     case noDataKey
   }
 
@@ -48,7 +47,7 @@ package struct MasterKeyAttempt: Hashable, Sendable {
 }
 
 extension Keyring {
-  /// What a master key's entry holds, which the caller wipes.
+  /// Decrypts the data key or share in an entry; the caller must wipe the result.
   func unwrap(
     _ entry: SOPSMetadata.Entry, length: Int, identities: [any AgeIdentity]
   ) -> (part: [UInt8]?, outcome: MasterKeyAttempt.Outcome) {

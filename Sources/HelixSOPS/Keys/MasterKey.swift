@@ -1,5 +1,5 @@
 extension MasterKey {
-  /// The name of the list that a file has such keys in.
+  /// The name of the metadata list for this key type.
   package var kind: String {
     switch self {
     case .age: "age"
@@ -8,7 +8,7 @@ extension MasterKey {
     }
   }
 
-  /// The key as people write it.
+  /// The key's identifier, such as a recipient or fingerprint.
   package var name: String {
     switch self {
     case .age(let recipient): recipient
@@ -17,7 +17,7 @@ extension MasterKey {
     }
   }
 
-  /// The key of an entry in one of a file's lists; nil when the entry does not say.
+  /// Parses a metadata entry; returns nil if its recipient or fingerprint is missing.
   init?(kind: String, entry: [MetadataValue.Field]) {
     func text(_ name: String) -> String? {
       guard let text = entry[name]?.text, !text.isEmpty else { return nil }
@@ -36,24 +36,24 @@ extension MasterKey {
     }
   }
 
-  /// The lists that upstream has, and which of an entry's fields name the key.
+  /// The fields that identify a key, for each remote key type that SOPS supports.
   private static let identifying: [String: [String]] = [
     "kms": ["arn"], "gcp_kms": ["resource_id"], "hckms": ["key_id"],
     "azure_kv": ["vault_url", "name", "version"],
     "hc_vault": ["vault_address", "engine_path", "key_name"],
   ]
 
-  /// Fields that belong to the wrapped data key and not to the key's name.
+  /// Fields that describe the wrapped data key and do not identify the master key.
   private static let wrapping: Set<String> = ["enc", "created_at"]
 
-  /// Whether a list is one of master keys even when it is empty.
+  /// Whether `kind` is a known master key type, which identifies a key list even if it is empty.
   static func isKnown(kind: String) -> Bool {
     kind == "age" || kind == "pgp" || identifying[kind] != nil
   }
 
-  /// The same for all ways of writing the key.
+  /// The normalized key, for comparisons.
   ///
-  /// Fingerprints are written with and without blanks, and ssh keys with a remark behind them.
+  /// Fingerprints may contain spaces, and SSH keys may have a trailing comment.
   var canonical: MasterKey {
     switch self {
     case .age(let recipient):
@@ -73,7 +73,7 @@ extension MetadataValue {
     if case .text(let text) = self { text } else { nil }
   }
 
-  /// A number; the flat formats have it as text, old ini files with a fraction of noughts.
+  /// The integer value; dotenv and INI store it as text, such as `2.000000` in old INI files.
   var number: Int? {
     switch self {
     case .integer(let number): number
@@ -122,12 +122,11 @@ package enum MasterKey: Hashable, Sendable {
   case age(String)
   /// The fingerprint of a PGP key.
   case pgp(String)
-  /// A key in a cloud's or vault's keeping, which is passed on untouched; the kind is the name of
-  /// its list, such as `kms` or `hc_vault`.
+  /// A cloud KMS or Vault key, preserved unchanged; `kind` is its metadata list, such as `kms` or `hc_vault`.
   case remote(kind: String, name: String)
 }
 
-/// Keys of which a file needs one, or of several groups a threshold.
+/// A set of master keys, any of which decrypts the data key or this group's Shamir share of it.
 package struct KeyGroup: Hashable, Sendable {
   package var keys: [MasterKey]
   package init(_ keys: [MasterKey]) { self.keys = keys }

@@ -1,5 +1,5 @@
 extension SOPSMetadata {
-  /// What a new file says; it has no keys and no MAC until they are set.
+  /// Creates metadata for a new file, initially without keys or a MAC.
   init(rule: SelectionRule?, macOnlyEncrypted: Bool, at timestamp: Timestamp) {
     fields = []
     groups = []
@@ -11,19 +11,19 @@ extension SOPSMetadata {
     fields["version"] = .text(Self.writtenVersion)
   }
 
-  /// Binds a new MAC to a new time.
+  /// Sets the MAC and the modification time that it is bound to.
   mutating func stamp(_ mac: String, at timestamp: Timestamp) {
     self.mac = mac
     lastModified = timestamp
     fields["lastmodified"] = .text(timestamp.secondText)
     fields["mac"] = .text(mac)
-    // Upstream refuses files that do not say which version wrote them.
+    // SOPS rejects files without a valid version.
     if fields["version"]?.text.map(Self.isVersion) != true {
       fields["version"] = .text(Self.writtenVersion)
     }
   }
 
-  /// Says whom the file is for from now on.
+  /// Replaces the key groups and the Shamir threshold.
   mutating func setGroups(_ groups: [[Entry]], threshold: Int?) {
     self.groups = groups
     if groups.count == 1 {
@@ -44,7 +44,7 @@ extension SOPSMetadata {
     }
   }
 
-  /// Writes keys into the lists of their kinds; lists that were empty may stay so.
+  /// Stores each entry in the list for its key type, preserving lists that were already empty.
   private static func put(_ entries: [Entry], into fields: inout [MetadataValue.Field]) {
     let former = fields.filter { field in
       guard let list = field.value.list, field.name != "key_groups" else { return false }
@@ -75,7 +75,7 @@ extension SOPSMetadata.Entry {
       fields: [.init("enc", .text(wrapped)), .init("recipient", .text(recipient))])
   }
 
-  /// The same for a PGP key.
+  /// A data key, or a share of one, wrapped for a PGP key.
   static func pgp(_ fingerprint: String, wrapped: String, at timestamp: Timestamp) -> Self {
     Self(
       key: .pgp(fingerprint),

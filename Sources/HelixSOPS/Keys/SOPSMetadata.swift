@@ -1,22 +1,23 @@
 /// A file's metadata: its recipients, its rule, and when it was encrypted.
 package struct SOPSMetadata: Sendable {
-  /// The version that new files say they were written by; it must be a plain semantic version, and
-  /// all readers since 3.7 take it.
+  /// The SOPS version recorded in new files.
+  ///
+  /// It must be a plain semantic version. SOPS 3.7 and later accept this value.
   static let writtenVersion = "3.11.0"
 
   /// A master key with its copy of the data key, or of its group's share of it.
   struct Entry: Hashable, Sendable {
     var key: MasterKey
-    /// As the file has it, with everything that only others understand.
+    /// All fields of the entry, including unknown ones.
     var fields: [MetadataValue.Field]
 
     var wrapped: String? { fields["enc"]?.text }
   }
 
-  /// Everything as read, so that what we do not know stays.
+  /// All parsed fields, kept so that unknown fields survive a rewrite.
   var fields: [MetadataValue.Field]
   var groups: [[Entry]]
-  /// How many groups are needed; only told when there are several.
+  /// The number of key groups required; set only if there are several groups.
   var threshold: Int?
   var lastModified: Timestamp
   var mac: String?
@@ -24,12 +25,12 @@ package struct SOPSMetadata: Sendable {
   package internal(set) var macOnlyEncrypted: Bool
 }
 
-/// Why a `sops` block is invalid.
+/// An error in a `sops` block.
 package enum MetadataProblem: Error, Hashable, Sendable {
   case notFields
-  /// A field is missing or has a value of another sort.
+  /// A field is missing or has the wrong type.
   case field(String)
-  /// More than one rule says what is encrypted.
+  /// More than one selection rule is set.
   case severalRules([String])
   case noKeys
 }
@@ -37,7 +38,7 @@ package enum MetadataProblem: Error, Hashable, Sendable {
 // MARK: - Reading
 
 extension SOPSMetadata {
-  /// - Throws: a `MetadataProblem` when the block makes no sense.
+  /// - Throws: a `MetadataProblem` if the block is invalid.
   init(_ value: MetadataValue) throws(MetadataProblem) {
     guard let fields = value.fields else { throw .notFields }
     self.fields = fields
@@ -78,7 +79,7 @@ extension SOPSMetadata {
   private static func groups(
     _ fields: [MetadataValue.Field]
   ) throws(MetadataProblem) -> [[Entry]] {
-    // Keys at the top win over groups, as upstream has it.
+    // As in SOPS, top-level keys take precedence over `key_groups`.
     let top = try entries(of: fields)
     if !top.isEmpty { return [top] }
     let listed = try read(fields, "key_groups") { $0.list } ?? []
@@ -103,7 +104,7 @@ extension SOPSMetadata {
         }
         continue
       }
-      // Lists of later versions count as keys when they look like it, and are kept in any case.
+      // Newer versions may add key types. An unknown list is always kept, and is a key list if all entries have `enc`.
       guard isKnown || list.allSatisfy({ $0.fields?["enc"] != nil }) else { continue }
       for entry in list {
         guard let parts = entry.fields, let key = MasterKey(kind: field.name, entry: parts) else {
@@ -116,12 +117,12 @@ extension SOPSMetadata {
   }
 }
 
-// MARK: - What others ask
+// MARK: - Recipients
 
 extension SOPSMetadata {
-  /// Whom the file is for.
+  /// The key groups that the file is encrypted for.
   package var recipients: [KeyGroup] { groups.map { KeyGroup($0.map(\.key)) } }
 
-  /// How many groups must give their share.
+  /// The number of key groups required to recover the data key.
   var neededGroups: Int { threshold ?? groups.count }
 }

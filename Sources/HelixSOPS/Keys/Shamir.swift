@@ -1,8 +1,8 @@
-/// Shamir's sharing of a secret among groups, byte by byte over the field of 256 elements.
+/// Shamir's secret sharing over GF(256), applied byte by byte.
 ///
-/// A share is a value of the polynomial for each byte, followed by where it was taken.
+/// A share contains one polynomial value per byte of the secret, followed by the x coordinate.
 enum Shamir {
-  /// The shares of a secret, of which so many bring it back; nil when the numbers make no sense.
+  /// Splits a secret into `count` shares, any `threshold` of which recover it; returns nil for invalid arguments.
   static func split(
     _ secret: [UInt8], into count: Int, threshold: Int, random: inout some RandomNumberGenerator
   ) -> [[UInt8]]? {
@@ -22,9 +22,9 @@ enum Shamir {
     return zip(shares, places).map { $0 + [$1] }
   }
 
-  /// The secret of enough shares; too few, or wrong ones, give bytes that are nobody's secret.
+  /// Recovers a secret from its shares; too few or incorrect shares yield garbage.
   ///
-  /// - Returns: Nil for shares that cannot be of one secret.
+  /// - Returns: Nil if the shares are malformed or inconsistent.
   static func combine(_ shares: [[UInt8]]) -> [UInt8]? {
     guard shares.count >= 2, let length = shares.first?.count, length >= 2,
       shares.allSatisfy({ $0.count == length })
@@ -37,14 +37,14 @@ enum Shamir {
     }
   }
 
-  /// What a share counts for in the polynomial's value at nought, by Lagrange.
+  /// Returns a share's Lagrange coefficient at x = 0.
   private static func weight(of place: UInt8, among places: [UInt8]) -> UInt8 {
     places.filter { $0 != place }.reduce(UInt8(1)) { weight, other in
       product(weight, product(other, inverse(other ^ place)))
     }
   }
 
-  /// The product in the field, without branches or tables that depend on the factors.
+  /// Multiplies in GF(256) without data-dependent branches or table lookups.
   static func product(_ left: UInt8, _ right: UInt8) -> UInt8 {
     var product: UInt8 = 0
     var left = left
@@ -56,7 +56,7 @@ enum Shamir {
     return product
   }
 
-  /// What gives one when multiplied with the element: its 254th power.
+  /// Returns the multiplicative inverse, which is the element's 254th power.
   static func inverse(_ element: UInt8) -> UInt8 {
     var power: UInt8 = 1
     var square = element

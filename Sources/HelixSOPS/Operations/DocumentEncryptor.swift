@@ -1,15 +1,15 @@
 import HelixModel
 
-/// The work of encrypting the values of a text and counting them for its MAC.
+/// Encrypts a document's values and computes its MAC.
 struct DocumentEncryptor {
   let text: SOPSText
   let cipher: ValueCipher
   let selection: ValueSelection
   private var mac: DocumentMAC
   private(set) var replacements: [Int: Replacement] = [:]
-  /// What the items are in plain.
+  /// The plaintext value of each item.
   private(set) var values: [SOPSValue] = []
-  /// How many values got a ciphertext, and how many the rule selects.
+  /// The number of values encrypted; `selectedValues` also counts selected values that are empty.
   private(set) var encryptedValues = 0
   private(set) var selectedValues = 0
 
@@ -22,13 +22,13 @@ struct DocumentEncryptor {
     mac = DocumentMAC(countsOnlyEncrypted: metadata.macOnlyEncrypted)
   }
 
-  /// Encrypts the values that the rule selects, in the order of the text.
+  /// Encrypts the values that the rule selects, in document order.
   ///
   /// - Parameters:
-  ///   - values: What an item is in plain.
-  ///   - kept: The ciphertext that an item already has, if any.
-  ///   - random: Where initialization vectors come from.
-  /// - Throws: a `SOPSProblem` when the rule is a pattern that SOPS cannot read.
+  ///   - values: Returns an item's plaintext value.
+  ///   - kept: Returns an item's existing ciphertext, if it can be reused.
+  ///   - random: The source of initialization vectors.
+  /// - Throws: a `SOPSProblem` if the rule's pattern is invalid.
   mutating func run(
     values: (Int) -> SOPSValue, kept: (Int) -> String? = { _ in nil },
     random: inout some RandomNumberGenerator
@@ -51,7 +51,7 @@ struct DocumentEncryptor {
     }
   }
 
-  /// Writes the ciphertexts of some items without quotes, as they stood.
+  /// Marks the items' ciphertexts to be written unquoted, as in the original file.
   mutating func write(bare items: Set<Int>) {
     for index in items {
       if case .ciphertext(let text)? = replacements[index] {
@@ -60,13 +60,13 @@ struct DocumentEncryptor {
     }
   }
 
-  /// Leaves the text as it is but for some items.
+  /// Limits the rewrite to the given items.
   mutating func replaceOnly(_ items: Set<Int>) {
     for item in items where replacements[item] == nil { replacements[item] = .value(values[item]) }
     replacements = replacements.filter { items.contains($0.key) }
   }
 
-  /// The file's new text, proved to open to the values that were encrypted.
+  /// Returns the encrypted file after verifying that it decrypts to the original values.
   func finish(
     _ metadata: SOPSMetadata, at now: Timestamp, random: inout some RandomNumberGenerator
   ) throws(SOPSProblem) -> [UInt8] {
@@ -84,7 +84,7 @@ struct DocumentEncryptor {
 }
 
 extension SOPSDocument {
-  /// Makes sure that a file which was just made opens to the values it was made of.
+  /// Verifies that a newly encrypted file decrypts to `values`.
   static func check(
     _ bytes: [UInt8], format: SOPSFormat, file: String, dataKey: DataKey, values: [SOPSValue]
   ) throws(SOPSProblem) {
@@ -101,6 +101,6 @@ extension SOPSDocument {
 }
 
 extension [SOPSValue] {
-  /// What counts of each value.
+  /// The canonical bytes of each value, excluding comments.
   fileprivate var countedBytes: [[UInt8]?] { filter { !$0.isComment }.map(\.canonicalBytes) }
 }

@@ -19,9 +19,9 @@ package struct EncryptedDocument: Sendable {
     }
   }
 
-  /// Reads a file's bytes.
+  /// Parses an encrypted file.
   ///
-  /// - Throws: a `SOPSProblem` when they make no encrypted file.
+  /// - Throws: a `SOPSProblem` if the bytes are not a valid SOPS file.
   package init(
     _ bytes: [UInt8], format: SOPSFormat, file: String
   ) throws(SOPSProblem) {
@@ -30,17 +30,17 @@ package struct EncryptedDocument: Sendable {
 
   package var file: String { text.file }
 
-  /// Whom the file is for.
+  /// The key groups that the file is encrypted for.
   package var recipients: [KeyGroup] { metadata.recipients }
 
-  /// Whether one of the file's keys is this one, however it is written.
+  /// Whether the file is encrypted for `key`, ignoring differences in notation.
   package func isWrapped(for key: MasterKey) -> Bool {
     recipients.contains { $0.canonical.contains(key.canonical) }
   }
 }
 
 extension SOPSText {
-  /// Whether a value is a ciphertext; a binary file that was cut off is one text that begins like JSON.
+  /// Whether any value is a ciphertext; a truncated binary file parses as one value that starts like JSON.
   fileprivate var holdsCiphertext: Bool {
     items.contains { item in
       guard let text = item.value.textBytes else { return false }
@@ -62,14 +62,15 @@ extension SOPSText {
 }
 
 extension EncryptedDocument {
-  /// An edited plain text with this file's `sops` block where it stood and as it stood, so that
-  /// only what changes in it is written anew; nil where the text no longer has a place for it.
+  /// Copies this file's `sops` block into edited plaintext, preserving the block's position and formatting.
+  ///
+  /// Returns nil if the block no longer fits at its original position.
   func addingMetadata(to edited: SOPSText) -> SOPSText? {
     guard let bare = try? text.replacing([:], metadata: nil) else { return nil }
     let whole = text.bytes
     let head = zip(whole, bare).prefix { $0 == $1 }.count
     let tail = bare.count - head
-    // Blocks of several documents do not stand in one piece.
+    // The blocks of a multi-document file are not contiguous, so they fail this check.
     guard tail <= whole.count - head, edited.bytes.count >= tail,
       whole.suffix(tail) == bare.suffix(tail), edited.bytes.suffix(tail) == bare.suffix(tail)
     else { return nil }
@@ -89,7 +90,6 @@ extension EncryptedDocument {
 }
 
 extension EncryptedDocument {
-  /// How the file is written.
   package var format: SOPSFormat { text.format }
 
   /// The top-level keys of the first document, which SOPS does not encrypt.
@@ -97,10 +97,10 @@ extension EncryptedDocument {
     text.items.filter { $0.document == 0 }.compactMap(\.keys.first).uniqued()
   }
 
-  /// How many of several key groups are needed; nil when nothing is said.
+  /// The number of key groups required; nil if unspecified.
   package var threshold: Int? { metadata.threshold }
 
-  /// The file's key groups with some keys more and some less; new keys join the first group.
+  /// Returns the key groups after adding and removing keys; new keys are added to the first group.
   package func recipients(adding added: [MasterKey], removing removed: [MasterKey]) -> [KeyGroup] {
     let out = Set(removed.map(\.canonical))
     var groups = recipients.map { group in

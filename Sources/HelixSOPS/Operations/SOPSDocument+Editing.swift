@@ -1,10 +1,9 @@
 import HelixModel
 
 extension SOPSDocument {
-  /// The file with another plain text, in which everything unchanged keeps its ciphertext; nil
-  /// when the plain text is what it was.
+  /// Encrypts edited plaintext, reusing the ciphertext of unchanged values; returns nil if nothing changed.
   ///
-  /// - Throws: a `SOPSProblem`, among others when the new text would leave all in plain.
+  /// - Throws: a `SOPSProblem`, for example if no value would be encrypted.
   package func reencrypted(
     _ edited: [UInt8], tools: EncryptionTools, random: inout some RandomNumberGenerator
   ) throws(SOPSProblem) -> [UInt8]? {
@@ -22,10 +21,9 @@ extension SOPSDocument {
     return try encryptor.finish(encrypted.metadata, at: tools.now, random: &random)
   }
 
-  /// The file with a value at a path in its first document, which may be new if what holds it is
-  /// there; nil when the value is there already.
+  /// Returns the file with a value set or added at `path` in the first document, or nil if nothing changed.
   ///
-  /// - Throws: `noSuchPlace` when there is nothing to add it to, and others.
+  /// - Throws: a `SOPSProblem`, for example if the path cannot be created.
   package func setting(
     _ path: [PathStep], to value: SOPSValue, tools: EncryptionTools,
     random: inout some RandomNumberGenerator
@@ -61,7 +59,7 @@ extension SOPSDocument {
       place, to: value, encrypted.text, leaves, tools: tools, random: &random)
   }
 
-  /// A text with one item changed, and with comments bound to where they have `moved`.
+  /// Encrypts one changed item, and re-encrypts the `moved` comments for their new paths.
   private func setting(
     _ place: Int, to value: SOPSValue, _ text: SOPSText, _ leaves: [Leaf?], moved: Set<Int> = [],
     tools: EncryptionTools, random: inout some RandomNumberGenerator
@@ -80,22 +78,21 @@ extension SOPSDocument {
 }
 
 extension SOPSDocument.Leaf {
-  /// The leaf's ciphertext as it stands in the file; nil when it has none.
+  /// The ciphertext stored in the file; nil if the leaf is not encrypted.
   var ciphertext: String? {
     guard isEncrypted, let text = item.value.textBytes else { return nil }
     return String(decoding: text, as: UTF8.self)
   }
 }
 
-/// The ciphertexts of a file that an edited text may keep: those for the same plain value of the
-/// same type, bound to the same keys.
+/// The ciphertexts that can be reused after an edit because their value, type and key path are unchanged.
 private struct FormerCiphertexts {
-  /// By index of the edited text's items.
+  /// The ciphertexts by item index in the edited text.
   private(set) var texts: [Int: String] = [:]
-  /// Those of them that stood without quotes.
+  /// The indices of the ciphertexts that were unquoted.
   private(set) var bare: Set<Int> = []
 
-  /// What makes two values one.
+  /// The properties that must match for a ciphertext to be reused.
   private struct Content: Hashable {
     let binding: [UInt8]
     let type: String?
@@ -103,7 +100,7 @@ private struct FormerCiphertexts {
 
     init(_ binding: [UInt8], _ value: SOPSValue) {
       self.binding = binding
-      // `sops set` makes a float of every number, which reads as an integer again.
+      // `sops set` stores every number as a float, but a decrypted whole number parses as an integer.
       type = value.typeName == "float" ? "int" : value.typeName
       bytes = value == .comment([]) ? SOPSValue.blankComment.canonicalBytes : value.canonicalBytes
     }
@@ -132,7 +129,7 @@ private struct FormerCiphertexts {
         waiting.append(index)
       }
     }
-    // What moved within a list is still bound to the same keys.
+    // A value that moved within a list keeps its key path, so its ciphertext is still valid.
     var moved: [Content: [Int]] = [:]
     for index in leaves.indices.reversed() where leaves[index].isEncrypted && !isTaken[index] {
       moved[exact(leaves[index]).content, default: []].append(index)
@@ -156,17 +153,17 @@ private struct FormerCiphertexts {
 }
 
 extension SOPSText {
-  /// Whether an item of YAML stands without quotes.
+  /// Whether an item is an unquoted YAML scalar.
   fileprivate func isPlain(_ item: Int) -> Bool {
     guard format == .yaml, case .tree(let body) = body, case .node(let node) = body.spots[item]
     else { return false }
     return body.tree.nodes[node].style == .plain
   }
 
-  /// The text with an empty value at the path in its first document, the value's index, and those of
-  /// comments that stand elsewhere now; nil when there is no map or list to add it to.
+  /// Inserts an empty value at `path` in the first document; returns nil if the path cannot be created.
   ///
-  /// What was added is proved by reading the text again: everything else must be there as before.
+  /// Returns the new text, the value's index, and the indices of comments whose path changed. The text is parsed again
+  /// to verify that nothing else changed.
   fileprivate func makingRoom(
     at path: [PathStep]
   ) -> (text: SOPSText, index: Int, moved: Set<Int>)? {
@@ -183,7 +180,7 @@ extension SOPSText {
     for (place, (new, old)) in zip(rest, items).enumerated() {
       guard new.value.isSame(as: old.value), new.document == old.document else { return nil }
       guard new.place != old.place else { continue }
-      // That of an empty list is the value's now.
+      // Only comments may move: the comment of an empty list now belongs to the new value.
       guard new.isComment else { return nil }
       moved.insert(place < index ? place : place + 1)
     }

@@ -1,13 +1,13 @@
 package import HelixAge
 
-/// How a plain file is to be encrypted.
+/// Options for encrypting a plaintext file.
 package struct EncryptionOptions: Hashable, Sendable {
   package var groups: [KeyGroup]
-  /// How many of several groups are needed; nil for all.
+  /// The number of key groups required; nil means all.
   package var threshold: Int?
-  /// Which values are encrypted; nil for what holds when nothing is said.
+  /// The rule that selects the values to encrypt; nil means the default rule.
   package var rule: SelectionRule?
-  /// Whether the MAC leaves values in plain text out.
+  /// Whether the MAC excludes unencrypted values.
   package var macOnlyEncrypted: Bool
 
   package init(
@@ -21,9 +21,9 @@ package struct EncryptionOptions: Hashable, Sendable {
   }
 }
 
-/// What writing needs beside the file.
+/// The key backends and the current time, needed to write an encrypted file.
 package struct EncryptionTools: Sendable {
-  /// Reads recipients; it decides which keys of SSH are known.
+  /// The recipient parser, which determines the supported SSH key types.
   package var age: AgeKeys
   package var pgp: GPGProgram?
   package var now: Timestamp
@@ -36,16 +36,16 @@ package struct EncryptionTools: Sendable {
 }
 
 extension SOPSDocument {
-  /// An encrypted file made of a plain one.
+  /// Encrypts a plaintext file.
   ///
-  /// - Throws: a `SOPSProblem`, among others when nothing would be encrypted.
+  /// - Throws: a `SOPSProblem`, for example if no value would be encrypted.
   package static func encrypt(
     _ bytes: [UInt8], format: SOPSFormat, file: String, options: EncryptionOptions,
     tools: EncryptionTools, random: inout some RandomNumberGenerator
   ) throws(SOPSProblem) -> [UInt8] {
     let text = try plainText(bytes, format: format, file: file)
     var metadata = SOPSMetadata(
-      // Rules do not apply to a file that is one value.
+      // A binary file is a single value, so selection rules do not apply.
       rule: format == .binary ? nil : options.rule ?? .standard,
       macOnlyEncrypted: options.macOnlyEncrypted, at: tools.now)
     let dataKey = DataKey(random: &random)
@@ -60,7 +60,7 @@ extension SOPSDocument {
     return try encryptor.finish(metadata, at: tools.now, random: &random)
   }
 
-  /// A plain file, with everything in it that SOPS would not give back as it is refused.
+  /// Parses a plaintext file, rejecting content that would not survive a round trip through SOPS.
   static func plainText(
     _ bytes: [UInt8], format: SOPSFormat, file: String
   ) throws(SOPSProblem) -> SOPSText {

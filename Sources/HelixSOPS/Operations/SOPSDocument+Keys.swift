@@ -1,23 +1,23 @@
-/// What a file's new keys are, beside those it had.
+/// The difference between a file's current and new master keys.
 package struct KeyChange: Hashable, Sendable {
   package var added: [MasterKey]
   package var removed: [MasterKey]
-  /// Whether groups or their threshold differ, though perhaps no key does.
+  /// Whether the grouping or the threshold changed, even if the keys did not.
   package var isRegrouped: Bool
 
   package var isEmpty: Bool { added.isEmpty && removed.isEmpty && !isRegrouped }
 }
 
-/// A file under a new data key.
+/// The result of re-encrypting a file with a new data key.
 package struct Rotation: Sendable {
   package var bytes: [UInt8]
   package var change: KeyChange
-  /// Where values stand that everybody who had the former key still knows.
+  /// The locations of the secrets, which holders of the old data key still know.
   package var places: [ValueLocation]
 }
 
 extension EncryptedDocument {
-  /// What would change if the file were for these keys; an answer for which it need not be opened.
+  /// Compares the file's keys with `groups`, without decrypting the file.
   package func keyChange(to groups: [KeyGroup], threshold: Int? = nil) -> KeyChange {
     let former = recipients
     let formerKeys = Set(former.flatMap(\.keys).map(\.canonical))
@@ -38,9 +38,9 @@ extension EncryptedDocument {
 }
 
 extension SOPSDocument {
-  /// The file for other keys, with the same data key and values; nil when nothing changes.
+  /// Returns the file with its data key wrapped for `groups`, or nil if the keys are unchanged.
   ///
-  /// Who had a key that is removed can still open what the file holds: that takes a rotation.
+  /// A removed recipient can still decrypt the values until the data key is rotated.
   ///
   /// - Throws: a `SOPSProblem` when the data key cannot be wrapped for a key that is new.
   package func updatingKeys(
@@ -51,7 +51,7 @@ extension SOPSDocument {
     var metadata = encrypted.metadata
     let entries = try Self.wrapped(file) { () throws(WrapProblem) in
       guard groups.count == 1, metadata.groups.count == 1 else {
-        // A share is only good beside the shares it was made with.
+        // Shares from different splits cannot be combined, so regenerate all of them.
         return try tools.entries(
           dataKey, for: groups, threshold: threshold, random: &random)
       }
@@ -65,7 +65,7 @@ extension SOPSDocument {
     return bytes
   }
 
-  /// A group's entries, of which those that the file has stay as they are.
+  /// Returns the entries for `group`, reusing the existing entries of unchanged keys.
   private func extended(
     _ former: [SOPSMetadata.Entry], to group: KeyGroup, _ tools: EncryptionTools
   ) throws(WrapProblem) -> [SOPSMetadata.Entry] {
@@ -78,15 +78,15 @@ extension SOPSDocument {
     }
   }
 
-  /// The file under a new data key, for the keys it has or for others.
+  /// Re-encrypts the file with a new data key, optionally for different master keys.
   ///
   /// - Parameters:
-  ///   - groups: Whom it is for from now on; nil for those it is for now.
-  ///   - threshold: How many of several groups are needed; nil for all.
-  ///   - tools: What wraps keys, and the time.
-  ///   - random: Where keys and initialization vectors come from.
-  /// - Returns: The new text, and where values stand that former readers know.
-  /// - Throws: a `SOPSProblem` when the data key cannot be wrapped for one of them.
+  ///   - groups: The new key groups; nil keeps the current groups.
+  ///   - threshold: The number of key groups required; nil means all.
+  ///   - tools: The key backends and the current time.
+  ///   - random: The source of keys and initialization vectors.
+  /// - Returns: The new file, and the locations of the secrets that previous recipients know.
+  /// - Throws: a `SOPSProblem` if the data key cannot be wrapped for a master key.
   package func rotated(
     to groups: [KeyGroup]? = nil, threshold: Int? = nil, tools: EncryptionTools,
     random: inout some RandomNumberGenerator

@@ -4,16 +4,16 @@ package import HelixModel
 package struct SOPSDocument: Sendable {
   /// A value or comment of the file.
   struct Leaf: Sendable {
-    /// As the file has it.
+    /// The item as stored in the encrypted file.
     let item: SOPSItem
-    /// Whether the rule says that it is encrypted.
+    /// Whether the rule selects the leaf for encryption.
     let isSelected: Bool
-    /// Whether it has a ciphertext; nothing empty has one.
+    /// Whether the leaf has a ciphertext, which empty values never do.
     let isEncrypted: Bool
     let value: SOPSValue
-    /// Which of the item's bindings its ciphertext has; only comments have several.
+    /// The index of the additional data that authenticated the ciphertext; only comments have several candidates.
     ///
-    /// The bytes are not kept: below a long key they would take its length for every value.
+    /// Storing the bytes instead would copy a long parent key for every value under it.
     let bindingIndex: Int
 
     var binding: [UInt8] { item.bindings[bindingIndex] }
@@ -22,14 +22,14 @@ package struct SOPSDocument: Sendable {
   package let encrypted: EncryptedDocument
   let dataKey: DataKey
   let leaves: [Leaf]
-  /// Comments that the rule says are encrypted, and that are not or by another key; they stay.
+  /// Selected comments that are unencrypted or use another key, and are therefore left unchanged.
   package let undecryptedComments: [SourceLocation]
 
   package var file: String { encrypted.file }
 
   /// Decrypts a file with the available identities.
   ///
-  /// - Throws: a `SOPSProblem` that tells what was tried, or which value or MAC is wrong.
+  /// - Throws: a `SOPSProblem` that lists the keys tried, or identifies the invalid value or MAC.
   package static func open(
     _ encrypted: EncryptedDocument, with keyring: Keyring
   ) throws(SOPSProblem) -> SOPSDocument {
@@ -42,7 +42,7 @@ package struct SOPSDocument: Sendable {
     return try SOPSDocument(encrypted, dataKey: dataKey)
   }
 
-  /// Opens a file whose data key is known.
+  /// Decrypts a file with a known data key.
   init(_ encrypted: EncryptedDocument, dataKey: DataKey) throws(SOPSProblem) {
     self.encrypted = encrypted
     self.dataKey = dataKey
@@ -59,17 +59,17 @@ extension SOPSItem {
     ValueLocation(document: document, steps: place, location: location)
   }
 
-  /// What a ciphertext here is bound to.
+  /// The additional authenticated data that binds the item's ciphertext to its key path.
   var binding: [UInt8] { bindings[0] }
 
-  /// For a comment, what it may be bound to, as readers differ about what holds it.
+  /// The candidates for the additional data; a comment has several because parsers disagree about its parent.
   var bindings: [[UInt8]] {
     guard value.isComment, !containers.isEmpty else { return [ValueCipher.place(keys)] }
     return containers.map { ValueCipher.place($0.keys) }
   }
 }
 
-/// The work of decrypting all values of a file.
+/// Decrypts all values of a file and verifies the MAC.
 private struct DocumentDecryptor {
   let encrypted: EncryptedDocument
   let cipher: ValueCipher
@@ -99,7 +99,7 @@ private struct DocumentDecryptor {
     }
   }
 
-  /// Readers differ about what holds a comment, so the rule is not asked where it is plain to see.
+  /// Detects an encrypted comment by its prefix instead of the rule, because parsers disagree about a comment's path.
   private func isEncryptedComment(_ item: SOPSItem) -> Bool {
     if case .comment(let text) = item.value { CipherText.begins(text) } else { false }
   }
@@ -123,7 +123,7 @@ private struct DocumentDecryptor {
     }
   }
 
-  /// Comments are outside the MAC, and upstream keeps those that do not decrypt.
+  /// Decrypts a comment, or keeps it unchanged on failure as SOPS does; the MAC does not cover comments.
   private mutating func open(comment text: [UInt8], of item: SOPSItem) {
     for (index, binding) in item.bindings.enumerated() {
       guard let bytes = (try? cipher.open(text, at: binding))?.textBytes else { continue }
@@ -143,7 +143,7 @@ private struct DocumentDecryptor {
       mac(convert).utf8.elementsEqual(expected)
     }
     if isRight({ $0 }) { return }
-    // Before 3.13.2, every number of a JSON file was a float, which changes large integers.
+    // SOPS before 3.13.2 parsed every JSON number as a float, which changes large integers.
     if encrypted.text.format == .json, isRight(\.asFloat) { return }
     throw .macMismatch(file: encrypted.file)
   }
@@ -158,17 +158,16 @@ private struct DocumentDecryptor {
 }
 
 extension SOPSValue {
-  /// An integer as the float that older readers of JSON made of it.
+  /// The value with an integer converted to a float, as older SOPS versions did for JSON.
   fileprivate var asFloat: SOPSValue {
     if case .integer(let number) = self { .number(Double(number)) } else { self }
   }
 }
 
 extension SOPSDocument {
-  /// The plain text: the file's own, with values in the place of ciphertexts and without the
-  /// `sops` block.
+  /// Returns the file with its ciphertexts replaced by plaintext and the `sops` block removed.
   ///
-  /// - Throws: a `SOPSProblem` when the text has a form that cannot be changed in place.
+  /// - Throws: a `SOPSProblem` if the file's formatting cannot be edited in place.
   package func decrypted() throws(SOPSProblem) -> [UInt8] {
     var replacements: [Int: Replacement] = [:]
     for (index, leaf) in leaves.enumerated() where leaf.isEncrypted {
@@ -178,18 +177,18 @@ extension SOPSDocument {
     return try encrypted.text.rewritten(replacements, metadata: nil)
   }
 
-  /// The values of the file with their places, in the file's order, without comments.
+  /// The values and their locations in file order, excluding comments.
   package var values: [(place: ValueLocation, value: SOPSValue)] {
     leaves.filter { !$0.value.isComment }.map { ($0.item.valueLocation, $0.value) }
   }
 
-  /// The places whose values the file keeps secret.
+  /// The locations of the encrypted values.
   package var secretLocations: [ValueLocation] {
     leaves.filter { $0.isEncrypted && !$0.value.isComment && $0.value != .text([]) }
       .map(\.item.valueLocation)
   }
 
-  /// The value, or what is below it, at a path in the first document, as `--extract` prints it.
+  /// Returns the value or subtree at `path` in the first document, as `--extract` prints it.
   ///
   /// - Throws: `noSuchPlace`.
   package func extracted(_ path: [PathStep]) throws(SOPSProblem) -> [UInt8] {

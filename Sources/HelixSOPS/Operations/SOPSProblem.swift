@@ -1,48 +1,47 @@
 package import HelixModel
 package import HelixRE2
 
-/// Where a value stands in a file.
+/// The location of a value in a file.
 package struct ValueLocation: Hashable, Sendable {
-  /// Which document of a file with several, from nought.
+  /// The zero-based index of the document.
   package var document: Int
   package var steps: [PathStep]
   package var location: SourceLocation
 }
 
-/// Why something cannot be done with a file.
+/// An error from an operation on a SOPS file.
 package enum SOPSProblem: Error, Hashable, Sendable {
-  /// The text is not of its format.
+  /// The text is invalid for its format.
   case text(Diagnostic)
-  /// There is nothing in it.
   case empty(file: String)
   case notEncrypted(file: String)
-  /// There are ciphertexts, and no `sops` block that says how to open them.
+  /// The file contains ciphertexts but no `sops` block.
   case truncated(file: String)
   case alreadyEncrypted(file: String)
   case metadata(MetadataProblem, file: String)
-  /// The file's rule is a pattern that SOPS cannot read and ignores.
+  /// The file's rule has an invalid pattern, which SOPS would ignore.
   case rule(RE2Problem, SelectionRule, file: String)
   case noDataKey(DataKeyProblem, file: String)
   case value(ValueProblem, ValueLocation)
   case macMissing(file: String)
-  /// It was encrypted with another data key or for another time.
+  /// The MAC was encrypted with a different data key or `lastmodified` time.
   case macNotAuthentic(file: String)
   case macMismatch(file: String)
-  /// Parts of a plain file that SOPS would not give back as they are.
+  /// The plaintext has content that would not survive a round trip through SOPS.
   case obstacles([Diagnostic])
   /// The rule finds nothing to encrypt, so everything would stay in plain text.
   case nothingSelected(SelectionRule, file: String)
   case wrap(WrapProblem, file: String)
-  /// The file does not have the place that was asked for.
+  /// The requested path does not exist.
   case noSuchPlace([PathStep], file: String)
-  /// There are several values at the place, where one is needed.
+  /// The path refers to several values instead of one.
   case notOneValue([PathStep], file: String)
-  /// What was to be written does not read back as what it was made of.
+  /// The generated file does not decrypt to the original values.
   case roundTripFailed(file: String)
 }
 
 extension SOPSProblem {
-  /// The exit status that upstream has for it.
+  /// The exit status that SOPS uses for this error.
   package var exitCode: Int32 {
     switch self {
     case .text, .notEncrypted, .truncated, .metadata, .rule, .wrap: 1
@@ -59,7 +58,7 @@ extension SOPSProblem {
 }
 
 extension SOPSProblem {
-  /// The problem in words; it tells files, places and keys, never values.
+  /// The diagnostics, which may include file names, paths and recipients but never values.
   package var diagnostics: [Diagnostic] {
     func about(
       _ file: String, _ summary: String, reason: String, remedy: String? = nil
@@ -136,7 +135,7 @@ extension SOPSProblem {
 }
 
 extension SourceLocation {
-  /// A file as a whole.
+  /// Returns the location used for errors about an entire file.
   static func start(of file: String) -> SourceLocation {
     SourceLocation(file: file, line: 1, column: 1)
   }

@@ -3,7 +3,7 @@ internal import HelixRE2
 internal import HelixYAML
 
 extension SOPSConfigReader {
-  /// A rule's fields for keys, and the kinds of key that they hold.
+  /// The key fields of a creation rule, each with its master key type.
   private static let flatKeys = [
     ("age", "age"), ("pgp", "pgp"), ("kms", "kms"), ("gcp_kms", "gcp_kms"), ("hckms", "hckms"),
     ("azure_keyvault", "azure_kv"), ("hc_vault_transit_uri", "hc_vault"),
@@ -98,12 +98,12 @@ extension SOPSConfigReader {
 
 // MARK: - Keys
 
-/// The keys of a rule, and where they are written.
+/// The key groups of a rule, and the source location of each key.
 struct RuleKeys {
   var groups: [KeyGroup] = []
   var places: [MasterKey: SourceLocation] = [:]
 
-  /// Adds a group, each key once.
+  /// Adds a group, removing duplicate keys.
   fileprivate mutating func add(_ keys: [Located<MasterKey>]) {
     var seen: Set<MasterKey> = []
     groups.append(KeyGroup(keys.map(\.value).filter { seen.insert($0).inserted }))
@@ -167,7 +167,7 @@ extension SOPSConfigReader {
         remedy: nearestName(to: field.key, among: Self.groupKeys).map { "did you mean \"\($0)\"?" }
           ?? "remove it", at: field.place)
     }
-    // In the order in which SOPS puts them into the file.
+    // Use the order in which SOPS writes the keys to the file.
     return Self.groupKeys.flatMap { name in
       fields.filter { $0.key == name }.flatMap { field in
         name == "merge" ? merged(field, depth: depth) : groupKeys(field)
@@ -197,7 +197,7 @@ extension SOPSConfigReader {
     }
   }
 
-  /// Keys that are mappings, named by some of their parts as a file's metadata name them.
+  /// Parses keys given as mappings, joining the `parts` fields into the name used in file metadata.
   private mutating func remoteKeys(
     _ field: Field, kind: String, parts: [String]
   ) -> [Located<MasterKey>] {
@@ -252,21 +252,21 @@ extension SOPSConfigReader {
   }
 }
 
-/// How the metadata of files name keys that rules write in one text.
+/// Converts a creation rule's remote key identifier to the name used in file metadata.
 enum RemoteName {
   static func of(_ text: String, _ kind: String) -> String {
     let plain = text.filter { $0 != " " }
     switch kind {
     case "kms":
-      // A role to take on may follow the key's own name.
+      // The key's ARN may be followed by the ARN of a role to assume.
       guard let role = plain.firstRange(of: "+arn:") else { return plain }
       return String(plain[..<role.lowerBound])
     case "azure_kv", "hc_vault":
       var parts = plain.split(separator: "/", omittingEmptySubsequences: false)
       while parts.last?.isEmpty == true { parts.removeLast() }
-      // `https://vault/keys/name/version` is `https://vault/name/version` there.
+      // `https://vault/keys/name/version` becomes `https://vault/name/version`.
       if let place = parts.lastIndex(of: "keys"), place > 2 { parts.remove(at: place) }
-      // And `https://vault/v1/transit/name` is `https://vault/transit/name`.
+      // `https://vault/v1/transit/name` becomes `https://vault/transit/name`.
       if kind == "hc_vault", parts.count > 3, parts[3].first == "v",
         Int(parts[3].dropFirst()) != nil
       {

@@ -37,7 +37,7 @@ struct KubernetesObjects {
     ["ClusterPolicy", "Policy"].contains(kind(of: item))
   }
 
-  /// Returns the keys of a Secret that do not indicate secret values in a document of this kind.
+  /// Returns the Secret field names that are not sensitive in a document of this kind.
   static func ordinaryKeys(of kind: String) -> [String] {
     switch kind {
     case "CustomResourceDefinition": ["data", "stringData"]

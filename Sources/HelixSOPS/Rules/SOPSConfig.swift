@@ -1,18 +1,17 @@
 package import HelixModel
 package import HelixRE2
 
-/// What a `.sops.yaml` says about the files around it.
+/// A parsed `.sops.yaml`.
 package struct SOPSConfig: Sendable {
-  /// The config's own path, as it was found or named.
+  /// The path of the config file, as found or specified.
   package let file: String
-  /// In order; nil when the file has no `creation_rules`, which is as if there were no file.
+  /// The creation rules in order; nil if `creation_rules` is absent, which is equivalent to having no config.
   package let rules: [CreationRule]?
-  /// Warnings about it.
   package internal(set) var warnings: [Diagnostic]
 
-  /// Reads the text of a config.
+  /// Parses a config file.
   ///
-  /// - Throws: all its mistakes, each with its place.
+  /// - Throws: all errors in the file, each with its location.
   package static func read(_ text: String, file: String) throws(Diagnostics) -> SOPSConfig {
     var reader = SOPSConfigReader(text: text, file: file)
     let rules = reader.rules()
@@ -20,11 +19,10 @@ package struct SOPSConfig: Sendable {
     return SOPSConfig(file: file, rules: rules, warnings: reader.warnings)
   }
 
-  /// The rule that applies to a file; nil when there are no rules.
+  /// Selects the creation rule for a file; returns nil if there are no rules.
   ///
-  /// The first one wins whose pattern is found in the file's path below the config's folder, or in
-  /// its whole path when it lies elsewhere. Relative paths are meant from the working folder, which
-  /// must be given in full.
+  /// The first matching rule wins. Patterns are matched against the path relative to the config's directory, or the
+  /// absolute path for files outside it. Relative paths are resolved against `workingFolder`, which must be absolute.
   package func decision(for file: String, workingFolder: String) -> RuleDecision? {
     guard let rules else { return nil }
     let whole = ConfigPath.absolute(file, in: workingFolder)
@@ -37,36 +35,36 @@ package struct SOPSConfig: Sendable {
   }
 }
 
-/// One of the `creation_rules` of `.sops.yaml`: how to encrypt the files it applies to.
+/// An entry of `creation_rules` in `.sops.yaml`, with the encryption settings for matching files.
 package struct CreationRule: Sendable {
-  /// Which rule it is, counted from one.
+  /// The one-based position of the rule.
   package let number: Int
   package let location: SourceLocation
-  /// What a file's path must match; nil for every file.
+  /// The pattern that a file's path must match; nil matches every file.
   package let pathPattern: RE2Pattern?
   package let keyGroups: [KeyGroup]
-  /// Where each of its keys is written.
+  /// The source location of each key.
   package let keyLocations: [MasterKey: SourceLocation]
-  /// How many of several groups are needed; nil for all of them.
+  /// The number of key groups required; nil means all.
   package let shamirThreshold: Int?
-  /// Which values are encrypted; nil where the rule does not say.
+  /// The configured selection of values to encrypt; nil if unspecified.
   package let selection: SelectionRule?
   package let macOnlyEncrypted: Bool
 
-  /// Which values are encrypted in a file that is made by the rule.
+  /// The effective selection of values to encrypt.
   package var selectionRule: SelectionRule { selection ?? .standard }
 }
 
-/// Which rule a file has, and why none of the others.
+/// The result of matching a file against the creation rules.
 package struct RuleDecision: Sendable {
-  /// What the rules' patterns were compared with.
+  /// The path that the patterns were matched against.
   package let path: String
   /// The first rule that matches; nil when none does.
   package let rule: CreationRule?
-  /// The rules before it.
+  /// The earlier rules that did not match.
   package let passedOver: [CreationRule]
 
-  /// A line for each rule that was looked at.
+  /// One line for each rule that was evaluated.
   package var explanation: [String] {
     let refused = passedOver.map { rule in
       "\(rule.title) does not apply: \(rule.patternDescription) does not match \"\(path)\""
@@ -84,31 +82,30 @@ extension CreationRule {
   fileprivate var patternDescription: String { "path_regex \"\(pathPattern?.text ?? "")\"" }
 }
 
-// MARK: - Finding it
+// MARK: - Config file lookup
 
 extension SOPSConfig {
-  /// What looking for a config found.
+  /// The result of searching for a config file.
   package struct Search: Sendable {
-    /// Nil when there is none.
+    /// Nil if no config file was found.
     package let config: SOPSConfig?
     package let warnings: [Diagnostic]
   }
 
-  /// As far up as SOPS looks.
+  /// The maximum number of directories to search, as in SOPS.
   private static let maxFolders = 100
   private static let name = ".sops.yaml"
   private static let otherName = ".sops.yml"
 
-  /// Finds and reads the config: the one named, or the one that `SOPS_CONFIG` names, or the nearest
-  /// `.sops.yaml` in a folder or above it.
+  /// Loads the config from `path`, from `SOPS_CONFIG`, or from the nearest `.sops.yaml`, in that order.
   ///
   /// - Parameters:
-  ///   - path: What the user named.
-  ///   - environment: The variables of the environment.
-  ///   - folder: Where the search begins; SOPS begins in the working folder, not at the file.
+  ///   - path: The path that the user specified.
+  ///   - environment: The environment variables.
+  ///   - folder: The directory to search upward from. SOPS uses the working directory, not the file's directory.
   ///   - reader: Reads the files.
-  /// - Returns: The config, if there is one, and what is noteworthy.
-  /// - Throws: the mistakes of the config, or why it cannot be read.
+  /// - Returns: The config, if found, and any warnings.
+  /// - Throws: `Diagnostics` if the config is unreadable or invalid.
   package static func find(
     named path: String?, environment: [String: String], from folder: String,
     reader: some SourceReader
@@ -138,7 +135,7 @@ extension SOPSConfig {
           config: config, warnings: ignoring(ignored, for: config.file) + config.warnings)
       }
       let other = ConfigPath.joined(folder, otherName)
-      // Only whether it is there counts: nobody reads it.
+      // `.sops.yml` is never parsed; its existence only causes a warning.
       if ignored == nil, (try? reader.text(of: other)) != .some(nil) { ignored = other }
       guard let above = ConfigPath.above(folder) else { break }
       folder = above
@@ -165,7 +162,7 @@ extension SOPSConfig {
   }
 }
 
-/// Paths as text, for a config that need not be on a disk.
+/// Lexical path operations that do not access the file system.
 enum ConfigPath {
   static func joined(_ folder: String, _ name: String) -> String {
     switch folder {
@@ -175,7 +172,7 @@ enum ConfigPath {
     }
   }
 
-  /// The folder above; nil above the root.
+  /// Returns the parent directory, or nil for the root.
   static func above(_ folder: String) -> String? {
     let parts = folder.split(separator: "/")
     switch parts.last {
@@ -193,7 +190,7 @@ enum ConfigPath {
     return slash == path.startIndex ? "/" : String(path[..<slash])
   }
 
-  /// A path from the root, without "." and "..".
+  /// Returns the absolute path with "." and ".." resolved.
   static func absolute(_ path: String, in folder: String) -> String {
     let whole = path.hasPrefix("/") ? path : folder + "/" + path
     var parts: [Substring] = []
@@ -203,7 +200,7 @@ enum ConfigPath {
     return "/" + parts.joined(separator: "/")
   }
 
-  /// What is left of a path below a folder; nil when it is elsewhere.
+  /// Returns `path` relative to `folder`, or nil if it is outside that directory.
   static func below(_ folder: String, _ path: String) -> String? {
     let start = folder == "/" ? "/" : folder + "/"
     return path.hasPrefix(start) ? String(path.dropFirst(start.count)) : nil

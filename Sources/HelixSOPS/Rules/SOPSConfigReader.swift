@@ -1,7 +1,7 @@
 internal import HelixModel
 internal import HelixYAML
 
-/// One reading of a `.sops.yaml`; gathers all mistakes on the way.
+/// Parses a `.sops.yaml` and collects all errors and warnings.
 struct SOPSConfigReader {
   /// A key of a mapping, with its value.
   struct Field {
@@ -37,7 +37,7 @@ struct SOPSConfigReader {
     return list.enumerated().compactMap { rule($0.element, number: $0.offset + 1) }
   }
 
-  /// Other keys are free, so that only what is nearly the right one is worth a word.
+  /// Warns only about likely misspellings of `creation_rules`, because other top-level keys are allowed.
   private mutating func warnAboutMisspelling(in top: [Field]) {
     for field in top where nearestName(to: field.key, among: ["creation_rules"]) != nil {
       warn(
@@ -46,7 +46,7 @@ struct SOPSConfigReader {
     }
   }
 
-  /// The first document, as SOPS reads no other.
+  /// Parses the first document; SOPS ignores any others.
   private mutating func root() -> YAMLNode? {
     do {
       return try YAMLReader.read(text, file: file, onlyFirst: true).first
@@ -56,9 +56,9 @@ struct SOPSConfigReader {
     }
   }
 
-  // MARK: - Places and words
+  // MARK: - Diagnostics
 
-  /// Whether a text stands in the file without quotation marks.
+  /// Whether a scalar is unquoted.
   private func isPlain(_ node: YAMLNode) -> Bool {
     node.location.length == (node.scalarText?.count ?? 0)
   }
@@ -88,7 +88,7 @@ struct SOPSConfigReader {
 // MARK: - Values
 
 extension SOPSConfigReader {
-  /// The entries of a mapping; nil when it is none.
+  /// Returns the entries of a mapping, or records an error and returns nil for any other node.
   mutating func entries(_ node: YAMLNode, of what: String) -> [Field]? {
     guard let mapping = node.mapping else {
       refuse("\(what) must be a mapping", remedy: "write it as \"key: value\" lines", at: node)
@@ -97,7 +97,7 @@ extension SOPSConfigReader {
     return mapping.entries.map { Field(key: $0.key, place: $0.keyLocation, value: $0.value) }
   }
 
-  /// The text of a field; nil when it is left empty.
+  /// Returns a field's string value, or nil if it is empty.
   mutating func text(_ field: Field) -> String? {
     if field.value.value == .null { return nil }
     guard let text = field.value.scalarText else {
@@ -134,9 +134,9 @@ extension SOPSConfigReader {
     }
   }
 
-  /// Names in one text with commas between them, or in a list.
+  /// Parses key identifiers from a comma-separated string or a list.
   ///
-  /// In a rule's own fields SOPS takes only text, in key groups it turns numbers into text.
+  /// SOPS converts numbers to strings in key groups, but requires strings in the other fields of a rule.
   mutating func names(_ field: Field, onlyList: Bool) -> [Located<String>] {
     if field.value.value == .null { return [] }
     if let list = field.value.list {

@@ -1,11 +1,11 @@
 import HelixModel
 import HelixRE2
 
-/// Which values of a file are encrypted; a file has exactly one rule.
+/// The rule that selects which values to encrypt; a file has exactly one.
 ///
-/// Every component of a path is looked at, so a match high up covers what is below.
+/// Every path component is tested, so a matching key applies to its entire subtree.
 package struct SelectionRule: Hashable, Sendable {
-  /// The kinds of rules by their names in files and in `.sops.yaml`.
+  /// The rule types, with their field names in metadata and `.sops.yaml`.
   enum Kind: String, CaseIterable, Sendable {
     case unencryptedSuffix = "unencrypted_suffix"
     case encryptedSuffix = "encrypted_suffix"
@@ -26,10 +26,10 @@ package struct SelectionRule: Hashable, Sendable {
     self.text = text
   }
 
-  /// What holds when nothing is said.
+  /// The default rule.
   package static let standard = SelectionRule(.unencryptedSuffix, "_unencrypted")
 
-  /// Whether only what it names is encrypted, and everything else is no secret.
+  /// Whether the rule matches the values to encrypt, rather than the values to leave unencrypted.
   package var namesSecrets: Bool {
     switch kind {
     case .encryptedSuffix, .encryptedRegex, .encryptedCommentRegex: true
@@ -37,8 +37,7 @@ package struct SelectionRule: Hashable, Sendable {
     }
   }
 
-  /// What SOPS makes of a pattern that it cannot read: it says nothing and takes it as never
-  /// matching.
+  /// The consequence of an invalid pattern, which SOPS silently treats as never matching.
   var dangerOfBadPattern: String {
     namesSecrets
       ? "SOPS would silently ignore it and leave every value in plain text"
@@ -46,19 +45,19 @@ package struct SelectionRule: Hashable, Sendable {
   }
 }
 
-/// Tells which values of a file are encrypted, by the file's rule.
+/// Applies a `SelectionRule` to the items of a file.
 struct ValueSelection: Sendable {
   private let rule: SelectionRule
   /// Nil for a suffix.
   private let pattern: Result<RE2Pattern, RE2Problem>?
 
-  /// - Throws: what RE2 refuses; SOPS would go on as if the pattern never matched.
+  /// - Throws: an `RE2Problem` for an invalid pattern, which SOPS would treat as never matching.
   init(_ rule: SelectionRule) throws(RE2Problem) {
     self.init(lenient: rule)
     if case .failure(let problem)? = pattern { throw problem }
   }
 
-  /// Takes a pattern that SOPS cannot read as SOPS does.
+  /// Treats an invalid pattern as never matching, as SOPS does.
   init(lenient rule: SelectionRule) {
     self.rule = rule
     switch rule.kind {
@@ -67,13 +66,12 @@ struct ValueSelection: Sendable {
     }
   }
 
-  /// Refuses to write by a rule that SOPS ignores.
+  /// Throws if the pattern is invalid, so that no file is written with a rule that SOPS ignores.
   func checkReadable(file: String) throws(SOPSProblem) {
     if case .failure(let problem)? = pattern { throw .rule(problem, rule, file: file) }
   }
 
-  /// Whether a value is encrypted, by the keys from the root, of which any counts, and the comments
-  /// before the value and before what holds it.
+  /// Whether to encrypt a value, given its key path and the comments that precede the value or its ancestors.
   func selects(keys: [String], comments: [[UInt8]]) -> Bool {
     let pattern = try? pattern?.get()
     // SOPS compares bytes, as HelixModel's `hasSuffix` does and Swift's own does not.
@@ -89,8 +87,8 @@ struct ValueSelection: Sendable {
 
   /// Whether a value or comment of a document is encrypted.
   ///
-  /// A comment is looked at itself where it says what stays plain, and not where it says what
-  /// becomes secret: then it would hide what it is there to say.
+  /// A comment's own text is tested against `unencrypted_comment_regex` only. A comment that matches
+  /// `encrypted_comment_regex` must stay readable to work as a marker.
   func selects(_ item: SOPSItem) -> Bool {
     guard case .comment(let text) = item.value, rule.kind == .unencryptedCommentRegex else {
       return selects(keys: item.keys, comments: item.comments)
@@ -100,8 +98,7 @@ struct ValueSelection: Sendable {
 }
 
 extension RE2Problem {
-  /// The problem in words, for the field that the pattern is the value of, with what SOPS would make
-  /// of it.
+  /// Returns the diagnostic for an invalid pattern in `field`; `danger` describes how SOPS would behave.
   func diagnostic(in field: String, danger: String, at location: SourceLocation) -> Diagnostic {
     Diagnostic(
       "invalid regular expression in \(field): \(summary)", reason: danger,
@@ -113,7 +110,7 @@ extension RE2Problem {
 // MARK: - Values in plain text
 
 extension EncryptedDocument {
-  /// Values that the file's own rule says are encrypted, and that stand in plain text.
+  /// The values that the file's rule selects but that are stored in plaintext.
   package var unencryptedValues: [ValueLocation] {
     let selection = ValueSelection(lenient: metadata.rule)
     return text.items.filter { $0.isUnencrypted && selection.selects($0) }.map(\.valueLocation)
@@ -125,7 +122,7 @@ extension SOPSText {
   package func valuesToEncrypt(by rule: SelectionRule) -> [ValueLocation] {
     let selection = ValueSelection(lenient: format == .binary ? .standard : rule)
     let objects = KubernetesObjects(rule.namesSecrets ? items : [])
-    // The name of such a file asks for encryption, whatever objects it has.
+    // A `.sops.` file name requires encryption regardless of the object kind, except for ConfigMaps.
     let isMarked = file.contains(".sops.")
     return items.filter { item in
       guard item.isUnencrypted, selection.selects(item) else { return false }
@@ -150,7 +147,7 @@ extension SOPSText {
 }
 
 extension SOPSItem {
-  /// Whether it is a value, and no ciphertext; comments and what is empty count for nothing.
+  /// Whether the item is a non-empty plaintext value; false for comments.
   fileprivate var isUnencrypted: Bool {
     switch value {
     case .null, .comment: false

@@ -1,45 +1,44 @@
-/// Which map or list go-yaml gives comments to that stand where blocks end.
+/// Reproduces how go-yaml assigns comments at the end of a block to a map or list.
 ///
-/// SOPS binds a comment's ciphertext to the keys of what holds it, and takes that from go-yaml (v3:
-/// `yaml_parser_scan_comments`, `yaml_parser_unroll_indent` and `parser.mapping`). It cuts comments
-/// into groups first. A group is the foot of what stands before it or the head of what follows, and
-/// the first map that ends behind a foot takes it.
+/// SOPS binds a comment's ciphertext to the key path of the parent that go-yaml chooses (v3:
+/// `yaml_parser_scan_comments`, `yaml_parser_unroll_indent` and `parser.mapping`). go-yaml first splits the comments
+/// into groups. Each group is a foot comment of the previous node or a head comment of the next. A foot comment belongs
+/// to the first map that ends after it.
 struct CommentGroups {
   struct Comment {
     var column: Int
     /// Whether an empty line follows.
     ///
-    /// To go-yaml every line that ends with CR LF has one behind it.
+    /// go-yaml treats every CRLF line ending as if an empty line followed.
     var isBeforeEmptyLine: Bool
   }
 
-  /// A map or list that ends here.
+  /// A map or list that ends at the comments.
   struct Block {
-    /// Where its keys or dashes stand; nil for a list at the column of its key, which has no
-    /// indentation of its own.
+    /// The column of the keys or dashes; nil for a list that is not indented relative to its key.
     var column: Int?
     var isMap: Bool
   }
 
   private struct Group {
-    /// The index of its first comment.
+    /// The index of the group's first comment.
     var start: Int
     var isFoot: Bool
-    /// The comment from which on a token takes the group; minus one for the value before them all.
+    /// The earliest comment index at which a token can claim the group; -1 means the preceding value.
     var mark: Int
   }
 
-  /// What ends here, the innermost first.
+  /// The blocks that end at the comments, innermost first.
   var ending: [Block]
   /// The innermost indentation at the value before the comments.
   var indent: Int
   /// The column of the key or item that follows.
   var nextColumn: Int
   var isBehindEmptyLine: Bool
-  /// Whether the value before the comments is one that is not written.
+  /// Whether the value before the comments is omitted, as in `key:`.
   var isBehindNothing: Bool
 
-  /// For each comment the index of the block that holds it; nil for the one that goes on.
+  /// Returns the index of each comment's parent block, or nil for the enclosing block that continues.
   func holders(of comments: [Comment]) -> [Int?] {
     let groups = groups(of: comments)
     let takers = takers(of: groups, comments)
@@ -53,7 +52,7 @@ struct CommentGroups {
     var start: Int?
     var mark = -1
     var seesFirstEmptyLine = !isBehindEmptyLine
-    /// Whether a column is left of the block before the comments, and of another column.
+    /// Whether `column` is dedented from the preceding block and differs from the column of comment `first`.
     func stepsBack(_ column: Int, from first: Int) -> Bool {
       column < indent && column != comments[first].column
     }
@@ -79,10 +78,10 @@ struct CommentGroups {
     return groups
   }
 
-  /// The block that takes each group.
+  /// Returns the index of the block that owns each group.
   private func takers(of groups: [Group], _ comments: [Comment]) -> [Int?] {
     var takers: [Int?] = groups.map { _ in nil }
-    // A block ends before the first group at its column, or where the one in it does.
+    // A block ends before the first group at its column, or else where its nested block ends.
     var ends: [Int?] = []
     var end = -1
     for block in ending {

@@ -1,6 +1,6 @@
 import HelixYAML
 
-/// What stands in a file's `sops` block, unknown parts included.
+/// The contents of a file's `sops` block, including unknown fields.
 package indirect enum MetadataValue: Hashable, Sendable {
   case null
   case text(String)
@@ -33,7 +33,6 @@ extension MetadataValue {
     }
   }
 
-  /// The value as part of a document.
   var tree: SOPSTree {
     switch self {
     case .list(let items): .list(items.map(\.tree))
@@ -42,7 +41,7 @@ extension MetadataValue {
     }
   }
 
-  /// A scalar as a document's value.
+  /// The equivalent scalar; null for lists and maps.
   var leaf: SOPSValue {
     switch self {
     case .text(let text): .text(Array(text.utf8))
@@ -54,7 +53,7 @@ extension MetadataValue {
 }
 
 extension TreeValue {
-  /// What a node of the `sops` block holds; the tree is no deeper than its reader allows.
+  /// Converts a node of the `sops` block recursively; the parser limits the depth.
   func metadata(_ node: Int) throws(ParseError) -> MetadataValue {
     switch tree.nodes[node].kind {
     case .scalar:
@@ -62,7 +61,7 @@ extension TreeValue {
       case .integer(let number): return .integer(Int(number))
       case .boolean(let flag): return .boolean(flag)
       case .null: return .null
-      // What SOPS gives no type of its own in its block stays text as it is written.
+      // The block has no other scalar types, so keep the original text.
       default: return .text(name(of: node))
       }
     case .alias:
@@ -78,7 +77,7 @@ extension TreeValue {
     }
   }
 
-  /// The text of a scalar as it is written, such as a key's.
+  /// Returns the text of a scalar, such as a key, without resolving its type.
   func name(of node: Int) -> String {
     String(
       decoding: scalar.value(of: tree.nodes[node], extras: tree.extras[node]), as: UTF8.self)

@@ -6,36 +6,36 @@ package enum PathStep: Hashable, Sendable {
   case index(Int)
 }
 
-/// A value or comment of a document, in the order in which SOPS walks it.
+/// A value or comment in a document; items are listed in SOPS traversal order.
 package struct SOPSItem: Sendable {
-  /// Which document of a file with several.
+  /// The index of the document in a multi-document file.
   package var document: Int
-  /// What it is now: plain text, or the text of its ciphertext.
+  /// The stored value, either plaintext or a ciphertext string.
   package var value: SOPSValue
   package var location: SourceLocation
 
-  /// Paths and comments are shared between items: a deep file would else take its square in memory.
+  /// The parent's path; items share paths and comments to avoid quadratic memory use in deeply nested files.
   private var holder: PathChain?
   private var step: PathStep?
   private var holders: [PathChain?]
   var activeComment: Int
   private var commentTable: CommentTable
 
-  /// Where it stands, list indices included; a comment stands where its nearest container does.
+  /// The item's path, including list indices; a comment has the path of its nearest container.
   package var place: [PathStep] {
     (holder?.steps ?? []) + (step.map { [$0] } ?? [])
   }
 
-  /// The keys from the root, without list indices: what selection rules and the cipher look at.
+  /// The path without list indices, as used by selection rules and the cipher.
   package var keys: [String] { place.keys }
 
-  /// Whether it is a comment, in clear or as ciphertext of one.
+  /// Whether the item is a comment, encrypted or not.
   package var isComment: Bool { value.isComment }
 
-  /// The comments that comment rules look at: those before it and before what holds it.
+  /// The comments that precede the item or its ancestors, which comment rules are matched against.
   package var comments: [[UInt8]] { commentTable.comments(from: activeComment) }
 
-  /// For a comment, the containers that may hold it, nearest first, where readers differ.
+  /// The possible parents of a comment, nearest first, because parsers assign comments differently.
   package var containers: [[PathStep]] { holders.map { $0?.steps ?? [] } }
 
   /// A value in a map or list.
@@ -53,7 +53,7 @@ package struct SOPSItem: Sendable {
     commentTable = .empty
   }
 
-  /// A comment that one of several containers holds.
+  /// A comment with its possible parents.
   init(
     document: Int, holders: [PathChain?], comment: [UInt8], activeComment: Int,
     location: SourceLocation
@@ -68,13 +68,13 @@ package struct SOPSItem: Sendable {
     commentTable = .empty
   }
 
-  /// Ties items to the comments of their text, which are complete when all items are.
+  /// Attaches the comment table, which is complete only after all items are parsed.
   static func bind(_ items: inout [SOPSItem], to table: CommentTable) {
     for index in items.indices { items[index].commentTable = table }
   }
 }
 
-/// A path from the root, its beginning shared with other paths.
+/// A path stored as a linked list, so that paths share their common prefix.
 final class PathChain: Sendable {
   let parent: PathChain?
   let step: PathStep
@@ -95,7 +95,7 @@ final class PathChain: Sendable {
   }
 }
 
-/// The comments of a text, each with the one before it that a rule looks at as well.
+/// The comments of a file, each linked to the previous comment in scope.
 final class CommentTable: Sendable {
   private let texts: [[UInt8]]
   private let previous: [Int]
@@ -107,7 +107,7 @@ final class CommentTable: Sendable {
     self.previous = previous
   }
 
-  /// The comments up to one, first to last; none from -1.
+  /// Returns the chain of comments that ends at `last`, in file order; empty for -1.
   func comments(from last: Int) -> [[UInt8]] {
     var result: [[UInt8]] = []
     var index = last
@@ -119,18 +119,18 @@ final class CommentTable: Sendable {
   }
 }
 
-/// What a leaf is to become.
+/// The new content of a leaf.
 package enum Replacement: Hashable, Sendable {
-  /// Ciphertext; the quotes around a value stay.
+  /// A ciphertext that keeps the quotes of the value it replaces.
   case ciphertext(String)
-  /// Ciphertext that stood without quotes before.
+  /// A ciphertext that was unquoted and stays unquoted.
   case bareCiphertext(String)
-  /// A value spelled as the format spells it, so that reading gives the same value and type.
+  /// A plaintext value, encoded so that it parses back with the same type.
   case value(SOPSValue)
 }
 
 extension Replacement {
-  /// What stands there afterwards; a ciphertext is text.
+  /// The value after replacement; a ciphertext is a string.
   var newValue: SOPSValue {
     switch self {
     case .ciphertext(let text), .bareCiphertext(let text): .text(Array(text.utf8))
@@ -140,10 +140,10 @@ extension Replacement {
 }
 
 extension [PathStep] {
-  /// The keys on the way, without list indices.
+  /// The path's keys, without list indices.
   var keys: [String] { compactMap { if case .key(let key) = $0 { key } else { nil } } }
 
-  /// The path as SOPS's commands take it: `["a"][0]`.
+  /// The path in SOPS command-line syntax: `["a"][0]`.
   package var sopsPath: String {
     map { step in
       switch step {
@@ -153,7 +153,7 @@ extension [PathStep] {
     }.joined()
   }
 
-  /// Reads `["a"]['b'][0]`; nil when it is not written so.
+  /// Parses a path such as `["a"]['b'][0]`; returns nil for invalid syntax.
   package init?(sopsPath text: String) {
     self = []
     var rest = text[...]
@@ -165,7 +165,7 @@ extension [PathStep] {
         var key = ""
         while let letter = rest.first, letter != first {
           rest = rest.dropFirst()
-          // Escaped as names of secrets are; upstream has no way to write these two.
+          // Backslashes and quotes are escaped as in secret names. SOPS has no syntax for them.
           if letter == "\\", let next = rest.first, next == "\\" || next == "\"" {
             key.append(next)
             rest = rest.dropFirst()

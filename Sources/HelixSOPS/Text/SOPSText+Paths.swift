@@ -1,8 +1,8 @@
 package import HelixModel
 
-/// Single values and subtrees by their path, in the first document.
+/// Access by path to the values and subtrees of the first document.
 extension SOPSText {
-  /// What upstream prints for a path: text as it is, a map or list as a document of its own.
+  /// Returns the content at `path` as SOPS prints it: a string verbatim, or a map or list as a separate document.
   package func excerpt(at path: [PathStep]) throws(Diagnostic) -> [UInt8] {
     guard case .tree(let tree) = body, format != .binary else { return try flatExcerpt(at: path) }
     guard let node = tree.node(at: path) else { throw missing(path) }
@@ -21,7 +21,7 @@ extension SOPSText {
     let start = layout.lineStart(place.start)
     let column = place.style == .block ? place.column : layout.indentation(start)
     var result: [UInt8] = []
-    // What is indented is set back to the margin, but for text, whose lines may begin anywhere.
+    // Dedent each line by at most `column`, because lines of a multi-line string may be indented less.
     var index = place.start
     while index < place.end {
       let next = min(layout.nextLine(index), place.end)
@@ -39,8 +39,9 @@ extension SOPSText {
     return FlatText.text(of: item.value)
   }
 
-  /// The text with a value set at a path, as it is: maps and lists on the way that are missing are
-  /// made, and what is new stands behind what is there.
+  /// Returns the text with `value` set at `path`, without encrypting it.
+  ///
+  /// Missing parent maps and lists are created, and new entries are appended.
   package func setting(
     _ value: SOPSTree, at path: [PathStep]
   ) throws(Diagnostic) -> [UInt8] {
@@ -67,7 +68,7 @@ extension SOPSText {
       because: "a key or list index in the path was not found")
   }
 
-  /// Why an item, or the file, cannot be changed as wanted.
+  /// Returns an error located at an item, or at the start of the file.
   func refusal(_ summary: String, because reason: String, at item: Int? = nil) -> Diagnostic {
     let place: SourceLocation = item.map { items[$0].location } ?? .start(of: file)
     return Diagnostic(summary, reason: reason, at: place)
@@ -75,7 +76,7 @@ extension SOPSText {
 }
 
 extension TreeBody {
-  /// The node at a path of the first document; aliases lead to what they stand for.
+  /// Returns the node at `path` in the first document, resolving aliases.
   func node(at path: [PathStep]) -> Int? {
     guard var node = tree.documents.first?.root else { return nil }
     for step in path {

@@ -1,42 +1,42 @@
 package import HelixModel
 internal import HelixYAML
 
-/// A file of secrets as text whose values can be replaced where they stand.
+/// A parsed secrets file whose values can be replaced in place.
 ///
-/// Nothing but what changes is written anew: comments, order, quotes, blank lines, indentation and
-/// line endings stay byte for byte.
+/// Only changed values are rewritten. Comments, order, quotes, blank lines, indentation and line endings are preserved
+/// byte for byte.
 package struct SOPSText: Sendable {
   package let format: SOPSFormat
   package let file: String
   package let bytes: [UInt8]
-  /// Values and comments in SOPS's order over all documents, without the `sops` blocks.
+  /// The values and comments of all documents in SOPS traversal order, excluding the `sops` blocks.
   package let items: [SOPSItem]
   /// The first document's `sops` block; nil when there is none.
   package let metadata: MetadataValue?
-  /// What upstream cannot represent: reasons not to encrypt the file, none not to decrypt it.
+  /// Diagnostics for content that SOPS cannot represent, which prevent encryption but not decryption.
   package let obstacles: [Diagnostic]
-  /// Whether a document behind the first has a key of SOPS's own at its top.
+  /// Whether a document after the first has a top-level `sops` key.
   var hasLaterMetadata: Bool {
     guard case .tree(let tree) = body else { return false }
     return tree.metadataKeys.dropFirst().contains { $0 != nil }
   }
-  /// How many documents the file has.
+  /// The number of documents in the file.
   package let documents: Int
 
-  /// Where the items stand.
+  /// The source positions of the items.
   let body: Body
 
   enum Body: Sendable {
     case tree(TreeBody)
     case lines(LinesBody)
-    /// A binary file in clear.
+    /// An unencrypted binary file.
     case whole
   }
 
-  /// The reason that is given for a list.
+  /// The error message for a document whose root is not a mapping.
   package static let noMap = "SOPS supports only documents with a mapping at the top level"
 
-  /// Reads a file; what cannot be read at all is thrown.
+  /// Parses a file, and throws if its syntax is invalid.
   package static func parse(
     _ bytes: [UInt8], format: SOPSFormat, file: String
   ) throws(Diagnostic) -> SOPSText {
@@ -53,10 +53,10 @@ package struct SOPSText: Sendable {
     }
   }
 
-  /// The text with some items replaced and with new metadata, or without any.
+  /// Returns the text with the edits applied and the metadata replaced, or removed if `metadata` is nil.
   ///
-  /// Metadata with the same fields changes only where its values do; else its block is written
-  /// anew. An edit that leaves an item as it is changes nothing.
+  /// If the metadata has the same fields, only changed values are rewritten; otherwise the whole block is. Edits that
+  /// do not change an item are ignored.
   package func replacing(
     _ edits: [Int: Replacement], metadata: MetadataValue?
   ) throws(Diagnostic) -> [UInt8] {
@@ -69,10 +69,10 @@ package struct SOPSText: Sendable {
   }
 }
 
-/// Where the items of YAML or JSON stand.
+/// The source positions of the items in a YAML or JSON file.
 struct TreeBody: Sendable {
   var tree: TextTree
-  /// The text with zeros behind it.
+  /// The text, padded with trailing zero bytes.
   var text: [UInt8]
   var spots: [TreeWalk.Spot]
   /// The key of every document's `sops` block.
@@ -115,11 +115,11 @@ extension SOPSText {
   }
 }
 
-/// How a file is written, which SOPS takes from its name.
+/// A file format, which SOPS infers from the file name.
 package enum SOPSFormat: String, Hashable, Sendable, CaseIterable {
   case yaml, json, dotenv, ini, binary
 
-  /// The format by a file's ending; everything unknown is binary, as upstream has it.
+  /// Infers the format from the file extension; as in SOPS, an unknown extension means binary.
   package init(path: String) {
     let endings: [(String, SOPSFormat)] = [
       (".yaml", .yaml), (".yml", .yaml), (".json", .json), (".env", .dotenv), (".ini", .ini),
@@ -129,7 +129,7 @@ package enum SOPSFormat: String, Hashable, Sendable, CaseIterable {
 }
 
 extension SOPSFormat {
-  /// The format's name in sentences.
+  /// The name shown in messages.
   var title: String {
     switch self {
     case .yaml: "YAML"
@@ -142,7 +142,6 @@ extension SOPSFormat {
 }
 
 extension ParseError {
-  /// The words for people.
   func diagnostic(format: SOPSFormat, file: String, bytes: [UInt8]) -> Diagnostic {
     var cursor = LocationCursor(file: file, bytes: bytes)
     return Diagnostic(

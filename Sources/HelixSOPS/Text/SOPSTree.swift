@@ -1,7 +1,7 @@
 package import HelixModel
 internal import HelixYAML
 
-/// A value with values in it, which is to be written into a document.
+/// A scalar, list or map to write into a document.
 package indirect enum SOPSTree: Hashable, Sendable {
   case leaf(SOPSValue)
   case list([SOPSTree])
@@ -17,7 +17,7 @@ package indirect enum SOPSTree: Hashable, Sendable {
     }
   }
 
-  /// Reads a value of any kind from JSON; a whole number stays one.
+  /// Parses any JSON value, preserving integers as integers.
   package init(json bytes: [UInt8], file: String) throws(Diagnostic) {
     do {
       let (tree, text) = try TextTree.parseJSON(bytes)
@@ -27,7 +27,7 @@ package indirect enum SOPSTree: Hashable, Sendable {
     }
   }
 
-  /// The value within the maps and lists that a path still asks for.
+  /// Wraps the value in one map or list for each step of `path`.
   func nested(under path: ArraySlice<PathStep>) -> SOPSTree {
     path.reversed().reduce(self) { inner, step in
       switch step {
@@ -37,7 +37,7 @@ package indirect enum SOPSTree: Hashable, Sendable {
     }
   }
 
-  /// Whether it is a map or list with something in it.
+  /// Whether the value is a non-empty map or list.
   var isContainer: Bool {
     switch self {
     case .leaf: false
@@ -60,7 +60,7 @@ extension TreeValue {
 }
 
 extension TextTree {
-  /// What a map or list holds; of a map keys and values in turn.
+  /// Returns the child nodes of a container; for a map, keys and values alternate.
   func children(of container: Int) -> [Int] {
     guard nodes[container].kind == .map || nodes[container].kind == .list else { return [] }
     var result: [Int] = []

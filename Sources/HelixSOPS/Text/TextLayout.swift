@@ -1,6 +1,6 @@
 import HelixYAML
 
-/// How a text is laid out: its line breaks and indentation, which what is added follows.
+/// The line endings and indentation of a text, used to format inserted content consistently.
 struct TextLayout {
   let bytes: [UInt8]
   /// The line break that the text uses.
@@ -13,13 +13,13 @@ struct TextLayout {
     lineBreak = isWindows ? [0x0D, 0x0A] : [0x0A]
   }
 
-  /// Whether a last line break is missing.
+  /// Whether the trailing line break is missing.
   var lacksLastBreak: Bool {
     guard let last = bytes.last else { return false }
     return last != 0x0A && last != 0x0D
   }
 
-  /// Where the line of an offset starts; a byte order mark stands before the first line.
+  /// Returns the start of the line that contains `offset`, excluding any byte order mark.
   func lineStart(_ offset: Int) -> Int {
     var start = offset
     let first = bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
@@ -27,7 +27,7 @@ struct TextLayout {
     return start
   }
 
-  /// Whether a line break ends before an offset.
+  /// Whether a line break immediately precedes `offset`.
   private func endsBreak(_ offset: Int) -> Bool {
     switch bytes[offset - 1] {
     case 0x0A, 0x0D: true
@@ -37,25 +37,25 @@ struct TextLayout {
     }
   }
 
-  /// Where the line of an offset ends, before its break.
+  /// Returns the end of the line that contains `offset`, excluding the line break.
   func lineEnd(_ offset: Int) -> Int {
     var end = offset
     while end < bytes.count, LineBreak.length(bytes, at: end) == 0 { end += 1 }
     return end
   }
 
-  /// Where the line behind that of an offset starts.
+  /// Returns the start of the next line after `offset`.
   func nextLine(_ offset: Int) -> Int {
     let end = lineEnd(offset)
     return end < bytes.count ? end + LineBreak.length(bytes, at: end) : end
   }
 
-  /// How many blanks and tabs a line begins with.
+  /// Returns the number of leading spaces and tabs in a line.
   func indentation(_ lineStart: Int) -> Int {
     bytes[lineStart...].prefix { $0 == 0x20 || $0 == 0x09 }.count
   }
 
-  /// The start of the line break that ends before an offset; the offset itself when there is none.
+  /// Returns the start of the line break immediately before `offset`, or `offset` if there is none.
   func beforeBreak(_ offset: Int) -> Int {
     guard offset > 0, bytes[offset - 1] == 0x0A || bytes[offset - 1] == 0x0D else { return offset }
     let isPair = offset > 1 && bytes[offset - 1] == 0x0A && bytes[offset - 2] == 0x0D

@@ -1,9 +1,9 @@
 import HelixModel
 import HelixYAML
 
-/// The `sops` blocks of YAML and JSON.
+/// Edits the `sops` blocks of YAML and JSON files.
 extension TreeEdit {
-  /// Makes the block of every document say what is given, or takes it away.
+  /// Sets the `sops` block of every document, or removes the blocks if `metadata` is nil.
   mutating func setMetadata(_ metadata: MetadataValue?) throws(Diagnostic) {
     for (number, document) in tree.documents.enumerated() {
       let key = body.metadataKeys[number]
@@ -40,7 +40,7 @@ extension TreeEdit {
 
   // MARK: Changing scalars only
 
-  /// Whether a value has the same fields and lengths as the text has.
+  /// Whether `value` has the same field names and list lengths as the node.
   private func hasShape(of value: MetadataValue, _ node: Int) -> Bool {
     let place = tree.nodes[node]
     switch (value, place.kind) {
@@ -87,7 +87,7 @@ extension TreeEdit {
 
   // MARK: Whole blocks
 
-  /// The block as SOPS 3.13 writes it, line break included.
+  /// Serializes the block as SOPS 3.13 does, with a trailing line break.
   private func block(_ metadata: MetadataValue, _ document: TextTree.Document) -> [UInt8] {
     let root = tree.nodes[document.root]
     let writer = YAMLBlockWriter(
@@ -120,7 +120,7 @@ extension TreeEdit {
     }
   }
 
-  /// A block of text at the very end has no last line break, and must not get one in its value.
+  /// Adds the strip indicator (`-`) to a final block scalar, so that appending a line break does not change its value.
   mutating func stripChomping(_ document: TextTree.Document) {
     guard let last = lastLeaf(document) else { return }
     let start = tree.nodes[last].start + 1
@@ -131,7 +131,7 @@ extension TreeEdit {
     splices.replace(end..<(sign == UInt8(ascii: "+") ? end + 1 : end), with: "-")
   }
 
-  /// The block of text that ends a document's content, the `sops` block left out, if it stays.
+  /// Returns the last node outside the `sops` block if it is an unedited block scalar.
   private func lastLeaf(_ document: TextTree.Document) -> Int? {
     let root = tree.nodes[document.root]
     guard root.kind == .map else { return nil }
@@ -154,14 +154,14 @@ extension TreeEdit {
     guard end == layout.bytes.count, layout.lacksLastBreak else {
       return splices.replace(start..<end, with: [])
     }
-    // The text had no last line break before the block was added, unless a block of text needs it.
+    // Restore the original lack of a trailing line break, unless a block scalar's value includes it.
     let keepsBreak = lastLeaf(document).map {
       YAMLScalar(text: body.text).chomping(tree.nodes[$0].start) != UInt8(ascii: "-")
     }
     splices.replace((keepsBreak == true ? start : layout.beforeBreak(start))..<end, with: [])
   }
 
-  // MARK: Brackets
+  // MARK: Flow style
 
   func writer(_ document: TextTree.Document) -> JSONWriter {
     let root = tree.nodes[document.root]

@@ -1,7 +1,7 @@
 import HelixModel
 import HelixYAML
 
-/// Sets values at paths of YAML and JSON.
+/// Sets values by path in YAML and JSON files.
 extension TreeEdit {
   static func setting(
     _ source: SOPSText, _ body: TreeBody, _ value: SOPSTree, at path: [PathStep]
@@ -36,7 +36,7 @@ extension TreeEdit {
     return edit.splices.applied(to: source.bytes)
   }
 
-  // MARK: In place of something
+  // MARK: Replacing nodes
 
   private mutating func put(_ value: SOPSTree, in index: Int) throws(Diagnostic) {
     let node = tree.nodes[index]
@@ -60,7 +60,7 @@ extension TreeEdit {
     if isScalar { putBlock(value, inScalar: index) } else { putBlock(value, inBlock: index) }
   }
 
-  /// A document without anything gets its first key.
+  /// Adds the first key to an empty document.
   private mutating func fill(_ value: SOPSTree) throws(Diagnostic) {
     let document = tree.documents[0]
     let root = tree.nodes[document.root]
@@ -73,7 +73,7 @@ extension TreeEdit {
     splices.insert((lacksBreak ? layout.lineBreak : []) + writer.lines(fields), at: document.end)
   }
 
-  /// In place of a scalar: below a key on lines of its own, behind a dash on the same line.
+  /// Replaces a scalar with a collection, which starts on a new line after a key or on the same line after a dash.
   private mutating func putBlock(_ value: SOPSTree, inScalar index: Int) {
     let node = tree.nodes[index]
     let isBlock = node.style == .literal || node.style == .folded
@@ -97,10 +97,10 @@ extension TreeEdit {
     splices.replace(lineEnd..<max(lineEnd, isBlock ? node.end : 0), with: text)
   }
 
-  /// In place of a map or list by indentation, at its column.
+  /// Replaces a block map or list, keeping its column.
   private mutating func putBlock(_ value: SOPSTree, inBlock index: Int) {
     let node = tree.nodes[index]
-    // A list may stand at the column of its key, where nothing else may.
+    // Only a list may start at the column of its key, so indent the replacement.
     let extra = node.column <= node.parentIndent ? indentation : 0
     let column = node.column + extra
     let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, base: column, step: indentation)
@@ -113,7 +113,7 @@ extension TreeEdit {
     splices.replace(node.start..<node.end, with: Array(repeating: 0x20, count: extra) + text)
   }
 
-  // MARK: Behind what is there
+  // MARK: Appending entries
 
   private mutating func add(
     _ value: SOPSTree, _ step: PathStep, to container: Int
@@ -172,12 +172,12 @@ extension TreeEdit {
       return splices.replace(
         (node.start + 1)..<(node.end - 1), with: writer.gap(level) + text + writer.gap(level - 1))
     }
-    // Only the metadata is there, and stays behind.
+    // The only entry is the `sops` block, which must stay last.
     splices.insert(
       text + Array(",".utf8) + writer.gap(level), at: tree.nodes[container + 1].start)
   }
 
-  /// How many maps and lists hold a node.
+  /// Returns the number of maps and lists that enclose a node.
   private mutating func depth(of node: Int) -> Int {
     var depth = 0
     var index = parents[node]
@@ -188,7 +188,7 @@ extension TreeEdit {
     return depth
   }
 
-  /// A writer that indents as the text does around a node.
+  /// Returns a flow-style writer that matches the file's indentation.
   private func brackets(_ node: Int) -> JSONWriter {
     guard source.format == .json, let document = tree.documents.first else {
       return JSONWriter(unit: nil, lineBreak: layout.lineBreak)

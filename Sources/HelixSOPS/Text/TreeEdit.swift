@@ -1,15 +1,15 @@
 import HelixModel
 import HelixYAML
 
-/// Replaces values in YAML or JSON where they stand.
+/// Edits YAML and JSON values in place.
 struct TreeEdit {
   let source: SOPSText
   let body: TreeBody
   let layout: TextLayout
   var splices = Splices()
-  /// What is to become of each node, the values of aliases included.
+  /// The replacements by item index, including those for detached aliases.
   private var edits: [Int: Replacement] = [:]
-  /// The map or list that holds each node; minus one for a root.
+  /// The parent of each node; -1 for a root.
   private(set) lazy var parents: [Int] = TreeEdit.findParents(in: body.tree)
   private lazy var commentsToBe: Set<Int> = nodesTurningIntoComments()
   private(set) lazy var indentation = YAMLIndentation.find(
@@ -23,7 +23,7 @@ struct TreeEdit {
 
   var tree: TextTree { body.tree }
 
-  /// The text with values replaced and the `sops` blocks made to say what is given.
+  /// Returns the text with the edits applied and the `sops` blocks set to `metadata`.
   static func replacing(
     _ source: SOPSText, _ body: TreeBody, _ edits: [Int: Replacement], metadata: MetadataValue?
   ) throws(Diagnostic) -> [UInt8] {
@@ -38,7 +38,7 @@ struct TreeEdit {
     return edit.splices.applied(to: source.bytes)
   }
 
-  // MARK: What changes
+  // MARK: Collecting edits
 
   private mutating func gather(_ wanted: [Int: Replacement]) throws(Diagnostic) {
     edits = wanted.filter { index, replacement in
@@ -55,12 +55,11 @@ struct TreeEdit {
     try detachAliases()
   }
 
-  /// Gives aliases values of their own where the value of their anchor changes.
+  /// Replaces each alias with its current value if its anchor's value changes.
   ///
-  /// An alias says what its anchor says, and must not follow it into ciphertext of another path:
-  /// upstream writes every alias out as a value of its own. The alias of one value can be written
-  /// out in its place; that of a map or list would need text moved and indented anew, which is
-  /// refused instead.
+  /// A ciphertext is bound to its path, so an alias cannot share its anchor's ciphertext. SOPS expands every alias.
+  /// Scalar aliases are expanded in place here. Changes to an aliased map or list are rejected, because expanding it
+  /// would require moving and reindenting text.
   private mutating func detachAliases() throws(Diagnostic) {
     let anchored = tree.extras.compactMap { $1.target }
     guard !anchored.isEmpty else { return }
@@ -103,9 +102,9 @@ struct TreeEdit {
     }
   }
 
-  /// How a value is to stand if not as what is there.
+  /// Returns the quoting style for a replacement, or nil to keep the current style.
   ///
-  /// In brackets a ciphertext needs quotes; single ones say that its value had none.
+  /// A ciphertext must be quoted in a flow collection. Single quotes record that the plaintext was unquoted.
   private func style(
     of node: Int, for replacement: Replacement, item: Int
   ) -> TextNode.Style? {
@@ -127,7 +126,7 @@ struct TreeEdit {
       comment.start..<comment.end, with: commentLines(text, column: comment.column))
   }
 
-  /// A comment's lines; more than one only when somebody encrypted such a comment.
+  /// Formats a comment, which spans several lines only if a multi-line comment was encrypted.
   private func commentLines(_ text: [UInt8], column: Int) -> [UInt8] {
     let indent = Array(repeating: UInt8(ascii: " "), count: column)
     let lines = String(decoding: text, as: UTF8.self).replacing("\r\n", with: "\n")
@@ -148,9 +147,9 @@ struct TreeEdit {
     splices.replace(tree.nodes[node].start..<tree.nodes[node].end, with: text)
   }
 
-  // MARK: Values of YAML
+  // MARK: YAML values
 
-  /// Writes a value in place of a scalar or of an alias of one; its quotes stay unless a style is given.
+  /// Replaces a scalar or scalar alias, keeping its quotes unless `style` is given.
   mutating func replace(
     node index: Int, with value: SOPSValue, style: TextNode.Style? = nil
   ) throws(Diagnostic) {
@@ -184,13 +183,13 @@ struct TreeEdit {
     }
   }
 
-  /// Where a value may be written, and how.
+  /// Returns the style and indentation constraints for a value that replaces the node.
   private mutating func position(of index: Int) -> YAMLScalarEncoder.Position {
     let node = tree.nodes[index]
     var position = YAMLScalarEncoder.Position(
       style: node.kind == .alias ? .plain : node.style, isInFlow: node.isInFlow,
       contentIndent: nil, parentIndent: node.parentIndent)
-    // At the end of a text without a last line break a block would lose its own.
+    // Disallow block scalars if the file has no trailing line break, because the value could lose its final newline.
     guard !layout.lacksLastBreak else { return position }
     let wanted = max(node.parentIndent, 0) + indentation
     let isBlock = node.style == .literal || node.style == .folded
@@ -199,7 +198,7 @@ struct TreeEdit {
     return position
   }
 
-  /// The end of a block's header: its mark with signs and digits.
+  /// Returns the end of a block scalar header, including its chomping and indentation indicators.
   func headerEnd(_ start: Int) -> Int {
     var end = start + 1
     while end < layout.bytes.count, Array("+-0123456789".utf8).contains(layout.bytes[end]) {
@@ -208,17 +207,16 @@ struct TreeEdit {
     return end
   }
 
-  /// An empty value stands right behind its colon or dash.
+  /// Returns the space needed to replace an empty value that directly follows its colon or dash.
   private func blankBefore(_ start: Int, _ node: TextNode) -> [UInt8] {
     guard start == node.end, start > 0 else { return [] }
     let before = layout.bytes[start - 1]
     return before == UInt8(ascii: " ") || before == 0x09 ? [] : [UInt8(ascii: " ")]
   }
 
-  /// Where the new text starts.
+  /// Removes the old value's tag and returns the offset at which the replacement starts.
   ///
-  /// A tag that says what the old value was goes; `!!str` may stay with
-  /// text, and with ciphertext, which is text.
+  /// A `!!str` tag is kept if the new value is a string or a ciphertext.
   private mutating func dropTag(_ index: Int, for value: SOPSValue) -> Int {
     let node = tree.nodes[index]
     guard let tag = tree.extras[index]?.tag else { return node.start }
@@ -239,7 +237,7 @@ struct TreeEdit {
     edits.keys.contains { body.spots[$0] == .node(node) }
   }
 
-  // MARK: Comments that stand as items
+  // MARK: Comments stored as list items
 
   private mutating func turnIntoComment(
     _ node: Int, _ text: [UInt8], item: Int
@@ -258,7 +256,7 @@ struct TreeEdit {
     var written = commentLines(text, column: dash - lineStart)
     if node == lastItem(of: list), becomesEmpty(list) {
       let indent = max(dash - lineStart, tree.nodes[list].parentIndent + 1)
-      // Without an item the list would be read as nothing.
+      // Add `[]`, because a block list without items would parse as null.
       written +=
         layout.lineBreak + Array(repeating: UInt8(ascii: " "), count: indent)
         + Array("[]".utf8)
@@ -300,11 +298,11 @@ struct TreeEdit {
   }
 }
 
-/// How far a text indents its maps.
+/// Detects the indentation width of a YAML file.
 enum YAMLIndentation {
-  /// The distance of the first map or list in a map; SOPS's own when there is none.
+  /// Returns the indentation of the first nested map or list, or the SOPS default of 4.
   ///
-  /// What stands in a `sops` block, whose key is given, says nothing of the text around it.
+  /// The `sops` blocks are ignored because their indentation may differ from the rest of the file.
   static func find(in tree: TextTree, metadataKeys: [Int?]) -> Int {
     let blocks = metadataKeys.compactMap { $0.map { $0..<tree.nodes[$0 + 1].next } }
     var result: Int?
@@ -318,7 +316,7 @@ enum YAMLIndentation {
   }
 }
 
-/// Changes of a text, each of a stretch of its bytes.
+/// A set of byte range replacements for a text.
 struct Splices {
   private var all: [(range: Range<Int>, text: [UInt8])] = []
 
@@ -334,7 +332,7 @@ struct Splices {
     replace(offset..<offset, with: text)
   }
 
-  /// The text with all changes made; what two of them claim goes to the first.
+  /// Applies all replacements; if two overlap, the first wins.
   func applied(to bytes: [UInt8]) -> [UInt8] {
     guard !all.isEmpty else { return bytes }
     let ordered = all.enumerated().sorted { left, right in

@@ -1,12 +1,11 @@
 import HelixModel
 import HelixYAML
 
-/// Which container holds a comment, as go-yaml places it, and which values it speaks for.
+/// Assigns comments to containers as go-yaml does, and tracks the values that each comment applies to.
 ///
-/// Files of other writers may differ; so every comment names all containers that it may belong to,
-/// the likely one first.
+/// Other implementations may assign them differently, so each comment lists all possible parents, most likely first.
 extension TreeWalk {
-  /// Takes the comments up to an offset; `next` is the frame that holds what stands there.
+  /// Adds the pending comments before `offset`; `next` is the frame that contains the node at that offset.
   mutating func flushComments(before offset: Int, next: Int?) {
     guard nextComment < tree.comments.count, tree.comments[nextComment].start < offset,
       frames.last?.alias == nil
@@ -25,10 +24,10 @@ extension TreeWalk {
     }
   }
 
-  /// The comment on the line where brackets close.
+  /// Returns the inline comment after the closing bracket of a flow collection.
   ///
-  /// go-yaml gives it to the map or list as a whole; SOPS puts it first in a map's value, and
-  /// before a list's item.
+  /// go-yaml attaches the comment to the whole collection. SOPS moves it to the start of the collection if the parent
+  /// is a map, and before the collection if the parent is a list.
   mutating func commentBehindBrackets(_ node: Int) -> Int? {
     let place = tree.nodes[node]
     guard place.style == .flow, !place.isInFlow else { return nil }
@@ -45,7 +44,7 @@ extension TreeWalk {
     return low
   }
 
-  /// Takes the comment behind a key or value on the same line.
+  /// Adds the inline comment after a key or value, if any.
   mutating func noteInlineComment(of node: Int, before following: Int) {
     guard nextComment < tree.comments.count else { return }
     let comment = tree.comments[nextComment]
@@ -58,7 +57,7 @@ extension TreeWalk {
     nextComment += 1
   }
 
-  /// Adds a comment to a frame, or to the root of a document without any.
+  /// Adds a comment to a frame, or to the document root if there are no frames.
   mutating func add(comment index: Int, to holder: Int?) {
     let comment = tree.comments[index]
     var holders: [PathChain?] = []
@@ -79,7 +78,7 @@ extension TreeWalk {
     if let holder { frames[holder].activeComment = commentTexts.count - 1 }
   }
 
-  /// The map or list in brackets that a comment stands in.
+  /// Returns the frame of the flow collection that contains a comment.
   private func brackets(around index: Int) -> Int? {
     let comment = tree.comments[index]
     return frames.lastIndex {
@@ -88,12 +87,12 @@ extension TreeWalk {
     }
   }
 
-  /// The frames that hold comments on lines of their own, which stand one behind the other.
+  /// Returns the parent frame of each comment in a run of full-line comments.
   private func holders(of comments: [Int], next: Int?) -> [Int?] {
     guard let first = comments.first, let last = frames.last else {
       return comments.map { _ in nil }
     }
-    // The `sops` block follows the last value, if not here, then as soon as the file is encrypted.
+    // In a plaintext file the root map continues, because encryption appends the `sops` block.
     let goesOn = next ?? (metadataKeys[document] == nil ? 0 : -1)
     let ending = frames.indices.reversed().filter {
       $0 > goesOn && tree.nodes[frames[$0].node].style == .block
@@ -120,13 +119,13 @@ extension TreeWalk {
     return groups.holders(of: places).map { $0.map { ending[$0] } ?? max(goesOn, 0) }
   }
 
-  // MARK: Looking around
+  // MARK: Adjacent lines
 
   private func hasBreak(_ range: Range<Int>) -> Bool {
     range.contains { LineBreak.length(text, at: $0) > 0 }
   }
 
-  /// Whether the line above a comment's holds something.
+  /// Whether the line above a comment is non-blank.
   private func followsContent(_ index: Int) -> Bool {
     let comment = tree.comments[index]
     guard !comment.isInline else { return false }
@@ -139,7 +138,7 @@ extension TreeWalk {
     return end > 0 && LineBreak.length(text, at: end - 1) == 0
   }
 
-  /// Whether go-yaml sees an empty line behind a comment's; it counts CR LF as two breaks here.
+  /// Whether an empty line follows a comment; go-yaml counts CRLF as two line breaks here.
   private func isBeforeEmptyLine(_ index: Int) -> Bool {
     let end = tree.comments[index].end
     var next = end + LineBreak.length(text, at: end)

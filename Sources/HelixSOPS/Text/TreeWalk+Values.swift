@@ -1,11 +1,11 @@
 import HelixModel
 import HelixYAML
 
-/// What scalars mean, and which of them SOPS has no words for.
+/// Detects keys, tags and scalars that SOPS cannot represent.
 extension TreeWalk {
   private static let core = "tag:yaml.org,2002:"
 
-  /// A key's text; keys that are maps or lists have none.
+  /// Returns a key's text, and throws if the key is a map or list.
   mutating func name(of key: Int) throws(ParseError) -> String {
     var source = key
     if tree.nodes[key].kind == .alias, let target = tree.extras[key]?.target { source = target }
@@ -34,7 +34,7 @@ extension TreeWalk {
     }
   }
 
-  /// Notes tags that SOPS drops, and values that are not what their tag says.
+  /// Reports tags that SOPS drops, and values that do not match their tag.
   mutating func note(tagOf node: Int) {
     if holdsLongInteger(node) {
       return obstacle(
@@ -54,7 +54,7 @@ extension TreeWalk {
     }
   }
 
-  /// Whether a number is written as an integer, and is read as a fraction.
+  /// Whether an integer literal is so large that it parses as a float.
   private func holdsLongInteger(_ node: Int) -> Bool {
     let place = tree.nodes[node]
     guard place.kind == .scalar, place.style == .plain, case .number = values.value(of: node) else {
@@ -83,12 +83,12 @@ extension TreeWalk {
   }
 }
 
-/// What the scalars of a tree mean.
+/// Resolves the scalars of a tree to typed values.
 struct TreeValue {
   let tree: TextTree
   let scalar: YAMLScalar
 
-  /// The value of a scalar or of an alias of one.
+  /// Returns the value of a scalar or scalar alias.
   func value(of node: Int) -> SOPSValue {
     let bytes = scalar.value(of: tree.nodes[node], extras: tree.extras[node])
     return typed(bytes, node) ?? .text(bytes)
@@ -96,7 +96,7 @@ struct TreeValue {
 
   /// Whether an item of a list is a comment that SOPS has encrypted.
   ///
-  /// SOPS writes those as items and makes comments of them again, so that they count for no index.
+  /// SOPS stores such comments as items and restores them on decryption, so they do not affect list indices.
   func isEncryptedComment(_ node: Int) -> Bool {
     guard tree.nodes[node].kind == .scalar, case .text(let bytes) = value(of: node) else {
       return false
@@ -104,7 +104,7 @@ struct TreeValue {
     return CipherText(bytes)?.type == "comment"
   }
 
-  /// Whether SOPS has no type for it.
+  /// Whether SOPS has no type for the scalar.
   func isUnknown(_ node: Int) -> Bool {
     let plain = tree.nodes[node]
     // Only numbers and tagged values can be unknown; most values are neither.
@@ -122,7 +122,7 @@ struct TreeValue {
     switch meaning {
     case "tag:yaml.org,2002:str": return .text(bytes)
     case "tag:yaml.org,2002:binary":
-      // Line breaks may stand anywhere in it.
+      // The base64 text may contain line breaks anywhere.
       let letters = bytes.filter { $0 != 0x0A && $0 != 0x0D }
       return Base64.decode(String(decoding: letters, as: UTF8.self)).map { .text($0) }
     case "tag:yaml.org,2002:null":
@@ -143,7 +143,7 @@ struct TreeValue {
 }
 
 extension TreeValue {
-  /// A word or number of JSON; every integer that fits is one, as upstream reads it since 3.13.2.
+  /// Parses a JSON literal or number; as in SOPS 3.13.2 and later, integers that fit in Int64 stay integers.
   private func json(_ bytes: [UInt8]) -> SOPSValue? {
     switch bytes.first {
     case UInt8(ascii: "t"): return .boolean(true)

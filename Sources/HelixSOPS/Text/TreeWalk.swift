@@ -1,14 +1,13 @@
 import HelixModel
 import HelixYAML
 
-/// Walks a tree of nodes as SOPS does and gathers its items, its metadata and what stands in the
-/// way of encrypting it.
+/// Traverses a node tree in SOPS order, collecting items, metadata and any content that prevents encryption.
 struct TreeWalk {
-  /// Where an item stands in the text.
+  /// The position of an item in the parse tree.
   enum Spot: Hashable, Sendable {
     case node(Int)
     case comment(Int)
-    /// Below an alias of a map or list, whose text stands elsewhere.
+    /// An item reached through an alias of a map or list; its text is at the anchor.
     case alias(Int)
   }
 
@@ -20,10 +19,10 @@ struct TreeWalk {
     var path: PathChain?
     var isMap: Bool
     var count = 0
-    /// The last comment that counts for the next child, and what it was when the frame opened.
+    /// The last comment that applies to the next child; `outerComment` is its initial value.
     var activeComment: Int
     var outerComment: Int
-    /// The alias through which it is seen.
+    /// The alias through which the container was reached.
     var alias: Int?
   }
 
@@ -39,11 +38,11 @@ struct TreeWalk {
   /// The key of every document's `sops` block.
   var metadataKeys: [Int?] = []
   var frames: [Frame] = []
-  /// The keys that each frame's map had so far; apart from the frames, which are copied at each step.
+  /// The keys seen in each frame's map, stored separately because frames are copied at each step.
   private var keys: [Set<ExactText>] = []
   var document = 0
   var nextComment = 0
-  /// A comment behind brackets, which is walked before what is in them.
+  /// The comment after a flow collection, which is visited before the collection's contents.
   var walkedComment = -1
   var commentTexts: [[UInt8]] = []
   var previousComments: [Int] = []
@@ -128,7 +127,7 @@ struct TreeWalk {
     if frame.alias == nil {
       let place = tree.documents[document]
       let following = frame.end
-      // Documents stand one behind the other, and so do their nodes.
+      // All documents share one node array, so the next node may belong to the next document.
       let isInside =
         following < tree.nodes.count && tree.nodes[following].start < place.end
         && frames[0].end > following
@@ -141,7 +140,7 @@ struct TreeWalk {
     finishChild()
   }
 
-  /// A child that is no comment ends what the comments before it say.
+  /// Ends the scope of the comments that preceded the child.
   private mutating func finishChild() {
     guard let last = frames.indices.last else { return }
     frames[last].activeComment = frames[last].outerComment
@@ -155,7 +154,7 @@ struct TreeWalk {
     let name = try self.name(of: key)
     if frames.count == 1, name == "sops", metadataKeys[document] == nil {
       metadataKeys[document] = key
-      // What stands inside of the block, comments too, is not the document's.
+      // Skip the `sops` block and its comments, which are not document content.
       let end = tree.nodes[child].end
       while nextComment < tree.comments.count, tree.comments[nextComment].start < end {
         nextComment += 1
@@ -203,7 +202,7 @@ struct TreeWalk {
     }
   }
 
-  /// A value: the node that stands there, and the one that says what it is.
+  /// Adds the scalar at `node`, reading its value from `source`, which differs for an alias.
   private mutating func leaf(_ node: Int, _ source: Int, _ step: PathStep) {
     let frame = frames[frames.count - 1]
     if let alias = frame.alias {
@@ -219,7 +218,7 @@ struct TreeWalk {
   private func followingStart(of node: Int) -> Int {
     let following = tree.nodes[node].next
     guard following < tree.nodes.count else { return .max }
-    // An empty value stands where the next thing may start.
+    // An empty value may have the same offset as the next node.
     return max(tree.nodes[following].start, tree.nodes[node].end)
   }
 
@@ -234,7 +233,7 @@ struct TreeWalk {
     spots.append(spot)
   }
 
-  /// Notes what stands in the way of encrypting.
+  /// Records content that prevents encryption.
   mutating func obstacle(_ summary: String, at node: Int, because reason: String) {
     obstacle(summary, from: tree.nodes[node].start, because: reason)
   }

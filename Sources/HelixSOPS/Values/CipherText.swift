@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// A value as an encrypted file has it: `ENC[AES256_GCM,data:…,iv:…,tag:…,type:…]`.
+/// An encrypted value in SOPS format: `ENC[AES256_GCM,data:…,iv:…,tag:…,type:…]`.
 package struct CipherText: Hashable, Sendable {
   package var data: [UInt8]
   package var iv: [UInt8]
@@ -14,7 +14,7 @@ package struct CipherText: Hashable, Sendable {
     self.type = type
   }
 
-  /// Reads one; what stands behind its bracket is passed over, as upstream does.
+  /// Parses a ciphertext, ignoring any text after the closing bracket as SOPS does.
   package init?(_ text: [UInt8]) {
     guard Self.begins(text) else { return nil }
     var rest = text.dropFirst(Self.start.count)
@@ -38,7 +38,7 @@ package struct CipherText: Hashable, Sendable {
     Base64.decode(String(decoding: field, as: UTF8.self))
   }
 
-  /// Whether a text starts as every ciphertext does.
+  /// Whether `text` starts with the ciphertext prefix.
   package static func begins(_ text: [UInt8]) -> Bool { text.starts(with: start) }
 
   private static let start = Array("ENC[AES256_GCM,data:".utf8)
@@ -50,7 +50,7 @@ package struct CipherText: Hashable, Sendable {
 }
 
 extension ArraySlice<UInt8> {
-  /// Where some bytes stand for the first time.
+  /// Returns the index of the first occurrence of a byte sequence.
   func firstPlace(of mark: [UInt8]) -> Int? {
     guard let first = mark.first else { return startIndex }
     var place = startIndex

@@ -1,13 +1,13 @@
 internal import Crypto
 private import Glibc
 
-/// The key that a file's values are encrypted under; its memory is wiped when it goes.
+/// The key that encrypts a file's values, wiped from memory on deallocation.
 package struct DataKey: Sendable {
   static let length = 32
 
   let key: SymmetricKey
 
-  /// Takes the bytes over and wipes the array they came in; nil unless there are 32 of them.
+  /// Copies the key and wipes `bytes`; returns nil unless the length is 32.
   package init?(wiping bytes: inout [UInt8]) {
     defer { bytes.wipe() }
     guard bytes.count == Self.length else { return nil }
@@ -20,7 +20,7 @@ package struct DataKey: Sendable {
     bytes.wipe()
   }
 
-  /// Calls with a copy of the bytes, which is wiped afterwards.
+  /// Calls `body` with a copy of the key, then wipes the copy.
   func withBytes<Result, Problem: Error>(
     _ body: ([UInt8]) throws(Problem) -> Result
   ) throws(Problem) -> Result {
@@ -36,7 +36,7 @@ extension DataKey: CustomStringConvertible, CustomReflectable {
 }
 
 extension [UInt8] {
-  /// Overwrites them, which the optimiser may not leave out.
+  /// Zeroes the bytes in a way that the optimizer cannot remove.
   mutating func wipe() {
     withUnsafeMutableBytes { memory in
       guard let start = memory.baseAddress else { return }

@@ -1,20 +1,20 @@
 /// A leaf of a document, with the type that SOPS gives it.
 package enum SOPSValue: Hashable, Sendable {
-  /// UTF-8 text; in a binary file any bytes.
+  /// UTF-8 text, or arbitrary bytes in a binary file.
   case text([UInt8])
   case integer(Int64)
   case number(Double)
   case boolean(Bool)
   /// RFC 3339 with nanoseconds, trailing zeros dropped.
   case time(String)
-  /// Neither encrypted nor counted.
+  /// A null, which is neither encrypted nor included in the MAC.
   case null
-  /// What stands behind the comment's mark, the leading blank included.
+  /// The text after the comment marker, including any leading space.
   case comment([UInt8])
 }
 
 extension SOPSValue {
-  /// The bytes that are encrypted and counted; nil for null, which is neither.
+  /// The bytes used for encryption and the MAC; nil for null.
   package var canonicalBytes: [UInt8]? {
     switch self {
     case .text(let bytes), .comment(let bytes): bytes
@@ -26,7 +26,7 @@ extension SOPSValue {
     }
   }
 
-  /// The word for the type in a ciphertext; nil for null.
+  /// The `type` field of the ciphertext; nil for null.
   package var typeName: String? {
     switch self {
     case .text: "str"
@@ -39,13 +39,14 @@ extension SOPSValue {
     }
   }
 
-  /// Whether both have the same type and bytes, which tells nought from minus nought.
+  /// Whether both values have the same type and bytes; unlike `==`, this distinguishes 0 from -0.
   func isSame(as other: SOPSValue) -> Bool {
     typeName == other.typeName && canonicalBytes == other.canonicalBytes
   }
 
-  /// What an empty comment of YAML is encrypted as: of one that stays empty in a list, SOPS makes an
-  /// item without text (`Tree.Encrypt`, `walkSlice`).
+  /// The placeholder that is encrypted instead of an empty YAML comment.
+  ///
+  /// SOPS turns an empty comment in a list into an empty item (`Tree.Encrypt`, `walkSlice`).
   static let blankComment = SOPSValue.comment([0x20])
 
   var isComment: Bool {
@@ -65,7 +66,7 @@ extension Double {
   /// The shortest decimal that reads back as this number, never with an exponent.
   var plainDecimal: String {
     guard isFinite else { return isNaN ? "NaN" : self < 0 ? "-Inf" : "+Inf" }
-    // Swift's own text has the fewest digits already; only its exponent has to be spelled out.
+    // `description` is already the shortest representation, so only the exponent needs expanding.
     let text = magnitude.description
     let parts = text.split(separator: "e", maxSplits: 1)
     let exponent = parts.count == 2 ? Int(parts[1]) ?? 0 : 0
@@ -78,7 +79,7 @@ extension Double {
 }
 
 extension String {
-  /// Digits with a decimal point behind so many of them, filled up with zeros, without idle ones.
+  /// Inserts a decimal point after `point` digits, padding with zeros and trimming redundant ones.
   fileprivate func withPoint(at point: Int) -> String {
     var whole: String
     var fraction = ""

@@ -1,10 +1,10 @@
 import HelixModel
 
-/// A point in time as RFC 3339 writes it, with the offset that it was written with.
+/// An RFC 3339 timestamp that preserves its UTC offset.
 package struct Timestamp: Hashable, Sendable {
   /// `2001-02-03T04:05:06`.
   private let clock: String
-  /// The digits of the fraction of a second without idle zeros.
+  /// The fractional seconds, without trailing zeros.
   private let fraction: String
   /// `Z` or `+02:00`.
   private let offset: String
@@ -32,7 +32,7 @@ package struct Timestamp: Hashable, Sendable {
     guard hasLikelyNumbers else { return nil }
   }
 
-  /// So many seconds after the beginning of 1970, in UTC.
+  /// Creates a UTC timestamp from Unix time.
   package init(secondsSince1970 seconds: Int) {
     let day = (Double(seconds) / 86_400).rounded(.down)
     let rest = seconds - Int(day) * 86_400
@@ -45,10 +45,10 @@ package struct Timestamp: Hashable, Sendable {
     offset = "Z"
   }
 
-  /// Without the fraction of a second, as the MAC is bound to it.
+  /// The timestamp in whole seconds, which is the form that the MAC is bound to.
   package var secondText: String { clock + offset }
 
-  /// With nanoseconds, as values are encrypted.
+  /// The timestamp with nanoseconds, which is the form used to encrypt time values.
   package var nanosecondText: String { clock + (fraction.isEmpty ? "" : "." + fraction) + offset }
 
   private var hasLikelyNumbers: Bool {
@@ -60,7 +60,7 @@ package struct Timestamp: Hashable, Sendable {
 
   private static func isDigit(_ byte: UInt8) -> Bool { (48...57).contains(byte) }
 
-  /// Whether bytes look like a model whose zeros stand for digits.
+  /// Whether the bytes match a template in which `0` represents any digit.
   private static func matches(_ bytes: ArraySlice<UInt8>, _ model: String) -> Bool {
     bytes.count == model.utf8.count
       && zip(bytes, model.utf8).allSatisfy { byte, model in

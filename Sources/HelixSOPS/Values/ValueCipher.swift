@@ -1,16 +1,16 @@
 private import Crypto
 
-/// Why a single value cannot be decrypted.
+/// An error from decrypting a single value.
 package enum ValueProblem: Error, Hashable, Sendable {
-  /// Text where a ciphertext is due.
+  /// A plaintext string was found instead of a ciphertext.
   case notEncrypted
-  /// A number or boolean value where a ciphertext is due.
+  /// A number or Boolean was found instead of a ciphertext.
   case notText(type: String)
-  /// It was made with another key or for another place, or was changed.
+  /// The ciphertext was modified, or was created with another key or for another path.
   case notAuthentic
-  /// A type that this version knows nothing of.
+  /// The ciphertext declares an unsupported type.
   case unknownType(String)
-  /// It decrypts, but to nothing of its type.
+  /// The plaintext is invalid for the declared type.
   case wrongContent(type: String)
 }
 
@@ -18,17 +18,17 @@ package enum ValueProblem: Error, Hashable, Sendable {
 struct ValueCipher {
   static let ivLength = 32
   private static let tagLength = 16
-  /// The shortest that swift-crypto takes; every known writer uses 32 or 12 bytes.
+  /// The minimum IV length that swift-crypto accepts; all known implementations use 32 or 12 bytes.
   private static let shortestIV = 12
 
   let key: DataKey
 
-  /// What binds a value to its place: the keys from the root, each followed by a colon.
+  /// Returns the additional data that binds a value to its path: each key followed by a colon.
   static func place(_ keys: [String]) -> [UInt8] {
     Array((keys.joined(separator: ":") + ":").utf8)
   }
 
-  /// The ciphertext of a value; nil for null and for empty text, which stay as they are.
+  /// Encrypts a value; returns nil for null and empty text, which are not encrypted.
   func seal(
     _ value: SOPSValue, at place: [UInt8], random: inout some RandomNumberGenerator
   ) -> String? {
@@ -62,7 +62,7 @@ struct ValueCipher {
   private static func value(
     _ bytes: [UInt8], type: String
   ) throws(ValueProblem) -> SOPSValue {
-    // Only numbers, boolean values and times have to be text.
+    // Only numbers, Booleans and times must be valid UTF-8.
     let text = String(decoding: bytes, as: UTF8.self)
     let value: SOPSValue?
     switch type {
@@ -80,7 +80,7 @@ struct ValueCipher {
 
   private static func number(_ text: String) -> Double? {
     guard let number = Double(text) else { return nil }
-    // A number too large for the type is an error, infinity itself is not.
+    // Reject overflow, but accept an explicit infinity.
     if number.isInfinite, !text.lowercased().contains("inf") { return nil }
     return number
   }
@@ -96,7 +96,7 @@ struct ValueCipher {
 
 /// The digest over all values of a file in the order in which SOPS walks them.
 struct DocumentMAC {
-  /// SHA-256 of "sops", so that the two ways of counting never give the same digest.
+  /// SHA-256 of "sops", so that digests with and without `mac_only_encrypted` always differ.
   private static let seed = Array(SHA256.hash(data: Array("sops".utf8)))
 
   private var hash = SHA512()
@@ -107,7 +107,7 @@ struct DocumentMAC {
     if countsOnlyEncrypted { hash.update(data: Self.seed) }
   }
 
-  /// Counts a value; comments and nulls do not count.
+  /// Adds a value to the digest, skipping comments and nulls.
   mutating func add(_ value: SOPSValue, isEncrypted: Bool) {
     guard isEncrypted || !countsOnlyEncrypted, !value.isComment else { return }
     if let bytes = value.canonicalBytes { hash.update(data: bytes) }

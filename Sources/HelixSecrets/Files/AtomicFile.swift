@@ -4,14 +4,14 @@ import HelixSystem
 
 /// A file that is replaced atomically, unless it was changed in the meantime.
 package struct AtomicFile: Sendable {
-  /// As the user wrote it.
+  /// The path as the user specified it.
   package let path: String
   package let bytes: [UInt8]
-  /// The path without links, so that a link stays one.
+  /// The path with symlinks resolved, so that replacing the file preserves them.
   private let target: String
   private let mode: mode_t
 
-  /// No file of secrets comes near it; more would be a mistake in a path.
+  /// The size limit, which far exceeds any secrets file and guards against a mistaken path.
   package static let largest = 256 * 1024 * 1024
 
   /// - Throws: a `Diagnostic` when there is no such file, or it cannot be read.
@@ -37,18 +37,16 @@ package struct AtomicFile: Sendable {
     }
   }
 
-  /// Puts other bytes in the file's place, at once and flushed, with the mode that it had.
+  /// Replaces the contents atomically and flushes them, preserving the file mode.
   ///
-  /// - Throws: a `Diagnostic` when the file was changed since it was read, or cannot be written; it
-  ///   is then as it was.
+  /// - Throws: a `Diagnostic` if the file changed after it was read or cannot be written. The file is left unchanged.
   package func replace(with bytes: [UInt8]) throws(Diagnostic) {
     try Self.replaceAll([(self, bytes)])
   }
 
-  /// Puts other bytes in the places of several files: in all of them, or in none.
+  /// Replaces the contents of all the files, or of none.
   ///
-  /// - Throws: a `Diagnostic` when one was changed since it was read, or cannot be written; all are
-  ///   then as they were.
+  /// - Throws: a `Diagnostic` if any file changed after it was read or cannot be written. All files are left unchanged.
   package static func replaceAll(_ files: [(file: AtomicFile, bytes: [UInt8])]) throws(Diagnostic) {
     var drafts: [Draft] = []
     defer { for draft in drafts { draft.discard() } }
@@ -67,9 +65,9 @@ package struct AtomicFile: Sendable {
     }
   }
 
-  /// Whether anything has that name; a link counts as there, wherever it leads.
+  /// Whether `path` exists, without following a final symlink.
   ///
-  /// - Throws: a `Diagnostic` when that cannot be told: what is taken for absent is made a second time.
+  /// - Throws: a `Diagnostic` if the check fails, so that callers do not recreate a file that may exist.
   package static func exists(_ path: String) throws(Diagnostic) -> Bool {
     var status = stat()
     if lstat(path, &status) == 0 { return true }
@@ -96,11 +94,11 @@ package struct AtomicFile: Sendable {
   }
 }
 
-/// New content beside a file, waiting for its turn.
+/// A temporary file with new contents, staged next to its target.
 private struct Draft {
   private let target: String
   private let path: String
-  /// The old content, kept under a name of its own until all is done; nil when nothing follows.
+  /// The path of the backup used for rollback; nil if only one file is replaced.
   private let old: String?
 
   init(
@@ -139,10 +137,9 @@ private struct Draft {
   }
 }
 
-/// Files that are written whole and never over another.
+/// Creates files without overwriting existing ones.
 package enum NewFile {
-  /// - Throws: a `Diagnostic` when there is a file already, or it cannot be written; nothing is left
-  ///   of it then.
+  /// - Throws: a `Diagnostic` if the file exists or cannot be written. No partial file is left.
   package static func write(
     _ bytes: [UInt8], to path: String, mode: mode_t = 0o600
   ) throws(Diagnostic) {

@@ -1,18 +1,18 @@
 internal import Foundation
 package import HelixModel
 
-/// Plain text in a file in memory, for an editor.
+/// A temporary plaintext file on an in-memory file system, for use by an editor.
 package struct EditorTempFile: Sendable {
   private let folder: String
   private let path: String
   private let interruptions: Interruptions
 
-  /// Locked for as long as somebody edits: the editor inherits it, and so outlives this process.
+  /// The directory lock, which the editor inherits so that it stays held if this process is killed.
   private let lock: Int32
 
   private static let prefix = "helix-edit-"
 
-  /// Removes what killed edits left behind: folders of this user that are not locked.
+  /// Removes this user's unlocked directories, which killed edit sessions left behind.
   private static func sweep(_ place: String) {
     for name in (try? FileManager.default.contentsOfDirectory(atPath: place)) ?? []
     where name.hasPrefix(prefix) {
@@ -22,9 +22,9 @@ package struct EditorTempFile: Sendable {
     }
   }
 
-  /// Locks a folder; nil when it is another user's, a link, or locked already.
+  /// Locks a directory; returns nil if it belongs to another user, is a symlink, or is already locked.
   ///
-  /// Anybody may put things into a place that all users share.
+  /// The checks are needed because the parent directory may be world-writable.
   private static func locked(_ folder: String, _ flags: Int32 = 0) -> Int32? {
     let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | flags)
     guard descriptor >= 0 else { return nil }
@@ -38,18 +38,18 @@ package struct EditorTempFile: Sendable {
     return descriptor
   }
 
-  /// Where files lie in memory: the user's own place first.
+  /// The candidate in-memory directories, with the per-user directory first.
   private static var places: [String] {
     let own = ProcessInfo.processInfo.environment["XDG_RUNTIME_DIR"] ?? ""
     return (own.hasPrefix("/") ? [own] : []) + ["/dev/shm"]
   }
 
-  /// - Throws: a `Diagnostic` when this machine has no place that is not on a disk.
+  /// - Throws: a `Diagnostic` if no writable in-memory file system is available.
   package init(name: String, _ text: [UInt8]) throws(Diagnostic) {
     for place in Self.places where Self.isInMemory(place) {
       Self.sweep(place)
       var template = Array("\(place)/\(Self.prefix)XXXXXX".utf8CString)
-      // Made with mode 700.
+      // mkdtemp creates the directory with mode 700.
       guard mkdtemp(&template) != nil else { continue }
       let made = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
       guard let lock = Self.locked(made) else { continue }
@@ -75,7 +75,7 @@ package struct EditorTempFile: Sendable {
         + " see helix-infra secrets set --help")
   }
 
-  /// Whether a folder lies on no disk, by the nearest mount above it.
+  /// Whether a directory is on a tmpfs or ramfs mount.
   private static func isInMemory(_ folder: String) -> Bool {
     guard let mounts = try? String(contentsOfFile: "/proc/self/mounts", encoding: .utf8) else {
       return false
@@ -91,15 +91,15 @@ package struct EditorTempFile: Sendable {
     return nearest.type == "tmpfs" || nearest.type == "ramfs"
   }
 
-  /// Opens the text in the editor that the environment names, and waits for its end.
+  /// Opens the file in the editor set in the environment, and waits for the editor to exit.
   ///
-  /// - Throws: a `Diagnostic` when there is none, or it failed.
+  /// - Throws: a `Diagnostic` if the editor is missing or fails.
   package func edit() throws(Diagnostic) {
     let environment = ProcessInfo.processInfo.environment
     let editor =
       ["SOPS_EDITOR", "VISUAL", "EDITOR"].compactMap { environment[$0] }.first { !$0.isEmpty }
       ?? "vi"
-    // The shell takes the editor's words apart, and makes way for it.
+    // The shell splits the editor command into arguments, and `exec` replaces the shell with the editor.
     let status = system("exec \(editor) \(shellQuoted(path))")
     guard status == 0 else {
       let signal = status & 0x7f
@@ -110,10 +110,10 @@ package struct EditorTempFile: Sendable {
     }
   }
 
-  /// What the file holds now.
+  /// Returns the file's current contents.
   package func text() throws(Diagnostic) -> [UInt8] { try AtomicFile(reading: path).bytes }
 
-  /// Overwrites the text and removes it, and what the editor left beside it.
+  /// Overwrites and removes the file, along with any other files that the editor created in its directory.
   package func wipe() {
     Self.wipe(folder)
     close(lock)
@@ -127,7 +127,7 @@ package struct EditorTempFile: Sendable {
     try? FileManager.default.removeItem(atPath: folder)
   }
 
-  /// Fills a file with zeros; what a link leads to is left alone.
+  /// Fills a file with zeros, without following symlinks.
   private static func overwrite(_ path: String) {
     let descriptor = open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
     guard descriptor >= 0 else { return }
@@ -144,15 +144,16 @@ package struct EditorTempFile: Sendable {
   }
 }
 
-/// Keeps Ctrl-C, a closed terminal and termination from ending the process while there is plain
-/// text to be wiped; what it waits for at that moment ends instead.
+/// Prevents SIGINT, SIGHUP and SIGTERM from terminating the process before the plaintext is wiped.
+///
+/// The signals interrupt the current blocking call instead.
 private struct Interruptions: Sendable {
   private let former: [(number: Int32, action: sigaction)]
 
   init() {
     former = [SIGINT, SIGHUP, SIGTERM].map { number in
       var action = sigaction()
-      // Without SA_RESTART, so that a question that is being asked ends.
+      // Omit SA_RESTART so that the signal cancels a pending prompt.
       action.__sigaction_handler.sa_handler = { _ in }
       var before = sigaction()
       sigaction(number, &action, &before)
@@ -168,9 +169,9 @@ private struct Interruptions: Sendable {
   }
 }
 
-/// The images of a process's memory that a system writes when it crashes.
+/// Controls core dumps.
 package enum CoreDumps {
-  /// From now on neither this process nor its children leave one: it would hold keys.
+  /// Disables core dumps for this process and its children, because they would contain keys.
   package static func disable() {
     var none = rlimit(rlim_cur: 0, rlim_max: 0)
     setrlimit(__rlimit_resource_t(RLIMIT_CORE.rawValue), &none)

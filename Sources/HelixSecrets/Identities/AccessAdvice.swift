@@ -4,7 +4,7 @@ internal import HelixModel
 package enum AccessAdvice {
   /// Returns the next step for this machine.
   static func remedy(_ findings: [IdentityFinding]) -> String {
-    // A login key may be replaced, and the file in `secrets.identity` is for the project's key.
+    // Suggest only a personal age key: SSH login keys may be replaced, and `secrets.identity` is the project's key.
     let personal = findings.filter { !$0.isConfigured }.flatMap(\.recipients)
       .first { $0.hasPrefix("age1") }
     return "if you have a key for this project, set SOPS_AGE_KEY_FILE to its file; otherwise, "

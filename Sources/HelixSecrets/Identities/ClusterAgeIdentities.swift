@@ -1,15 +1,15 @@
 package import HelixAge
 package import HelixModel
 
-/// The age identities that a cluster is to get, as the text of a key file.
+/// The age identities to install in a cluster, formatted as a key file.
 package struct ClusterAgeIdentities: Sendable {
   let findings: [IdentityFinding]
   private let chosen: IdentityFinding?
 
-  /// Takes them from the file that cluster.yaml names; without one, from the first source that has
-  /// any that Flux can use: the environment, then the user's own file.
+  /// Selects the identities in `secrets.identity`, or else those of the first source that Flux can use.
   ///
-  /// The last two also have the keys of other projects, so only those count whose public key is in `named`.
+  /// The fallback sources are the environment, then the user's key file. They may contain other projects' keys, so only
+  /// identities whose public key is in `named` are selected.
   package init(_ findings: [IdentityFinding], named: Set<String> = []) {
     self.findings = findings
     let usable = findings.map { finding in
@@ -24,16 +24,16 @@ package struct ClusterAgeIdentities: Sendable {
     chosen = usable.first { !$0.identities.isEmpty && $0.isConfigured == hasProjectKey }
   }
 
-  /// The identities; empty when there is none to be used.
+  /// The selected identities; empty if none is usable.
   package var identities: [any AgeIdentity] { chosen?.identities ?? [] }
 
-  /// Where they come from.
+  /// The source of the selected identities.
   package var source: String? { chosen?.source }
 
-  /// Whether they come from `secrets.identity`.
+  /// Whether the identities come from `secrets.identity`.
   package var isConfigured: Bool { chosen?.isConfigured == true }
 
-  /// - Throws: a `Diagnostic` when there is none, told with the places that were looked at.
+  /// - Throws: a `Diagnostic` that lists the sources searched, if there is no usable identity.
   package func text() throws(Diagnostic) -> SecretValue {
     if let absent = findings.first(where: \.isAbsent) {
       throw Diagnostic(
@@ -42,7 +42,7 @@ package struct ClusterAgeIdentities: Sendable {
         remedy:
           "let an operator who has the file apply this change, or restore the file from its backup")
     }
-    // The place that cluster.yaml names is meant, even when another one would do.
+    // Report an error in the configured file even if another source has a usable identity.
     if let first = findings.first, let problem = first.problem, !first.isFromEnvironment {
       throw problem
     }

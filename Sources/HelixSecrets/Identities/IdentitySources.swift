@@ -3,46 +3,47 @@ package import HelixAge
 package import HelixModel
 internal import HelixSystem
 
-/// A source of identities, and what was found there.
+/// The result of loading identities from one source.
 package struct IdentityFinding: Sendable {
-  /// As people know it: `SOPS_AGE_KEY_FILE (/home/ops/key.txt)`.
+  /// The display name, such as `SOPS_AGE_KEY_FILE (/home/ops/key.txt)`.
   package var source: String
   package var identities: [any AgeIdentity]
-  /// Why nothing could be taken from it, though it is there.
+  /// The error that prevented loading the source, if any.
   package var problem: Diagnostic?
-  /// Whether it comes from the environment, where it is easily forgotten.
+  /// Whether the source is an environment variable, which users easily forget they have set.
   package var isFromEnvironment: Bool
-  /// Whether it is the file that `secrets.identity` names.
+  /// Whether the source is the `secrets.identity` file.
   package var isConfigured = false
-  /// Whether it is that file, and the file does not exist; an operator with a personal key does not need it.
+  /// Whether the source is a missing `secrets.identity` file, which an operator with a personal key does not need.
   package var isAbsent: Bool = false
 
-  /// The public keys of what was found.
+  /// The public keys of the identities.
   package var recipients: [String] { identities.flatMap(\.recipients) }
 }
 
-/// Where this machine keeps its age identities, in the order in which sops looks; what is found in
-/// all places counts, and a place that cannot be read counts against nothing that another opens.
+/// Loads this machine's age identities in the same search order as SOPS.
+///
+/// Identities from all sources are combined. An unreadable source does not prevent using the others.
 package struct IdentitySources: Sendable {
-  /// Runs the program that a variable names, and gives what it printed.
+  /// Runs a key command and returns its stdout.
   package typealias Runner =
     @Sendable (_ program: Program) throws(Diagnostic) -> [UInt8]
 
   /// A program that prints identities.
   package struct Program: Hashable, Sendable {
-    /// The variable that names it.
+    /// The environment variable that specifies the command.
     package var variable: String
     package var words: [String]
-    /// Whose identity is wanted; the program finds it in `SOPS_AGE_RECIPIENT`, as from sops 3.12.
+    /// The recipient whose identity is requested, passed in `SOPS_AGE_RECIPIENT` as in SOPS 3.12 and later.
     package var recipient: String?
   }
 
-  /// The variables that name such programs.
+  /// The environment variables that specify key commands.
   package static let programs = ["SOPS_AGE_KEY_CMD", "SOPS_AGE_SSH_PRIVATE_KEY_CMD"]
 
   private let environment: [String: String]
   private let home: String
-  /// The file that cluster.yaml names.
+  /// The `secrets.identity` path from cluster.yaml.
   private let configuredFile: String?
   private let keys: AgeKeys
   private let run: Runner
@@ -58,7 +59,7 @@ package struct IdentitySources: Sendable {
     self.run = run
   }
 
-  /// Every place that is set or there, with what it holds.
+  /// Loads every source that is configured or exists in a default location.
   package func findings() -> [IdentityFinding] {
     [
       configuredFile.map(configured),
@@ -77,10 +78,10 @@ package struct IdentitySources: Sendable {
     ].compactMap { $0 }
   }
 
-  /// The file that sops and age users keep their identities in.
+  /// The default SOPS age key file.
   package var usualFile: String { Self.usualFile(environment: environment, home: home) }
 
-  /// The same file for the environment of this process.
+  /// The default SOPS age key file for this process's environment.
   package static var usualFile: String {
     usualFile(environment: ProcessInfo.processInfo.environment, home: HomeDirectory.path)
   }
@@ -103,11 +104,11 @@ package struct IdentitySources: Sendable {
   }
 
   private func present(_ path: String) -> String? {
-    // What cannot be told is told as such when it is read.
+    // If the check fails, keep the path so that reading it reports the error.
     (try? AtomicFile.exists(path)) == false ? nil : path
   }
 
-  /// Several keys may stand in one variable, apart by lines or blanks.
+  /// Parses the whitespace-separated keys in an environment variable.
   private func text(_ name: String) -> IdentityFinding? {
     guard let text = variable(name) else { return nil }
     let keys = text.split(whereSeparator: \.isNewline).filter { !$0.hasPrefix("#") }
@@ -117,8 +118,7 @@ package struct IdentitySources: Sendable {
     }
   }
 
-  /// What the programs of the environment print when they are told whose identity is wanted; nil
-  /// when there are none.
+  /// A closure that runs the key commands for a given recipient; nil if no key command is set.
   package var identitiesOfRecipient: (@Sendable (_ recipient: String) -> [any AgeIdentity])? {
     guard Self.programs.contains(where: { variable($0) != nil }) else { return nil }
     return { recipient in
@@ -152,7 +152,7 @@ package struct IdentitySources: Sendable {
       return IdentityFinding(
         source: source, identities: try read(), problem: nil, isFromEnvironment: isFromEnvironment)
     } catch {
-      // What shows a place also quotes its line, and any line of such a file may be a key.
+      // Move the location into the summary. Otherwise the source line, which may be a key, would be printed.
       var problem = error
       if let place = problem.location {
         problem.summary = "\(place.file):\(place.line): \(problem.summary)"
@@ -164,8 +164,7 @@ package struct IdentitySources: Sendable {
   }
 }
 
-/// The words of a command line as a shell takes them apart, quotes and backslashes included, and
-/// nothing else of a shell.
+/// Splits a command line into arguments, supporting quotes and backslashes but no other shell syntax.
 func words(ofCommand line: String) -> [String] {
   var words: [String] = []
   var word: String?

@@ -14,7 +14,7 @@ package struct IdentityVerification {
     self.config = config
   }
 
-  /// Returns the proof, with what a plan needs to compare the identities with those of a cluster.
+  /// Returns the verification result, with the fingerprints that a plan compares with the cluster's identities.
   ///
   /// - Throws: a `Diagnostic` when the file in `secrets.identity` exists and has no identity.
   package func check(_ fingerprints: KeyedFingerprinter) throws(Diagnostic) -> IdentityCheck {
@@ -31,7 +31,7 @@ package struct IdentityVerification {
       check = try proof()
     } catch {
       guard !hasProjectKey else { throw error }
-      // An operator needs no identity for a Secret that another one has installed.
+      // Not fatal: no identity is needed if another operator has already installed the Secret.
       check.problems = [error]
     }
     check.fingerprints = Set(recipients(of: text.identities).keys)
@@ -43,8 +43,7 @@ package struct IdentityVerification {
     return check
   }
 
-  /// Derives the public keys, finds them in the rules and in the files, and decrypts one file of
-  /// every rule.
+  /// Checks that the rules and files list the identities' public keys, and decrypts one file per rule.
   ///
   /// - Throws: a `Diagnostic` when there is no identity at all.
   package func proof() throws(Diagnostic) -> IdentityCheck {
@@ -76,8 +75,9 @@ package struct IdentityVerification {
     return proof
   }
 
-  /// Whether the cluster is meant to open a file: its rule names one of the identities, or, without
-  /// a rule, the file does.
+  /// Whether the cluster should be able to decrypt a file.
+  ///
+  /// The recipients of the file's rule decide, or the file's own recipients if no rule matches.
   private func concerns(
     _ file: RepositoryScan.File, _ document: EncryptedDocument, _ own: Set<String>
   ) -> Bool {

@@ -2,14 +2,14 @@ internal import HelixAge
 package import HelixModel
 package import HelixSOPS
 
-/// What `secrets doctor` knows of a machine, a repository and a cluster.
+/// The machine, repository and cluster state that `secrets doctor` checks.
 package struct DoctorInput: Sendable {
   package var findings: [IdentityFinding]
-  /// The file that cluster.yaml names, and whether git would commit it; nil when it names none.
+  /// The `secrets.identity` file and whether git would commit it; nil if it is not set.
   package var configuredIdentity: (path: String, isTaken: Bool)?
   package var config: SOPSConfig?
   package var scan: RepositoryScan
-  /// Nil when nobody asked it, or it did not answer.
+  /// Nil if the cluster was not queried or was unreachable.
   package var cluster: ClusterKeys?
 
   package init(
@@ -24,15 +24,15 @@ package struct DoctorInput: Sendable {
   }
 }
 
-/// What the cluster has of age identities.
+/// The age identities installed in a cluster.
 package struct ClusterKeys: Sendable {
   /// An entry of a Secret.
   package struct Entry: Sendable {
     package var namespace: String
     package var key: String
-    /// The public keys that we know by the fingerprint of their identity.
+    /// The public keys of the identities whose fingerprints match a local identity.
     package var recipients: [String]
-    /// How many identities are none of ours.
+    /// The number of identities that match no local identity.
     package var unknown: Int
 
     package init(namespace: String, key: String, recipients: [String], unknown: Int) {
@@ -43,7 +43,7 @@ package struct ClusterKeys: Sendable {
     }
   }
 
-  /// Where Flux looks.
+  /// The namespace from which Flux reads the Secret.
   package var namespace: String
   package var name: String
   package var entries: [Entry]
@@ -55,17 +55,17 @@ package struct ClusterKeys: Sendable {
   }
 }
 
-// MARK: - Why files cannot be decrypted, here or in the cluster
+// MARK: - Diagnosis
 
 extension DoctorInput {
-  /// Every finding with its fix: keys, then files, then the cluster.
+  /// Returns all problems with their fixes: first keys, then files, then the cluster.
   package func problems() -> [Diagnostic] {
     identityProblems + shadowing + ruleProblems + RepositoryCheck.findings(scan) + clusterProblems
   }
 
   private var recipients: Set<String> { Set(findings.flatMap(\.recipients)) }
 
-  // MARK: - Keys of this machine
+  // MARK: - Local keys
 
   private var identityProblems: [Diagnostic] {
     // An operator whose own key is in a rule does not need the project's key file.
@@ -90,7 +90,7 @@ extension DoctorInput {
     return problems
   }
 
-  /// Whether age has a part here; PGP alone needs no identity.
+  /// Whether an age identity is required; false if the repository uses only other key types, such as PGP.
   private var needsAge: Bool {
     let groups =
       (config?.rules ?? []).flatMap(\.keyGroups)
@@ -98,7 +98,7 @@ extension DoctorInput {
     return groups.isEmpty || groups.contains { $0.keys.contains { $0.kind == "age" } }
   }
 
-  /// Keys of the environment that open nothing here are mostly those of another repository.
+  /// Warnings for identities from the environment that decrypt no file, and probably belong to another repository.
   private var shadowing: [Diagnostic] {
     let set = findings.filter { $0.isFromEnvironment && !$0.identities.isEmpty }
     return set.compactMap { finding in
@@ -162,7 +162,7 @@ extension DoctorInput {
     return filesClosedToCluster(Set(used.flatMap(\.recipients)), used.reduce(0) { $0 + $1.unknown })
   }
 
-  /// Files for this machine's identities that none of the cluster's known ones opens.
+  /// Reports files that this machine can decrypt but the cluster cannot.
   private func filesClosedToCluster(_ cluster: Set<String>, _ unknown: Int) -> [Diagnostic] {
     guard unknown == 0 else { return [] }
     let closed = scan.sealed.filter { _, document in

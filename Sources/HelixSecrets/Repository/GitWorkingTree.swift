@@ -2,8 +2,7 @@ internal import Foundation
 internal import HelixModel
 internal import HelixSystem
 
-/// What git knows about the files in the working folder; nothing without git or outside of a
-/// repository.
+/// Queries git about the working directory; git results are empty if git is missing or there is no repository.
 package struct GitWorkingTree: Sendable {
   package let isRepository: Bool
 
@@ -11,8 +10,9 @@ package struct GitWorkingTree: Sendable {
     isRepository = Self.git("rev-parse", "--is-inside-work-tree") == "true\n"
   }
 
-  /// The files that a commit of everything would hold: those that git tracks, and those that it
-  /// does not ignore; outside of a repository all files, but for those of version control.
+  /// Returns the files that git tracks or does not ignore.
+  ///
+  /// Outside a repository, returns all files except version control metadata.
   package func files() -> [String] {
     guard isRepository,
       let listed = Self.git("ls-files", "-z", "--cached", "--others", "--exclude-standard")
@@ -55,7 +55,7 @@ package struct GitWorkingTree: Sendable {
   /// Whether git would commit a file if everything were added.
   package func wouldCommit(_ path: String) -> Bool {
     guard isRepository else { return false }
-    // Silence and status 1 mean that no pattern ignores it.
+    // Exit status 1 means that the path is not ignored.
     return Self.run(["check-ignore", "-q", "--", absolute(path)])?.status == 1
       && isInside(path)
   }
@@ -75,7 +75,7 @@ package struct GitWorkingTree: Sendable {
   }
 
   private static func run(_ arguments: [String]) -> Program.Result? {
-    // A hook sets these for the repository that it runs in, and they would outweigh the folder.
+    // In a git hook, these variables are set and would override the working directory.
     let environment = ProcessInfo.processInfo.environment
       .filter { !["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"].contains($0.key) }
       .map { "\($0.key)=\($0.value)" }.sorted()

@@ -1,15 +1,15 @@
 package import HelixModel
 internal import HelixSOPS
 
-/// Finds what must not be committed, for a hook or CI.
+/// Detects content that must not be committed, for use in a git hook or CI.
 package enum RepositoryCheck {
-  /// Every finding of a look at a repository, in the order of its files.
+  /// Returns the findings of a repository scan, in file order.
   ///
   /// - Parameters:
-  ///   - scan: The look.
-  ///   - ignored: The text of a `.gitleaksignore`, whose lines name findings that are none:
-  ///     `PATH:age-secret-key:LINE`, which gitleaks reads as well, and `PATH:sops:LINE`.
-  /// - Returns: What is to be told.
+  ///   - scan: The scan results.
+  ///   - ignored: The contents of `.gitleaksignore`, which lists false positives as `PATH:age-secret-key:LINE` (also
+  ///     read by gitleaks) or `PATH:sops:LINE`.
+  /// - Returns: The findings that are not ignored.
   package static func findings(_ scan: RepositoryScan, ignored: String = "") -> [Diagnostic] {
     let ignored = Set(ignored.split(whereSeparator: \.isNewline))
     return scan.files.flatMap { file in
@@ -70,7 +70,7 @@ package enum RepositoryCheck {
       at: SourceLocation(file: path))
   }
 
-  /// Commands that keep the file on disk, whether or not git already has it.
+  /// Returns commands that ignore and untrack a file without deleting it; they also work for an untracked file.
   private static func untracking(_ path: String) -> String {
     let word = shellQuoted(path)
     return "(echo \(word) >> .gitignore; git rm --cached --force --ignore-unmatch \(word))"

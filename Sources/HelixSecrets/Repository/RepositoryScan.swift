@@ -7,43 +7,43 @@ private import Synchronization
 
 /// The results of a scan of a repository, by file.
 package struct RepositoryScan: Sendable {
-  /// A file that has to do with secrets.
+  /// A file that contains secrets or keys.
   package struct File: Sendable {
     package var path: String
-    /// The file's rule, and why it is that one; nil without a config.
+    /// The result of matching the creation rules; nil without a config.
     package var decision: RuleDecision?
     package var content: Content
     /// Whether this is the version in git's index, which differs from the file on disk.
     package var isStaged: Bool = false
   }
 
-  /// What a file is.
+  /// The classification of a file.
   package enum Content: Sendable {
     case sealed(EncryptedDocument)
-    /// It says that it is encrypted, and cannot be read.
+    /// A file that may contain secrets but cannot be read or parsed.
     case broken(SOPSProblem)
-    /// Values that its rule would encrypt stand in plain text at these places.
+    /// A file with plaintext values that its rule would encrypt.
     case plain([ValueLocation])
-    /// These lines of it hold an age identity.
+    /// A file with age identities on the given lines.
     case identities(lines: [Int])
-    /// It is a plaintext file of the secrets directory.
+    /// A plaintext file in the secrets directory.
     case secret
-    /// It is one of the cluster's manifests, and has a plaintext Secret that no rule covers.
+    /// A cluster manifest with a plaintext Secret that no rule covers.
     case secretManifest(ValueLocation)
     case fingerprintKey
   }
 
   package let files: [File]
-  /// How many files were looked at.
+  /// The number of files scanned.
   package let count: Int
 
-  /// Looks at files, on all cores.
+  /// Scans files in parallel.
   ///
   /// - Parameters:
-  ///   - paths: Which, as they are to be told.
-  ///   - config: The rules.
-  ///   - folder: The working folder.
-  ///   - isRepository: Whether git would commit the files, so that an identity among them is told.
+  ///   - paths: The files to scan, as they should appear in messages.
+  ///   - config: The creation rules.
+  ///   - folder: The working directory.
+  ///   - isRepository: Whether git would commit the files, in which case age identities are reported.
   ///   - unencrypted: The files to report if git would commit them.
   package init(
     of paths: [String], config: SOPSConfig?, workingFolder folder: String, isRepository: Bool,
@@ -89,16 +89,16 @@ package struct RepositoryScan: Sendable {
   }
 }
 
-/// Looks at one file at a time.
+/// Classifies individual files.
 private struct FileScanner: Sendable {
   let config: SOPSConfig?
   let workingFolder: String
   let seeksIdentities: Bool
   let unencrypted: UnencryptedFiles?
 
-  /// A larger file is looked at only when a rule says that it is secret.
+  /// The size above which a file is scanned only if a rule requires its encryption.
   private static let largest = 16 * 1024 * 1024
-  /// Files that explain and hold nothing, which a pattern for a whole folder takes along.
+  /// Files that never contain secrets, even if a rule matches their whole directory.
   private static let plainNames: Set = [".gitignore", ".gitkeep", ".gitattributes", ".sops.yaml"]
 
   func file(at path: String) -> RepositoryScan.File? {
@@ -120,7 +120,7 @@ private struct FileScanner: Sendable {
     config?.decision(for: path, workingFolder: workingFolder)
   }
 
-  /// What a file holds; nil when it is none, is gone, or is too large for one that no rule covers.
+  /// Reads a file; returns nil if it is missing, not a regular file, or too large and not covered by a rule.
   private func contents(of path: String) throws(Diagnostic) -> [UInt8]? {
     var status = stat()
     guard try AtomicFile.exists(path), lstat(path, &status) == 0 else {
@@ -138,7 +138,7 @@ private struct FileScanner: Sendable {
     return try AtomicFile(reading: path).bytes
   }
 
-  /// Whether a rule says of a file by its name that it is to be encrypted.
+  /// Whether the rule requires encrypting the file, based on its path.
   private func isSecret(_ path: String, by rule: CreationRule?) -> Bool {
     guard let rule, rule.pathPattern != nil || path.contains(".sops.") else { return false }
     let name = (path as NSString).lastPathComponent
@@ -164,13 +164,13 @@ private struct FileScanner: Sendable {
     guard let rule, isSecret(path, by: rule) else { return secret }
     do throws(Diagnostic) {
       let places = try parse(bytes, as: format, path).valuesToEncrypt(by: rule.selectionRule)
-      // A rule that selects keys finds none in a bare value.
+      // A binary file has no keys for the rule to select, but may still be a plaintext secret.
       return places.isEmpty ? (format == .binary ? secret : nil) : .plain(places)
     } catch {
-      // SOPS encrypts no list, as a playbook is: who names keys means other files.
+      // SOPS cannot encrypt a top-level list, such as a playbook, so a rule that selects keys does not apply.
       if rule.selectionRule.namesSecrets, error.reason == SOPSText.noMap { return nil }
       if holds(bytes, "{{"), isInHelmTemplates(path) { return secret }
-      // Nobody can tell then whether it holds what its rule says is secret.
+      // An unparsable file may contain values that the rule would encrypt.
       return .broken(.text(error))
     }
   }
@@ -191,6 +191,8 @@ private struct FileScanner: Sendable {
     }
   }
 
+  /// Parses a file without its Jinja expressions, falling back to the original text.
+  ///
   /// Removing expressions can break valid YAML, such as a block scalar in a Prometheus rule.
   private func parse(_ bytes: [UInt8], as format: SOPSFormat, _ path: String) throws(Diagnostic)
     -> SOPSText
@@ -203,7 +205,7 @@ private struct FileScanner: Sendable {
     }
   }
 
-  /// The text without Jinja's expressions: a value that comes from elsewhere is no secret here.
+  /// Removes Jinja expressions, which only refer to values and are not secrets themselves.
   private func withoutExpressions(_ bytes: [UInt8]) -> [UInt8] {
     guard holds(bytes, "{{"), let text = String(validating: bytes, as: UTF8.self) else {
       return bytes
@@ -213,7 +215,7 @@ private struct FileScanner: Sendable {
     while let start = rest.firstRange(of: "{{"),
       let end = rest[start.upperBound...].firstRange(of: "}}")
     {
-      // Over several lines it may be YAML's own braces.
+      // Braces that span several lines may be YAML flow mappings.
       let isExpression = !rest[start.upperBound..<end.lowerBound].unicodeScalars.contains("\n")
       result += rest[..<(isExpression ? start.lowerBound : start.upperBound)]
       rest = rest[(isExpression ? end.upperBound : start.upperBound)...]
@@ -245,7 +247,7 @@ private struct FileScanner: Sendable {
     return lines.indices.filter { holdsIdentity(lines[$0]) }.map { $0 + 1 }
   }
 
-  /// Whether an identity stands anywhere in a line; its checksum tells it from a word about one.
+  /// Whether a line contains an identity; the checksum rules out text that only mentions the prefix.
   private func holdsIdentity(_ line: Substring) -> Bool {
     line.ranges(of: "AGE-SECRET-KEY-").contains { range in
       let letters = line[range.lowerBound...].prefix {

@@ -2,10 +2,10 @@ internal import HelixAge
 package import HelixModel
 internal import HelixSOPS
 
-/// Reads an inventory's secrets from their sources: files encrypted with SOPS or ansible-vault, a folder
-/// of plain files, and the file of age identities.
+/// Reads an inventory's secrets from SOPS files, ansible-vault data, a directory of plaintext files and the age key
+/// file.
 ///
-/// A value is read once, so that everything one run writes comes from the same value.
+/// Values are cached, so a run uses the same value everywhere.
 package final class CombinedSecretStore: SecretStore {
   private let folder: FolderSecretStore
   /// Files whose top-level keys are the names of secrets.
@@ -39,7 +39,7 @@ package final class CombinedSecretStore: SecretStore {
     return try named(name)
   }
 
-  /// A secret by its plain name: a key of one of the encrypted files, or a file of the folder.
+  /// Looks up a name among the top-level keys of the encrypted files and in the secrets directory.
   private func named(_ name: SecretName) throws(Diagnostic) -> SecretValue {
     var found: [(file: String, value: SecretValue)] = []
     for file in files {
@@ -65,7 +65,7 @@ package final class CombinedSecretStore: SecretStore {
     }
   }
 
-  /// The plain names of all secrets, whether or not the inventory uses them; a source that cannot be read has none.
+  /// The names of all secrets, whether or not the inventory uses them; unreadable sources are skipped.
   package var names: [SecretName] {
     let keys = files.flatMap(sopsSecrets.topLevelKeys).map { SecretName($0) }
     return ((try? folder.names()) ?? []) + keys

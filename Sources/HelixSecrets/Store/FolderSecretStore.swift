@@ -2,10 +2,10 @@ internal import Foundation
 package import HelixModel
 private import Synchronization
 
-/// Takes secrets from a folder that holds one file for each, named like the secret.
+/// Reads secrets from a directory with one file per secret, named after the secret.
 ///
-/// A value is read once, so that everything one run writes comes from the same value. Messages
-/// name the file and never hold a `SourceLocation`: what shows a place also quotes its line.
+/// Values are cached, so a run uses the same value everywhere. Diagnostics name the file but have no `SourceLocation`,
+/// because rendering a location prints the source line.
 package final class FolderSecretStore: SecretStore {
   let folder: String
   private let values = Mutex<[SecretName: SecretValue]>([:])
@@ -23,9 +23,9 @@ package final class FolderSecretStore: SecretStore {
     }
   }
 
-  /// The secrets that the folder has, by name and in order, whether or not they are safe to use.
+  /// Returns the sorted names of the secrets, without checking that the files are safe to use.
   ///
-  /// - Throws: a `Diagnostic` when the folder is there and cannot be read.
+  /// - Throws: a `Diagnostic` if the directory exists but cannot be read.
   package func names() throws(Diagnostic) -> [SecretName] {
     guard try AtomicFile.exists(folder) else { return [] }
     guard let files = try? FileManager.default.contentsOfDirectory(atPath: folder) else {
@@ -56,12 +56,12 @@ package final class FolderSecretStore: SecretStore {
     return SecretValue(try checked(bytes, path: path))
   }
 
-  /// A leading dot is refused with the rest: hidden files are editors' and git's.
+  /// Whether `name` is a plain file name; hidden files are excluded because editors and git create them.
   private func isFileName(_ name: String) -> Bool {
     !name.isEmpty && !name.hasPrefix(".") && !name.utf8.contains { $0 == 0x2F || $0 < 0x20 }
   }
 
-  /// The value without the newline that ends the file.
+  /// Validates a secret file and returns its contents without the trailing newline.
   private func checked(_ file: [UInt8], path: String) throws(Diagnostic) -> [UInt8] {
     let bytes = file.last == 0x0A ? Array(file.dropLast()) : file
     guard bytes.contains(where: { $0 > 0x20 }) else { throw empty(path) }
@@ -73,7 +73,7 @@ package final class FolderSecretStore: SecretStore {
   }
 }
 
-/// The path without links; nil when nothing is there.
+/// Resolves symlinks; returns nil if the path does not exist.
 private func resolved(_ path: String) -> String? {
   guard let real = realpath(path, nil) else { return nil }
   defer { free(real) }
@@ -92,7 +92,7 @@ extension FolderSecretStore {
 
   /// Advice for a secret without a value.
   ///
-  /// It never suggests generating one: a store cannot know whether a cluster already depends on the secret.
+  /// The advice never suggests generating a value, because a cluster may already depend on the secret.
   static let recoveryAdvice =
     "if a cluster or account already uses this secret, recover the existing value; to store a"
     + " value, run: "

@@ -2,10 +2,9 @@ internal import Foundation
 
 /// Checks whether git tracks a file, by reading the index.
 ///
-/// A guard against an accident, not a proof: an index with compressed names (version 4) is not
-/// understood, and then nothing is said.
+/// The check is best effort. Index version 4 compresses paths and is not supported, so tracked files may be missed.
 enum GitIndex {
-  /// Whether the index of the repository around a file names it; the path is absolute.
+  /// Whether the enclosing repository's index contains `path`, which must be absolute.
   static func names(_ path: String) -> Bool {
     guard let (root, index) = repository(around: path),
       let data = try? Data(contentsOf: URL(fileURLWithPath: index), options: .mappedIfSafe)
@@ -14,7 +13,7 @@ enum GitIndex {
     return data.withUnsafeBytes { holds(entry: name, in: $0) }
   }
 
-  /// The nearest folder above with a `.git`, and that repository's index.
+  /// Returns the nearest ancestor directory that contains `.git`, and the path of its index.
   private static func repository(around path: String) -> (root: String, index: String)? {
     var folder = URL(fileURLWithPath: path).deletingLastPathComponent()
     for _ in 0..<256 {
@@ -28,7 +27,7 @@ enum GitIndex {
     return nil
   }
 
-  /// Worktrees and submodules have a file there that says where the folder is.
+  /// Returns the git directory, following the `.git` file that worktrees and submodules use.
   private static func resolvedGitFolder(_ git: URL, in folder: URL) -> URL? {
     var isFolder: ObjCBool = false
     guard FileManager.default.fileExists(atPath: git.path, isDirectory: &isFolder) else {
@@ -41,7 +40,7 @@ enum GitIndex {
     return URL(fileURLWithPath: target, relativeTo: folder)
   }
 
-  /// Whether an entry stands in the index: its length or flags, its name, and NUL.
+  /// Whether the index contains an entry, stored as a length or flags byte, the name, and a NUL.
   private static func holds(entry name: [UInt8], in index: UnsafeRawBufferPointer) -> Bool {
     let wanted = name + [0]
     guard let base = index.baseAddress, let first = wanted.first else { return false }
@@ -50,7 +49,7 @@ enum GitIndex {
       let reach = index.count - start - wanted.count + 1
       guard let found = memchr(base + start, Int32(first), reach) else { return false }
       let offset = base.distance(to: UnsafeRawPointer(found))
-      // Any other byte before it belongs to a longer name that only ends the same way.
+      // Any other preceding byte means that the match is only the suffix of a longer path.
       let before = index[offset - 1]
       if before == 0 || before == UInt8(truncatingIfNeeded: name.count),
         memcmp(found, wanted, wanted.count) == 0

@@ -25,7 +25,6 @@ package struct KeyedFingerprinter: Fingerprinter {
       ? fingerprint(ofValue: Array(value.dropFirst(prefix.utf8.count))) : nil
   }
 
-  /// The fingerprint of a value at hand.
   package func fingerprint(ofValue value: [UInt8]) -> String {
     let prefix = key.reveal() + [UInt8(ascii: ":")]
     let inner = hexadecimal(SHA256.hash(data: prefix + value))
@@ -63,18 +62,18 @@ package struct FingerprintKeyFile: Sendable {
     self.path = path
   }
 
-  /// The file of the working folder, or the one that `HELIX_FINGERPRINT_KEY_FILE` names.
+  /// Uses `HELIX_FINGERPRINT_KEY_FILE` if it is set, or else the default path in the working directory.
   package init(environment: [String: String]) {
     let named = environment["HELIX_FINGERPRINT_KEY_FILE"] ?? ""
     path = named.isEmpty ? Self.defaultPath : named
   }
 
-  /// The key: 64 hex digits.
+  /// Returns the key as 64 hex digits, creating it if necessary.
   ///
-  /// - Throws: a `Diagnostic` when the file is there but not safe or not a key; it is never
-  ///   replaced, because every fingerprint would change with it.
+  /// - Throws: a `Diagnostic` if the file is insecure or invalid. An existing file is never replaced, because that
+  ///   would change every fingerprint.
   package func key() throws(Diagnostic) -> SecretValue {
-    // A read-only checkout must still plan; `secrets check` reports a key that is not ignored.
+    // Ignore errors so that `plan` works in a read-only checkout. `secrets check` reports an unignored key.
     defer { if path == Self.defaultPath { try? LocalFile.ignoreInGit(Self.defaultFolder) } }
     if let key = try stored() { return key }
     try create()
@@ -98,8 +97,7 @@ package struct FingerprintKeyFile: Sendable {
     return SecretValue(key)
   }
 
-  /// Writes a new key beside its place and links it there, so that of two runs that start at once
-  /// one wins and both use its key.
+  /// Writes a key to a temporary file and hard-links it into place, so that concurrent runs agree on one key.
   private func create() throws(Diagnostic) {
     let folder = (path as NSString).deletingLastPathComponent
     if !folder.isEmpty, mkdir(folder, 0o700) != 0, errno != EEXIST {

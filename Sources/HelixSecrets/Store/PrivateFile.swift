@@ -4,7 +4,7 @@ internal import HelixSystem
 
 /// Reads small files that only their owner can access.
 enum PrivateFile {
-  /// Why a file is not safe to take a secret from.
+  /// The reason a file cannot be used as a secret.
   enum Problem: Error {
     case missing
     case notRegular
@@ -13,7 +13,7 @@ enum PrivateFile {
     case failed(Int32)
   }
 
-  /// No secret that a config file or an environment takes comes near this.
+  /// The size limit, which far exceeds any secret used in a config file or environment variable.
   static let largest = 65_536
 
   /// The bytes of a regular file of mode 0600 or stricter.

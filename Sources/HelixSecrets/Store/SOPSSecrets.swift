@@ -3,9 +3,9 @@ package import HelixModel
 package import HelixSOPS
 private import Synchronization
 
-/// Values of files that SOPS has encrypted; each file is opened once.
+/// Reads values from SOPS-encrypted files, decrypting each file once.
 package final class SOPSSecrets: Sendable {
-  /// A value in a file.
+  /// The file, document and path of a value.
   struct Place: Hashable, Sendable {
     var file: String
     var document: Int
@@ -21,7 +21,7 @@ package final class SOPSSecrets: Sendable {
     self.opener = opener
   }
 
-  /// - Throws: a `Diagnostic` when the file cannot be opened or has no such value.
+  /// - Throws: a `Diagnostic` if the file cannot be decrypted or has no such value.
   func value(at place: Place) throws(Diagnostic) -> SecretValue {
     if let value = try valueIfPresent(at: place) { return value }
     throw Diagnostic(
@@ -29,7 +29,7 @@ package final class SOPSSecrets: Sendable {
       remedy: "check the file's contents: helix-infra secrets decrypt \(shellQuoted(place.file))")
   }
 
-  /// - Throws: a `Diagnostic` when the file cannot be opened: nobody then knows whether it has one.
+  /// - Throws: a `Diagnostic` if the file cannot be decrypted, because it may contain the value.
   func valueIfPresent(at place: Place) throws(Diagnostic) -> SecretValue? {
     let values = try files.withLock { (files) throws(Diagnostic) in
       if let known = files[place.file] { return try known.get() }
@@ -45,9 +45,9 @@ package final class SOPSSecrets: Sendable {
     return values[place]
   }
 
-  /// The names that a file's first document has at its top; none when it cannot be opened.
+  /// Returns the top-level keys of the first document; empty if the file cannot be decrypted.
   func topLevelKeys(of file: String) -> [String] {
-    // The first lookup opens the file.
+    // This lookup decrypts and caches the file.
     _ = try? valueIfPresent(at: Place(file: file, document: 0, steps: []))
     guard case .success(let values)? = files.withLock({ $0[file] }) else { return [] }
     let keys = values.keys.filter { $0.document == 0 }.compactMap { place -> String? in
@@ -68,7 +68,7 @@ package final class SOPSSecrets: Sendable {
 }
 
 extension SOPSSecrets.Place {
-  /// The place that a secret's name tells, as `SecretName(place:_:)` writes it.
+  /// Parses a name created by `SecretName(place:_:)`.
   init?(_ name: SecretName) {
     guard let mark = name.rawValue.firstRange(of: "[\""),
       mark.lowerBound > name.rawValue.startIndex,
@@ -86,10 +86,10 @@ extension SOPSSecrets.Place {
   }
 }
 
-/// Opens files that SOPS has encrypted with the keys of this machine.
+/// Decrypts SOPS files with this machine's keys.
 package struct SOPSFileDecryptor: Sendable {
   package let keyring: Keyring
-  /// Where keys were looked for, reported when none of them decrypts a file.
+  /// The identity sources searched, which are reported if no key decrypts a file.
   private let findings: [IdentityFinding]
 
   package init(keyring: Keyring, findings: [IdentityFinding]) {
@@ -97,7 +97,7 @@ package struct SOPSFileDecryptor: Sendable {
     self.findings = findings
   }
 
-  /// - Throws: a `Diagnostic` when the file cannot be read or opened.
+  /// - Throws: a `Diagnostic` if the file cannot be read or decrypted.
   package func open(_ path: String) throws(Diagnostic) -> SOPSDocument {
     let file = try AtomicFile(reading: path)
     do throws(SOPSProblem) {
@@ -116,7 +116,7 @@ package struct SOPSFileDecryptor: Sendable {
     return try SOPSDocument.open(sealed, with: keyring)
   }
 
-  /// The messages for a problem; when keys are missing, with the places where keys were looked for.
+  /// Returns the diagnostics for a problem, adding the identity sources searched if no key matched.
   package func diagnostics(for problem: SOPSProblem) -> [Diagnostic] {
     var diagnostics = problem.diagnostics
     guard case .noDataKey(let keys, _) = problem, !diagnostics.isEmpty else { return diagnostics }
@@ -133,7 +133,7 @@ package struct SOPSFileDecryptor: Sendable {
 }
 
 extension SOPSValue {
-  /// The value as programs get it; nil for nothing and for comments.
+  /// The value as text for other programs; nil for null and comments.
   fileprivate var written: [UInt8]? {
     switch self {
     case .boolean(let truth): Array((truth ? "true" : "false").utf8)

@@ -3,9 +3,9 @@ package import HelixModel
 internal import HelixSystem
 private import Synchronization
 
-/// Decrypts what ansible-vault has encrypted, with the passwords that Ansible would use.
+/// Decrypts ansible-vault data with the passwords that Ansible would use.
 package final class AnsibleVault: Sendable {
-  /// What a source gave, or why it gave nothing.
+  /// A password source and the result of reading it.
   private struct Password {
     var source: VaultSource
     var value: Result<SecretValue, Diagnostic>
@@ -16,16 +16,18 @@ package final class AnsibleVault: Sendable {
   private let passwords = Mutex<[Password]?>(nil)
 
   /// - Parameters:
-  ///   - settings: Where the passwords are; nobody looks there before one is needed.
-  ///   - ask: Asks for a password; nil when nobody can be asked.
+  ///   - settings: The password sources, which are read on first use.
+  ///   - ask: Prompts for a password, or returns nil if prompting is not possible.
   package init(_ settings: VaultSettings, ask: @escaping @Sendable (String) -> SecretValue?) {
     self.settings = settings
     self.ask = ask
   }
 
-  /// The plaintext of a file or value; nil where nothing is decrypted but what is `toHide`.
+  /// Decrypts a file or value.
   ///
-  /// - Throws: a `Diagnostic` that names the file when no password fits.
+  /// Returns nil if the settings disable decryption, unless `toHide` requests the plaintext for redaction.
+  ///
+  /// - Throws: a `Diagnostic` that names the file, if no password decrypts it.
   package func decrypt(
     _ text: String, at place: SourceLocation, toHide: Bool = false
   ) throws(Diagnostic) -> [UInt8]? {
@@ -85,7 +87,7 @@ package final class AnsibleVault: Sendable {
         return .success(value)
       }
       let content = try source.read()
-      // A password file may itself be encrypted, with a password before it.
+      // A password file may itself be encrypted with a password from an earlier source.
       let text = String(decoding: content, as: UTF8.self)
       guard !source.isProgram, let vaulted = try? VaultText(text)
       else { return .success(SecretValue(content)) }
@@ -100,20 +102,20 @@ package final class AnsibleVault: Sendable {
   }
 }
 
-// MARK: - For Ansible's own programs
+// MARK: - Ansible subprocesses
 
 extension AnsibleVault {
-  /// What gives them the same passwords, so that nobody is asked, and no program run, a second time.
+  /// Returns an environment that passes the passwords to Ansible, so that prompts and scripts do not run again.
   ///
-  /// - Throws: a `Diagnostic` when passwords are named, and there is none; where nothing is decrypted,
-  ///   Ansible gets one that fits nothing, since it would end without any.
+  /// - Throws: a `Diagnostic` if sources are configured but none provides a password. If decryption is disabled, a
+  ///   dummy password is passed instead, because Ansible would exit without one.
   package func environment() throws(Diagnostic) -> ExtraEnvironment {
     guard !sources.isEmpty else { return ExtraEnvironment() }
     var files: [String: SecretValue] = [:]
     var identities: [String] = []
     for password in loaded() {
       guard case .success(let value) = password.value else { continue }
-      // Ansible fills variables in where it expects a path.
+      // Ansible expands environment variables in paths.
       let variable = "HELIX_VAULT_PASSWORD_\(files.count)"
       files[variable] = value
       identities.append("\(password.source.label)@$\(variable)")
@@ -131,7 +133,7 @@ extension AnsibleVault {
       "ANSIBLE_ASK_VAULT_PASS": "false",
       "ANSIBLE_VAULT_IDENTITY_LIST": identities.joined(separator: ","),
     ]
-    // It cannot be unset, and twice the same password does no harm.
+    // The password file setting cannot be unset, so point it at the first password. A duplicate is harmless.
     if settings.passwordFile != nil {
       variables["ANSIBLE_VAULT_PASSWORD_FILE"] = "$HELIX_VAULT_PASSWORD_0"
     }

@@ -2,15 +2,15 @@ internal import Foundation
 internal import HelixModel
 internal import HelixSystem
 
-/// A place that a password of ansible-vault comes from: a file, a program, or somebody who types it.
+/// A source of an ansible-vault password: a file, a script or a prompt.
 struct VaultSource: CustomStringConvertible {
   let label: String
-  /// As it was written, without the label.
+  /// The source as specified, without the label.
   private let source: String
-  /// Whether the label was written, which a client program is told then.
+  /// Whether the label is explicit, in which case it is passed to a client script.
   private let isLabelled: Bool
 
-  /// Reads `LABEL@SOURCE`, or a source alone.
+  /// Parses `LABEL@SOURCE` or `SOURCE`.
   init(_ identity: String, defaultLabel: String) {
     let parts = identity.split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
       .map(String.init)
@@ -21,7 +21,7 @@ struct VaultSource: CustomStringConvertible {
 
   var description: String { "\(source) (vault id \"\(label)\")" }
   var isPrompt: Bool { VaultSettings.prompts.contains(source) }
-  /// Whether it is run, and not read.
+  /// Whether the source is an executable script rather than a password file.
   var isProgram: Bool { !isFolder && access(path, X_OK) == 0 }
 
   private var path: String {
@@ -50,7 +50,7 @@ struct VaultSource: CustomStringConvertible {
     return Array(data).trimming { $0 == 0x20 || (0x09...0x0D).contains($0) }
   }
 
-  /// Ansible tells a client, which can be seen by its name, the vault id that it is asked for.
+  /// Runs the script; as in Ansible, a script named `*-client` receives the vault ID.
   private func output() throws(Diagnostic) -> [UInt8] {
     let name = (path as NSString).deletingPathExtension
     let arguments = name.hasSuffix("-client") && isLabelled ? ["--vault-id", label] : []
@@ -70,7 +70,7 @@ struct VaultSource: CustomStringConvertible {
 }
 
 extension [UInt8] {
-  /// The bytes without line ends before and behind them.
+  /// The bytes without leading and trailing line breaks.
   var trimmingLineEnds: [UInt8] { trimming { $0 == 0x0A || $0 == 0x0D } }
 
   fileprivate func trimming(_ isLeftOut: (UInt8) -> Bool) -> [UInt8] {

@@ -3,27 +3,26 @@ internal import CryptoExtras
 internal import Foundation
 internal import HelixModel
 
-/// A text that ansible-vault has encrypted, in its formats 1.1 and 1.2 (ansible-core's
-/// lib/ansible/parsing/vault).
+/// Encrypted data in ansible-vault format 1.1 or 1.2 (ansible-core's lib/ansible/parsing/vault).
 struct VaultText {
   enum Problem: Error {
-    /// It is no such text, or cut off.
+    /// The data is malformed or truncated.
     case damaged
-    /// Of a cipher that Ansible does not read either.
+    /// The cipher is unsupported, including by Ansible.
     case unknownCipher(String)
   }
 
   private static let cipher = "AES256"
   private static let rounds = 10_000
 
-  /// The vault id that format 1.2 names.
+  /// The vault ID, present in format 1.2.
   let label: String?
   private let salt: [UInt8]
   private let authentication: [UInt8]
   private let ciphertext: [UInt8]
 
   init(_ text: String) throws(Problem) {
-    // A Windows line end is one Character, and a newline in either case.
+    // CRLF is a single `Character`, and `isNewline` matches both CRLF and LF.
     let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
     let header = (lines.first ?? "").split(separator: ";", omittingEmptySubsequences: false)
       .map { $0.trimmingCharacters(in: .whitespaces) }
@@ -54,9 +53,9 @@ struct VaultText {
     return bytes
   }
 
-  /// The plaintext; nil when it was encrypted with another password.
+  /// Returns the plaintext, or nil if the password is wrong.
   func decrypted(with password: SecretValue) -> [UInt8]? {
-    // Two keys of 32 bytes, and the first counter block.
+    // Derive two 32-byte keys and the initial counter block.
     guard
       let derived = try? KDF.Insecure.PBKDF2.deriveKey(
         from: password.reveal(), salt: salt, using: .sha256, outputByteCount: 80,

@@ -2,7 +2,7 @@ import Foundation
 import FuzzTargets
 import Synchronization
 
-/// Feeds the parsers of secrets mutated inputs; scripts/fuzz-secrets says how.
+/// Fuzzes the age and SOPS parsers; see scripts/fuzz-secrets for usage.
 @main
 struct FuzzSecrets {
   static func main() throws {
@@ -48,7 +48,7 @@ struct FuzzSecrets {
     }
   }
 
-  /// Writes one input, so that what was found can be looked at.
+  /// Writes one generated input to stdout, to reproduce a finding.
   private static func show(_ words: [String]) throws {
     guard words.count == 3, let target = FuzzTarget.all.first(where: { $0.name == words[0] }),
       let seed = UInt64(words[1]), let number = Int(words[2])
@@ -69,10 +69,10 @@ struct FuzzSecrets {
   }
 }
 
-/// Says which input was being read when the process crashes.
+/// Reports the current input when the process crashes.
 private enum Crash {
   static let number = Atomic<Int>(0)
-  // Written once for each target, before anything of it can crash; the handler only reads it.
+  // Set once per target, before fuzzing starts. The signal handler only reads it.
   nonisolated(unsafe) private static var name: [UInt8] = []
 
   static func announce(_ words: String) {

@@ -1,14 +1,14 @@
 import Foundation
 import Synchronization
 
-/// Feeds a parser inputs and keeps watch over memory and time.
+/// Runs a parser on mutated inputs and monitors its resource use.
 package struct FuzzRun: Sendable {
-  /// What is wrong with a parser, and the input that shows it.
+  /// A parser defect and the input that triggers it.
   package struct Finding: Error, CustomStringConvertible {
     package let description: String
   }
 
-  /// An input may make the process grow by ten times its size and this.
+  /// The memory growth allowed per input, in addition to ten times the input's size.
   static let freeMemory = 66 << 20
   private static let batch = 64
 
@@ -20,12 +20,12 @@ package struct FuzzRun: Sendable {
     mutator = Mutator(corpus: try target.corpus(), words: target.words, seed: seed)
   }
 
-  /// Reads inputs, nothing else; for tests that run beside others.
+  /// Parses inputs without measuring memory, for tests that run in parallel.
   package func read(_ numbers: Range<Int>) {
     for number in numbers { target.read(mutator.input(number)) }
   }
 
-  /// Reads inputs and measures; `started` hears of each before it is read.
+  /// Parses inputs and measures memory growth, calling `started` before each input.
   ///
   /// - Throws: a `Finding`.
   package func measure(
@@ -41,7 +41,7 @@ package struct FuzzRun: Sendable {
           target.read(input)
         }
       }
-      // Only when all of them together took much is each one measured.
+      // Measure inputs individually only if the batch exceeds the limit.
       if growth > Self.freeMemory { try measureEach(part, inputs, meter) }
     }
   }
@@ -58,13 +58,13 @@ package struct FuzzRun: Sendable {
     }
   }
 
-  /// The input of a number, to look at what was found.
+  /// Returns the input with the given number, to reproduce a finding.
   package func input(_ number: Int) -> [UInt8] { mutator.input(number) }
 }
 
-/// Ends the process when one input takes for ever.
+/// Detects an input that makes a parser hang.
 package final class Watchdog: Sendable {
-  /// Thousands of times what an input takes, so that a busy machine is no finding.
+  /// Thousands of times the normal parse time, to avoid false positives on a busy machine.
   package static let usualPatience = Duration.seconds(20)
 
   private let patience: Duration
@@ -77,11 +77,11 @@ package final class Watchdog: Sendable {
     progress.withLock { $0 = (number, .now) }
   }
 
-  /// Nothing more is read.
+  /// Marks the run as finished.
   package func end() { ended.store(true, ordering: .relaxed) }
   package var isOver: Bool { ended.load(ordering: .relaxed) }
 
-  /// The input that has taken too long, if one has.
+  /// The number of the input that exceeded the timeout, if any.
   package var stuck: Int? {
     progress.withLock { $0.since.duration(to: .now) > patience ? $0.number : nil }
   }

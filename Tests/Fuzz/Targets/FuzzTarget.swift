@@ -1,11 +1,11 @@
 import Foundation
 
-/// A parser that takes what others wrote, and where to start from.
+/// A parser of untrusted input, with its seed corpus.
 package struct FuzzTarget: Sendable {
   package let name: String
-  /// Words that make a mutation more telling than chance alone.
+  /// Format-specific tokens to insert, which are more effective than random bytes.
   package let words: [String]
-  /// Reads one input; whatever it refuses it must refuse without a crash.
+  /// Parses one input, and must not crash if it is invalid.
   package let read: @Sendable ([UInt8]) -> Void
 
   package init(
@@ -14,7 +14,7 @@ package struct FuzzTarget: Sendable {
     (self.name, self.words, self.read) = (name, words, read)
   }
 
-  /// The inputs that mutations start from, in the order of their names.
+  /// Returns the seed inputs, sorted by file name.
   package func corpus() throws -> [[UInt8]] {
     let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
       .deletingLastPathComponent().appendingPathComponent("Corpus/\(name)")

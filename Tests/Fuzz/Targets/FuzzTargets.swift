@@ -2,7 +2,6 @@ import HelixAge
 import HelixSOPS
 
 extension FuzzTarget {
-  /// Everything that is fuzzed.
   package static let all = age + sops
 
   /// The parsers of age files.
@@ -29,7 +28,7 @@ extension FuzzTarget {
     },
   ]
 
-  /// The parsers of SOPS documents; what they read is written once more, too.
+  /// The SOPS document parsers; each parsed document is also serialized again.
   package static let sops = [
     FuzzTarget(
       "sops-yaml",
@@ -62,7 +61,7 @@ extension FuzzTarget {
     _ = try? text.replacing([:], metadata: text.metadata)
   }
 
-  /// Made for this; they open what is in the corpus, so that mutations reach the payload as well.
+  /// Test-only identities that decrypt the corpus, so that mutations also exercise the payload code.
   private static let identities = [classic, quantum].compactMap { try? AgeKeys().identity($0) }
   private static let classic =
     "AGE-SECRET-KEY-1CFV5A3U6K3A7A04TVE50L66ZJHKASDEQFHH2GUAKF0ETY5XRU0RQXVG5MZ"

@@ -1,17 +1,17 @@
 import Foundation
 
-/// Tells by how much a piece of work made the process grow at its peak, in bytes.
+/// Measures the peak memory growth during an operation, in bytes.
 package protocol GrowthMeter {
   func growth(_ work: () -> Void) -> Int
 }
 
-/// Asks the system.
+/// Reads peak memory use from /proc.
 ///
-/// Other threads must rest meanwhile, since memory is the process's.
+/// The measurement is process-wide, so other threads must be idle.
 package struct MemoryMeter: GrowthMeter {
   private typealias Trim = @convention(c) (Int) -> Int32
 
-  /// glibc's malloc_trim, which gives back what is free, so that each input is measured by itself.
+  /// glibc's `malloc_trim`, which releases free memory so that each input is measured independently.
   private let trim: Trim? = dlsym(UnsafeMutableRawPointer(bitPattern: 0), "malloc_trim")
     .map { unsafeBitCast($0, to: Trim.self) }
 
@@ -19,7 +19,7 @@ package struct MemoryMeter: GrowthMeter {
 
   package func growth(_ work: () -> Void) -> Int {
     _ = trim?(0)
-    // Writing 5 sets the peak back to what is in use now; see proc(5).
+    // Writing 5 resets the peak to the current usage; see proc(5).
     if let file = FileHandle(forWritingAtPath: "/proc/self/clear_refs") {
       file.write(Data("5".utf8))
     }
@@ -28,7 +28,7 @@ package struct MemoryMeter: GrowthMeter {
     return max(0, peak() - before)
   }
 
-  /// Whether growth can be seen here at all; where it cannot, nothing would ever be found.
+  /// Whether memory growth is measurable on this system; otherwise excessive use would go undetected.
   package var sees: Bool {
     let size = 64 << 20
     return growth {

@@ -1,6 +1,6 @@
 import TestSupport
 
-/// Makes inputs from a corpus, each from its number alone.
+/// Generates inputs from a corpus, deterministically for each input number.
 package struct Mutator: Sendable {
   private static let mostBytes = 1 << 16
 
@@ -36,7 +36,7 @@ package struct Mutator: Sendable {
     case 5: input.removeSubrange(place...)
     case 6: insert(words.randomElement(using: &chance) ?? [], into: &input, at: place)
     case 7:
-      // Long runs show what takes time or depth that grows faster than the input.
+      // Long repetitions expose superlinear run time and excessive recursion.
       let word = words.randomElement(using: &chance) ?? [0x20]
       let count = 1 << Int.random(in: 1...10, using: &chance)
       insert([[UInt8]](repeating: word, count: count).flatMap { $0 }, into: &input, at: place)

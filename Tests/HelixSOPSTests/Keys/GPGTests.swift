@@ -4,13 +4,13 @@ import Testing
 
 @testable import HelixSOPS
 
-/// A folder of PGP keys with one secret key, and the agent that keeps it.
+/// A temporary GnuPG home directory with one secret key and its own agent.
 final class PGPHome {
   let environment: [String: String]
   let fingerprint: String
   private let folder: URL
 
-  /// Makes a key; the path is short, as the agent's socket stands in it.
+  /// Generates a key in a directory whose path is short enough for the agent's socket.
   init() throws {
     folder = URL(fileURLWithPath: "/tmp/hx-\(UInt32.random(in: 0 ... .max))")
     try FileManager.default.createDirectory(
@@ -38,7 +38,7 @@ final class PGPHome {
 
 @Suite("PGP keys")
 struct GPGTests {
-  @Test("wrap and open a data key through gpg")
+  @Test("wraps and unwraps a data key with gpg")
   func roundTrip() throws {
     let home = try PGPHome()
     let program = GPGProgram(environment: home.environment)
@@ -53,7 +53,7 @@ struct GPGTests {
     #expect(try program.decrypt(try program.encrypt(secret, for: spaced)) == secret)
   }
 
-  @Test("that are not available are reported with gpg's message")
+  @Test("reports gpg's error for an unknown key")
   func unknownKey() throws {
     let home = try PGPHome()
     let program = GPGProgram(environment: home.environment)
@@ -69,14 +69,14 @@ struct GPGTests {
     #expect(throws: PGPProblem.self) { try program.decrypt("no message") }
   }
 
-  @Test("are only named by fingerprints", arguments: ["", "--help", "me@example.org", "ABCD"])
+  @Test("rejects key identifiers that are not fingerprints", arguments: ["", "--help", "me@example.org", "ABCD"])
   func names(name: String) {
     #expect(throws: PGPProblem.notFingerprint(name)) {
       try GPGProgram(environment: [:]).encrypt([1], for: name)
     }
   }
 
-  @Test("use the program in SOPS_GPG_EXEC, which gets no secrets as arguments")
+  @Test("runs the program in SOPS_GPG_EXEC without passing secrets as arguments")
   func otherProgram() throws {
     let folder = FileManager.default.temporaryDirectory
       .appendingPathComponent("helix-gpg-\(UUID().uuidString)")
@@ -98,7 +98,7 @@ struct GPGTests {
     }
   }
 
-  @Test("say so when there is no gpg")
+  @Test("reports a missing gpg")
   func noProgram() {
     let program = GPGProgram(environment: ["SOPS_GPG_EXEC": "/nowhere/gpg"])
     #expect(throws: PGPProblem.cannotStart(program: "/nowhere/gpg")) { try program.decrypt("x") }

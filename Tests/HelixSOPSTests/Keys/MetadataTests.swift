@@ -3,7 +3,7 @@ import Testing
 @testable import HelixSOPS
 
 extension MetadataValue {
-  /// A block with age recipients and whatever else.
+  /// Returns a `sops` block with age recipients and additional fields.
   static func block(_ others: [Field], recipients: [String] = ["age1a"]) -> MetadataValue {
     .fields(
       [
@@ -17,11 +17,11 @@ extension MetadataValue {
   }
 }
 
-@Suite("a file's metadata")
+@Suite("SOPS metadata")
 struct MetadataTests {
   private typealias Field = MetadataValue.Field
 
-  @Test("is read as the flat formats have it, too")
+  @Test("parses numbers and Booleans stored as strings")
   func flat() throws {
     let metadata = try SOPSMetadata(
       .block([
@@ -35,14 +35,14 @@ struct MetadataTests {
     #expect(metadata.recipients == [KeyGroup([.age("age1a")])])
   }
 
-  @Test("has the standard rule when it names none, or an empty one")
+  @Test("uses the default rule if the rule is missing or empty")
   func standardRule() throws {
     let metadata = try SOPSMetadata(.block([Field("encrypted_suffix", .text(""))]))
     #expect(metadata.rule == .standard)
     #expect(metadata.mac == nil)
   }
 
-  @Test("names the keys of every kind")
+  @Test("identifies master keys of every type")
   func kinds() throws {
     func list(_ name: String, _ fields: [(String, String)]) -> Field {
       Field(name, .list([.fields(fields.map { Field($0.0, .text($0.1)) })]))
@@ -67,7 +67,7 @@ struct MetadataTests {
       ])
   }
 
-  @Test("is refused when it is invalid")
+  @Test("rejects invalid metadata")
   func refused() {
     let cases: [(MetadataValue, MetadataProblem)] = [
       (.text(""), .notFields), (.fields([]), .field("lastmodified")),
@@ -87,7 +87,7 @@ struct MetadataTests {
     }
   }
 
-  @Test("keeps order, unknown fields and the fields of others when keys change")
+  @Test("preserves field order and unknown fields when keys change")
   func keeping() throws {
     var metadata = try SOPSMetadata(
       .block([
@@ -122,7 +122,7 @@ struct MetadataTests {
     #expect(metadata.fields.map(\.name) == ["age", "lastmodified"])
   }
 
-  @Test("keeps a version that is one")
+  @Test("keeps a valid version and replaces an invalid one")
   func version() throws {
     for (text, kept) in [
       ("3.7.3", "3.7.3"), ("3.14.0-rc.1", "3.14.0-rc.1"), ("", "3.11.0"), ("x", "3.11.0"),
@@ -133,7 +133,7 @@ struct MetadataTests {
     }
   }
 
-  @Test("knows a key however it is written")
+  @Test("treats different notations of a key as equal")
   func canonical() {
     #expect(MasterKey.pgp("ab cd").canonical == MasterKey.pgp("ABCD").canonical)
     #expect(

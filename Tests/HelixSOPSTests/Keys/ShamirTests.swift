@@ -2,9 +2,9 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("Shamir's shares")
+@Suite("Shamir secret sharing")
 struct ShamirTests {
-  /// Of "Shamir", made in Python with the polynomial s + 7x + 9x².
+  /// Shares of the secret "Shamir", generated in Python with the polynomial s + 7x + 9x².
   private static let shares: [[UInt8]] = [
     [0x5d, 0x66, 0x6f, 0x63, 0x67, 0x7c, 1], [0x79, 0x42, 0x4b, 0x47, 0x43, 0x58, 2],
     [0x77, 0x4c, 0x45, 0x49, 0x4d, 0x56, 3], [0xc9, 0xf2, 0xfb, 0xf7, 0xf3, 0xe8, 200],
@@ -12,12 +12,12 @@ struct ShamirTests {
   ]
 
   @Test(
-    "of another program give the secret", arguments: [[0, 1, 2], [4, 0, 3], [0, 1, 2, 3, 4]])
+    "combines shares from an independent implementation", arguments: [[0, 1, 2], [4, 0, 3], [0, 1, 2, 3, 4]])
   func vector(places: [Int]) {
     #expect(Shamir.combine(places.map { Self.shares[$0] }) == Array("Shamir".utf8))
   }
 
-  @Test("recover the secret only when there are enough")
+  @Test("recovers the secret only if the threshold is met")
   func roundTrip() throws {
     var random = CountingGenerator()
     let secret = random.bytes(32)
@@ -32,7 +32,7 @@ struct ShamirTests {
     }
   }
 
-  @Test("are refused for invalid numbers")
+  @Test("rejects invalid parameters and malformed shares")
   func numbers() {
     var random = CountingGenerator()
     for (count, threshold) in [(1, 1), (2, 1), (2, 3), (256, 2), (0, 0)] {
@@ -46,7 +46,7 @@ struct ShamirTests {
     #expect(Shamir.combine([[1], [2]]) == nil)
   }
 
-  @Test("are in a field: every element but zero has an inverse")
+  @Test("every nonzero field element has an inverse")
   func inverses() {
     for element in 1...255 as ClosedRange<UInt8> {
       #expect(Shamir.product(element, Shamir.inverse(element)) == 1)

@@ -7,7 +7,7 @@ import Testing
 
 private let folder = PublicData.sops.directory.appendingPathComponent("agekeys")
 
-@Suite("a data key that upstream wrapped", .needsPublicData(.sops))
+@Suite("data keys wrapped by SOPS", .needsPublicData(.sops))
 struct WrappedKeysTests {
   private func text(_ name: String) throws -> String {
     try String(contentsOf: folder.appendingPathComponent(name), encoding: .utf8)
@@ -18,7 +18,7 @@ struct WrappedKeysTests {
     return try AgeKeys().identity(String(try #require(lines.first { $0.hasPrefix("AGE-") })))
   }
 
-  @Test("opens with its identity and no other")
+  @Test("unwraps a data key only with the matching identity")
   func opens() throws {
     let recipient = try text("recipient-x25519.txt").trimmingCharacters(in: .newlines)
     let entry = SOPSMetadata.Entry.age(recipient, wrapped: try text("enc-x25519.age"))

@@ -5,11 +5,11 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("a file's keys")
+@Suite("master key changes")
 struct KeyChangeTests {
   private let text = "a: one\nb: [two, 3]\nc_unencrypted: 4\n"
 
-  @Test("are added and removed under the same data key, and nothing else changes")
+  @Test("adds and removes recipients without changing the data key or values")
   func update() throws {
     let keys = try (1..<4).map { try TestKey(seed: $0) }
     let bytes = try keys[0].encrypt(text, .yaml)
@@ -36,7 +36,7 @@ struct KeyChangeTests {
     #expect(change.removed == [.age(keys[0].recipient)])
   }
 
-  @Test("become groups and one list again")
+  @Test("converts between a single key list and key groups")
   func groups() throws {
     let keys = try (1..<4).map { try TestKey(seed: $0) }
     let document = try keys[0].open(try keys[0].encrypt(text, .yaml), .yaml)
@@ -67,7 +67,7 @@ struct KeyChangeTests {
     }
   }
 
-  @Test("rotate: every ciphertext is new, and the values to change are reported")
+  @Test("rotation replaces every ciphertext and lists the secrets to change")
   func rotation() throws {
     let keys = try (1..<3).map { try TestKey(seed: $0) }
     let document = try keys[0].open(try keys[0].encrypt(text, .yaml), .yaml)
@@ -85,7 +85,7 @@ struct KeyChangeTests {
     }
   }
 
-  @Test("of every type work in one file: hybrid, PGP, and a cloud key that stays as it is")
+  @Test("supports age, hybrid and PGP keys in one file and preserves a KMS entry")
   func mixed() throws {
     let home = try PGPHome()
     let program = GPGProgram(environment: home.environment)
@@ -111,7 +111,7 @@ struct KeyChangeTests {
     #expect(try plain.open(whole, .yaml).counted == counted)
     let byPGP = try SOPSDocument.open(encrypted, with: Keyring(pgp: program))
     #expect(byPGP.counted == counted)
-    // The cloud's entry is kept when keys are added, and no new data key can be wrapped for it.
+    // Adding keys preserves the KMS entry. Rotation fails because a new data key cannot be wrapped for KMS.
     let more = try TestKey(seed: 3)
     let target = KeyGroup(encrypted.recipients[0].keys + [.age(more.recipient)])
     let added = try #require(
@@ -123,7 +123,7 @@ struct KeyChangeTests {
     ) { try byPGP.rotated(tools: tools, random: &random) }
   }
 
-  @Test("are all reported, with what was tried, when none decrypts the file")
+  @Test("reports the result for each key when decryption fails")
   func attempts() throws {
     let bytes = String(decoding: try TestKey(seed: 1).encrypt(text, .yaml), as: UTF8.self)
     let more =
@@ -140,7 +140,7 @@ struct KeyChangeTests {
     #expect(reason.contains("kms arn:1: cloud KMS and Vault are not supported"))
   }
 
-  @Test("that nobody names are refused")
+  @Test("rejects missing or invalid recipients")
   func nobody() throws {
     var random = CountingGenerator()
     for groups in [[], [KeyGroup([])], [KeyGroup([.age("age1x")])], [KeyGroup([.pgp("AB")])]] {
@@ -156,7 +156,7 @@ struct KeyChangeTests {
     }
   }
 
-  @Test("are never printed")
+  @Test("omits the data key from debug output")
   func silence() throws {
     var bytes = Array("canary-canary-canary-canary-cana".utf8)
     let key = try #require(DataKey(wiping: &bytes))

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixSOPS
 
-/// The lines that two texts do not share.
+/// Returns the lines that were added or changed in `new`.
 private func changedLines(_ old: [UInt8], _ new: [UInt8]) -> [Substring] {
   let old = String(decoding: old, as: UTF8.self).split(separator: "\n")
   let new = String(decoding: new, as: UTF8.self).split(separator: "\n")
@@ -14,7 +14,7 @@ private func changedLines(_ old: [UInt8], _ new: [UInt8]) -> [Substring] {
   }
 }
 
-@Suite("an encrypted file")
+@Suite("operations on encrypted files")
 struct OperationTests {
   private static let samples: [(SOPSFormat, String, [[PathStep]])] = [
     (
@@ -39,7 +39,7 @@ struct OperationTests {
     ),
   ]
 
-  @Test("gets a value at a new path, and nothing else changes", arguments: samples.indices)
+  @Test("adds a value at a new path without changing other values", arguments: samples.indices)
   func newPlaces(sample: Int) throws {
     let (format, text, places) = Self.samples[sample]
     let key = try TestKey(seed: 1)
@@ -54,7 +54,7 @@ struct OperationTests {
       let value = after.values.first { $0.place.steps == place }
       #expect(value?.value == .text(Array("new".utf8)), "\(place.sopsPath)")
       let lines = changedLines(bytes, changed).filter { !$0.contains("mac") }
-      // A map that is new stands on lines of its own, with its brackets in JSON.
+      // Each new map adds a line, and in JSON another line for its closing brace.
       #expect(lines.count <= max(2, 2 * place.count - 1), "\(lines)")
       #expect(!String(decoding: changed, as: UTF8.self).contains("new\"\n"))
     }
@@ -77,7 +77,7 @@ struct OperationTests {
     }
   }
 
-  @Test("changes in one line, its time and its MAC when one value is set or edited")
+  @Test("setting or editing a value changes only its line, the timestamp and the MAC")
   func smallChanges() throws {
     for (format, text, _) in Self.samples {
       let key = try TestKey(seed: 1)
@@ -103,7 +103,7 @@ struct OperationTests {
     }
   }
 
-  @Test("prints parts of itself")
+  @Test("extracts values and subtrees by path")
   func extracts() throws {
     let key = try TestKey(seed: 1)
     let yaml = try key.open(
@@ -131,7 +131,7 @@ struct OperationTests {
   }
 
   @Test(
-    "is not made when that would be wrong",
+    "rejects input that cannot be encrypted with the same exit status as SOPS",
     arguments: [
       ("", 92), (" \n", 92), ("a: 1\nsops:\n  mac: x\n", 203), ("a_unencrypted: 1\n", 23),
       ("a: ''\nb: null\n", 23), ("a: 1\nb: !x 2\n", 23), ("a: [\n", 1),
@@ -142,7 +142,7 @@ struct OperationTests {
     for diagnostic in problem?.diagnostics ?? [] { #expect(diagnostic.location?.file == "test") }
   }
 
-  @Test("is not made by a rule that SOPS cannot read")
+  @Test("refuses to encrypt with an invalid pattern")
   func badRule() throws {
     let problem = #expect(throws: SOPSProblem.self) {
       try TestKey(seed: 1).encrypt("a: 1\n", .yaml, rule: .encryptedRegex("^(?!metadata)"))
@@ -153,13 +153,13 @@ struct OperationTests {
     }
   }
 
-  @Test("that stands in plain text because of its rule can be read and not written")
+  @Test("decrypts but refuses to modify a file whose pattern is invalid")
   func badRuleInFile() throws {
     let key = try TestKey(seed: 1)
     let bytes = try key.encrypt("a: 1\nb_unencrypted: 2\n", .yaml)
     let text = String(decoding: bytes, as: UTF8.self)
       .replacing("unencrypted_suffix: _unencrypted", with: "unencrypted_regex: '(?=x)'")
-    // Nothing matches, so all is encrypted, and b is not.
+    // The invalid pattern never matches, so every value must be encrypted, but `b_unencrypted` is not.
     let problem = #expect(throws: SOPSProblem.self) { try key.open(Array(text.utf8), .yaml) }
     #expect(problem?.exitCode == 25)
     let whole = String(decoding: try key.encrypt("a: 1\n", .yaml), as: UTF8.self)
@@ -171,7 +171,7 @@ struct OperationTests {
     }
   }
 
-  @Test("may not be edited so that all of it would be in plain text")
+  @Test("rejects an edit that would leave no value encrypted")
   func editingAllAway() throws {
     let key = try TestKey(seed: 1)
     let document = try key.open(try key.encrypt("a: 1\n", .yaml), .yaml)

@@ -7,7 +7,7 @@ import Testing
 
 private let folder = PublicData.sops.directory
 
-/// One of the files and what should come of it.
+/// A published SOPS file and its expected result.
 struct PublishedFile: Decodable, Sendable, CustomTestStringConvertible {
   let file: String
   let format: String
@@ -28,10 +28,10 @@ struct PublishedFile: Decodable, Sendable, CustomTestStringConvertible {
     return (try? JSONDecoder().decode([PublishedFile].self, from: data)) ?? []
   }
 
-  /// The exit status that it should give.
+  /// The expected exit status.
   var status: Int32 {
     switch file {
-    // Deliberate: what sops before 3.13 and others write without quotes is read.
+    // Deliberate difference: accept the unquoted timestamp that SOPS before 3.13 and other tools write.
     case "negative/lastmodified-unquoted.yaml": 0
     default: expect_exit ?? expect.flatMap { Int32($0.dropFirst("fail:".count)) } ?? 0
     }
@@ -66,7 +66,7 @@ struct PublishedFile: Decodable, Sendable, CustomTestStringConvertible {
 }
 
 extension SOPSText {
-  /// What counts of a text's values, and where.
+  /// The values and their key paths, excluding comments.
   var counted: [Counted] {
     items.filter { !$0.value.isComment }.map {
       Counted(document: $0.document, keys: $0.keys, bytes: $0.value.canonicalBytes)
@@ -92,7 +92,7 @@ struct Counted: Equatable {
 
 @Suite("published files", .needsPublicData(.sops))
 struct PublishedFilesTests {
-  @Test("open or fail as upstream has it", arguments: PublishedFile.good + PublishedFile.bad)
+  @Test("decrypts or rejects each file as SOPS does", arguments: PublishedFile.good + PublishedFile.bad)
   func outcome(file: PublishedFile) throws {
     do {
       _ = try file.open()
@@ -103,7 +103,7 @@ struct PublishedFilesTests {
     }
   }
 
-  @Test("hold the plain text that was published", arguments: PublishedFile.good)
+  @Test("decrypts to the published plaintext", arguments: PublishedFile.good)
   func plainText(file: PublishedFile) throws {
     guard let plain = file.plain, file.plain_drift == nil, file.status == 0 else { return }
     let expected = try SOPSText.parse(
@@ -111,7 +111,7 @@ struct PublishedFilesTests {
     #expect(try file.open().counted == expected.counted)
   }
 
-  @Test("read the same from their plain text as from themselves", arguments: PublishedFile.good)
+  @Test("the decrypted text parses to the same values", arguments: PublishedFile.good)
   func decrypted(file: PublishedFile) throws {
     guard file.status == 0 else { return }
     let document = try file.open()
@@ -121,7 +121,7 @@ struct PublishedFilesTests {
     #expect(plain.counted == document.counted)
   }
 
-  @Test("keep all ciphertext when one value is edited", arguments: PublishedFile.good)
+  @Test("keeps all other ciphertexts when one value is edited", arguments: PublishedFile.good)
   func edited(file: PublishedFile) throws {
     guard file.status == 0, let document = Optional(try file.open()),
       document.encrypted.text.obstacles.isEmpty

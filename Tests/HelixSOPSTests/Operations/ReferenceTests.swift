@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixSOPS
 
-/// Runs Reference/sops_reference.py, which reads the format with no line of ours.
+/// Runs Reference/sops_reference.py, an independent implementation of SOPS decryption.
 private enum Reference {
   struct Leaf: Decodable, Hashable {
     let path: [String]?
@@ -36,7 +36,7 @@ private enum Reference {
 }
 
 extension SOPSDocument {
-  /// What the reference should find.
+  /// The leaves that the reference implementation should return.
   fileprivate var referenceLeaves: [Reference.Leaf] {
     leaves.filter { !$0.value.isComment && $0.value != .null }.map { leaf in
       Reference.Leaf(
@@ -52,7 +52,7 @@ extension SOPSDocument {
 }
 
 @Suite(
-  "another reader of the format",
+  "compatibility with the reference implementation",
   .enabled(
     if: (try? run("python3", ["-c", "import cryptography, yaml"]))?.status == 0,
     "python3 with cryptography and PyYAML is not installed"))
@@ -106,7 +106,7 @@ struct ReferenceTests {
   ]
 
   @Test(
-    "finds in each file what was encrypted, and its MAC right", arguments: documents.indices,
+    "the reference implementation decrypts each file and verifies its MAC", arguments: documents.indices,
     rules.indices)
   func agrees(document: Int, rule: Int) throws {
     let (format, text) = Self.documents[document]
@@ -119,7 +119,7 @@ struct ReferenceTests {
     #expect(found.filter { $0.path == nil }.map(\.value).sorted() == opened.sealedComments.sorted())
   }
 
-  @Test("opens what was edited, set, rotated and given to others", arguments: documents.indices)
+  @Test("the reference implementation decrypts files after edits, key changes and rotation", arguments: documents.indices)
   func afterChanges(document: Int) throws {
     let (format, text) = Self.documents[document]
     let keys = try (10..<13).map { try TestKey(seed: $0) }
@@ -145,7 +145,7 @@ struct ReferenceTests {
       try opened.rotated(to: [keys[1].group], tools: .test, random: &random).bytes, [keys[1]])
   }
 
-  @Test("combines the shares of several groups", arguments: documents.indices)
+  @Test("the reference implementation combines the shares of several key groups", arguments: documents.indices)
   func groups(document: Int) throws {
     let (format, text) = Self.documents[document]
     let keys = try (20..<23).map { try TestKey(seed: $0) }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixSOPS
 
-/// A plain document made from a number, in the forms that people write.
+/// Generates a realistic plaintext document from a seed.
 struct GeneratedText {
   private var random: CountingGenerator
   private(set) var text = ""
@@ -105,7 +105,7 @@ struct GeneratedText {
   }
 }
 
-/// A rule and whether it counts encrypted values only.
+/// A selection rule and its `mac_only_encrypted` setting.
 struct RuleCase: Sendable {
   let rule: SelectionRule?
   let macOnly: Bool
@@ -119,10 +119,10 @@ struct RuleCase: Sendable {
   ]
 }
 
-@Suite("what is encrypted")
+@Suite("encryption round trips")
 struct RoundTripTests {
   @Test(
-    "opens to the same bytes, and no line changes that holds nothing secret",
+    "restores the original bytes and leaves lines without secrets unchanged",
     arguments: SOPSFormat.allCases, 0..<tries(40))
   func roundTrip(format: SOPSFormat, seed: Int) throws {
     let key = try TestKey(seed: 1)
@@ -150,7 +150,7 @@ struct RoundTripTests {
   }
 
   @Test(
-    "keeps the ciphertext of what an edit leaves alone, and shares no IV",
+    "keeps the ciphertext of unedited values and never reuses an IV",
     arguments: SOPSFormat.allCases, 0..<tries(20))
   func edit(format: SOPSFormat, seed: Int) throws {
     let key = try TestKey(seed: 1)

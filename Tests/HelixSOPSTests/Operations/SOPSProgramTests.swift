@@ -7,8 +7,8 @@ import Testing
 
 private let program = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map { "\($0)/bin/sops" }
 
-/// Generated files, encrypted by sops and by us; each opens what the other has made.
-@Suite("compared with sops", .enabled(if: program != nil, "sops is not in $HELIX_ORACLES/bin"))
+/// Encrypts generated files with both sops and helix-infra, and decrypts each result with both.
+@Suite("differential tests against sops", .enabled(if: program != nil, "sops is not in $HELIX_ORACLES/bin"))
 struct SOPSProgramTests {
   private let folder: ScratchFolder
   private let key: TestKey
@@ -27,7 +27,7 @@ struct SOPSProgramTests {
       ])
   }
 
-  @Test("YAML is taken or refused alike, and has the same values afterwards")
+  @Test("accepts the same YAML as sops and decrypts it to the same values")
   func yaml() throws {
     var random = SeededGenerator(seed: 17)
     for _ in 0..<tries(40) {
@@ -57,7 +57,7 @@ struct SOPSProgramTests {
   }
 }
 
-/// Random documents, with values as people write them.
+/// Generates random documents with realistic values.
 private enum RandomYAML {
   private static let plain = [
     "x", "a b", "0644", "0o17", "0x1F", "12_345", "1e3", "1.50", ".5", "1:20", "yes", "No", "on",
@@ -69,7 +69,7 @@ private enum RandomYAML {
   ]
 
   static func document(_ random: inout SeededGenerator) -> String {
-    // Without anything to encrypt ours would refuse it.
+    // helix-infra rejects a document with nothing to encrypt.
     "secret: x\n" + mapping(depth: 0, indent: "", &random)
   }
 

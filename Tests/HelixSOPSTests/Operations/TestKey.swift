@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixSOPS
 
-/// An age key made from a number, which is no secret.
+/// A deterministic, test-only age key derived from a seed.
 struct TestKey {
   let recipient: String
   let secret: String
@@ -26,7 +26,7 @@ struct TestKey {
       try EncryptedDocument(bytes, format: format, file: "test"), with: keyring)
   }
 
-  /// A plain file encrypted for this key alone.
+  /// Encrypts text with this key as the only recipient.
   func encrypt(
     _ text: String, _ format: SOPSFormat, rule: SelectionRule? = nil,
     macOnlyEncrypted: Bool = false,
@@ -42,7 +42,7 @@ struct TestKey {
 }
 
 extension EncryptionTools {
-  /// At a time of no meaning, without PGP.
+  /// Uses an arbitrary fixed time and no PGP.
   static let test = EncryptionTools(now: Timestamp(secondsSince1970: 1_700_000_000))
 }
 

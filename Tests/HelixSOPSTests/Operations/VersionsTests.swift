@@ -7,7 +7,7 @@ import Testing
 
 private let folder = repository.appendingPathComponent("Tests/HelixSOPSTests/Fixtures/Versions")
 
-/// Files as the versions of sops wrote them, made by Reference/make_versions.py.
+/// Loads the expected values of the fixtures, which Reference/make_versions.py generates for each SOPS version.
 private func values() throws -> [String: [[String]]] {
   let data = try Data(contentsOf: folder.appendingPathComponent("values.json"))
   return try JSONDecoder().decode([String: [[String]]].self, from: data)
@@ -22,25 +22,25 @@ private func document(_ name: String) throws -> SOPSDocument {
 }
 
 extension SOPSDocument.Leaf {
-  /// What it holds, in plain.
+  /// The decrypted value as a string.
   fileprivate var words: String { String(decoding: value.canonicalBytes ?? [], as: UTF8.self) }
 }
 
-@Suite("files of every version")
+@Suite("file formats of different SOPS versions")
 struct VersionsTests {
   private static let names = [
     "3.7.yaml", "3.8.env", "3.9.json", "3.9-mac-only.yaml", "3.10.ini", "3.10.yaml", "3.11.bin",
     "3.12.yaml", "3.13.yaml", "3.13.json", "rops.yaml",
   ]
 
-  @Test("open, and hold what was encrypted", arguments: names)
+  @Test("decrypts to the expected values", arguments: names)
   func values(name: String) throws {
     let expected = try #require(try HelixSOPSTests.values()[name])
     let leaves = try document(name).leaves.filter { leaf in
-      // What never counts is not in the list: nothing empty, and no comment in plain text.
+      // The expected values exclude empty values and unencrypted comments.
       leaf.isEncrypted || !leaf.value.isComment && leaf.value.canonicalBytes?.isEmpty == false
     }
-    // Where a comment stands among values is nobody's concern.
+    // Compare comments and values separately, because their relative order does not matter.
     for isComment in [false, true] {
       let found = leaves.filter { $0.value.isComment == isComment }.map(\.words)
       #expect(found == expected.filter { ($0[0] == "comment") == isComment }.map(\.last))
@@ -51,7 +51,7 @@ struct VersionsTests {
     }
   }
 
-  @Test("read the same from their plain text", arguments: names)
+  @Test("the decrypted text parses to the same values", arguments: names)
   func plainText(name: String) throws {
     let document = try document(name)
     let plain = try SOPSText.parse(
@@ -60,13 +60,13 @@ struct VersionsTests {
     #expect(plain.counted == document.counted)
   }
 
-  @Test("can be changed, rotated, and given other keys", arguments: names)
+  @Test("supports setting a value and rotating to other recipients", arguments: names)
   func writing(name: String) throws {
     let document = try document(name)
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
     var random = CountingGenerator()
     let other = try TestKey(seed: 5)
-    // Whoever has keys that are not ours must let them go.
+    // Replace all recipients, because some fixtures have keys that the test cannot encrypt for.
     let groups = document.encrypted.recipients.map { _ in KeyGroup([.age(other.recipient)]) }
     let rotation = try document.rotated(to: groups, tools: tools, random: &random)
     let rotated = try other.open(rotation.bytes, SOPSFormat(path: name))
@@ -85,8 +85,8 @@ struct VersionsTests {
     }
   }
 
-  /// SOPS writes a comment in a list as an item of its own; `3.12.yaml` begins a list with one.
-  @Test("count the items of a list without its comments, to read and to write")
+  /// SOPS stores a comment in a list as a separate item, and a list in `3.12.yaml` starts with such a comment.
+  @Test("list indices skip encrypted comments when reading and writing")
   func listItems() throws {
     var document = try document("3.12.yaml")
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
@@ -107,7 +107,7 @@ struct VersionsTests {
   }
 
   @Test(
-    "keep the words and order of their sops block when a value is edited",
+    "preserves the formatting and order of the sops block when a value is edited",
     arguments: ["3.8.env", "3.9.json", "3.9-mac-only.yaml", "3.13.yaml"])
   func editing(name: String) throws {
     let document = try document(name)
@@ -120,7 +120,7 @@ struct VersionsTests {
       try document.reencrypted(Array(edited.utf8), tools: tools, random: &random))
     let old = String(decoding: document.encrypted.text.bytes, as: UTF8.self).split(separator: "\n")
     let new = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
-    // The value, the time and the MAC.
+    // Only the value, the timestamp and the MAC change.
     #expect(new.difference(from: old).insertions.count == 3)
   }
 }

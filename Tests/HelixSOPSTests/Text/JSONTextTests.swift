@@ -10,7 +10,7 @@ struct JSONTextTests {
     .init("mac", .text("ENC[m]")), .init("age", .list([.fields([.init("enc", .text("a\nb\n"))])])),
   ])
 
-  @Test("all kinds of values are items in order")
+  @Test("parses values of every type in document order")
   func items() throws {
     let text = try SOPSText.parse(
       #"{"a":[1,-2.5,1e3,true,null,{"b":"\u00e9\ud83d\ude42\n\/"}],"c":{},"d":9007199254740993,"e":-0}"#,
@@ -25,7 +25,7 @@ struct JSONTextTests {
   }
 
   @Test(
-    "metadata is the last key, laid out as the rest is",
+    "appends metadata as the last key, matching the file's formatting",
     arguments: [
       (
         "{\n\t\"a\": 1\n}\n",
@@ -48,7 +48,7 @@ struct JSONTextTests {
     #expect(try encrypted.replacing([:], keeping: nil) == before)
   }
 
-  @Test("metadata goes from any place")
+  @Test("removes or updates metadata at any position")
   func removing() throws {
     #expect(
       try SOPSText.parse(#"{"sops": {"mac": ""}, "a": 1}"#, .json).replacing([:], keeping: nil)
@@ -63,7 +63,7 @@ struct JSONTextTests {
         == #"{"a": 1, "sops": {"mac": "y", "v": 1}}"#)
   }
 
-  @Test("only values are replaced")
+  @Test("replaces values and preserves whitespace")
   func values() throws {
     let text = try SOPSText.parse("{ \"a\" :  1.50 , \"b\":[ \"x\" ] }", .json)
     #expect(
@@ -93,7 +93,7 @@ struct JSONTextTests {
     }
   }
 
-  @Test("a binary file is one value, wrapped when it is encrypted")
+  @Test("treats a binary file as one value and wraps it in JSON when encrypted")
   func binary() throws {
     let bytes: [UInt8] = [0x7B, 0xFF, 0x00, 0x0A]
     let plain = try SOPSText.parse(bytes, format: .binary, file: "f")
@@ -116,7 +116,7 @@ struct JSONTextTests {
     #expect(throws: Diagnostic.self) { try plain.replacing([:], metadata: .fields([])) }
   }
 
-  @Test("JSON without SOPS's block is a binary file like any other")
+  @Test("treats JSON that is not a SOPS envelope as raw binary data")
   func jsonAsBinary() throws {
     for text in ["{\"a\": 1}", "{\"data\": \"x\"}", "{\"sops\": {}}", "{\"data\": 1", " {}"] {
       #expect(try SOPSText.parse(text, .binary).items.map(\.value) == [.text(Array(text.utf8))])

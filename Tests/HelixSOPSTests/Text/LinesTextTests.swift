@@ -11,7 +11,7 @@ struct LinesTextTests {
       "age", .list([.fields([.init("recipient", .text("r")), .init("enc", .text("a\nb\n"))])])),
     .init("kms", .list([])), .init("mac_only_encrypted", .boolean(true)),
   ])
-  /// What flat text makes of it: all is text, and nothing is left of what is empty.
+  /// The same metadata after flattening: all values are strings and empty lists are dropped.
   private let flat = MetadataValue.fields([
     .init(
       "age", .list([.fields([.init("enc", .text("a\nb\n")), .init("recipient", .text("r"))])])),
@@ -19,7 +19,7 @@ struct LinesTextTests {
     .init("version", .text("3.11.0")),
   ])
 
-  @Test("dotenv is read as it stands, nothing trimmed or unquoted")
+  @Test("parses dotenv without trimming or unquoting")
   func dotenv() throws {
     let text = try SOPSText.parse(
       "# c\n\nfoo =1\nB=\"x\"\nexport A=a=b\nE=\nN=a\\nb\r\nfoo =2", .dotenv)
@@ -36,7 +36,7 @@ struct LinesTextTests {
   }
 
   @Test(
-    "dotenv keeps its lines, and metadata goes in at the end and out again",
+    "appends and removes dotenv metadata without changing other lines",
     arguments: ["# c\nA=1\n\nB=2\n", "A=1", "A=1\r\nB=2\r\n", "A=1\n\n", ""])
   func dotenvMetadata(text: String) throws {
     let encrypted = try SOPSText.parse(text, .dotenv).replacing([:], keeping: block)
@@ -56,7 +56,7 @@ struct LinesTextTests {
     #expect(try back.replacing([:], keeping: back.metadata) == encrypted)
   }
 
-  @Test("dotenv values are replaced where they stand")
+  @Test("replaces dotenv values in place")
   func dotenvValues() throws {
     let text = try SOPSText.parse("#c\nA=1\nB= x \nsops_v=1\nC=3\nsops_w=2\n", .dotenv)
     #expect(text.items.count == 4)
@@ -80,7 +80,7 @@ struct LinesTextTests {
     }
   }
 
-  @Test("INI is read with go-ini's quotes, comments and continued values")
+  @Test("parses INI quotes, comments and multi-line values as go-ini does")
   func ini() throws {
     let text = try SOPSText.parse(
       "a = 1\n; one\n# two\n\n[x y]\n\"k\" : \"v\"\nl = 'it'\nm = `a;b`\nn = \"\"\"p\nq\"\"\"\no =\n",
@@ -96,14 +96,14 @@ struct LinesTextTests {
     #expect(text.items[2].comments == [Array("one\n# two".utf8)])
   }
 
-  @Test("what go-ini takes for a comment is no part of a value, and stays where it is")
+  @Test("excludes an inline INI comment from the value and preserves it")
   func iniInline() throws {
     let text = try SOPSText.parse("c = a ; b\n", .ini)
     #expect(text.items.map(\.value) == [.text([0x61])])
     #expect(try text.replacing([0: .ciphertext("ENC[1]")], keeping: nil) == "c = ENC[1] ; b\n")
   }
 
-  @Test("a comment before a key is walked behind it, as upstream does")
+  @Test("visits an INI comment after the key that follows it, as SOPS does")
   func iniComments() throws {
     let text = try SOPSText.parse("[s]\n; c\na = 1\nb = 2\n", .ini)
     #expect(text.items.map(\.value) == [.text([0x31]), .comment([0x63]), .text([0x32])])
@@ -131,7 +131,7 @@ struct LinesTextTests {
   }
 
   @Test(
-    "INI metadata is a section of its own that comes and goes",
+    "adds and removes INI metadata as a separate section",
     arguments: ["[a]\nb = 1\n", "[a]\nb = 1", "b = 1\r\n", "[a]\nb = 1\n\n"])
   func iniMetadata(text: String) throws {
     let encrypted = try SOPSText.parse(text, .ini).replacing([:], keeping: block)
@@ -159,7 +159,7 @@ struct LinesTextTests {
         + (hasBreak ? ending : ""))
   }
 
-  @Test("metadata of older versions with real line breaks is read")
+  @Test("parses multi-line INI metadata from older SOPS versions")
   func tripleQuotes() throws {
     let text = try SOPSText.parse(
       "[a]\nb = 1\n\n[sops]\nenc = \"\"\"x\ny\n\"\"\"\nversion = 3\n", .ini)

@@ -3,10 +3,10 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("what upstream cannot represent is reported, and does not stop reading")
+@Suite("content that SOPS cannot represent")
 struct ObstacleTests {
   @Test(
-    "in YAML",
+    "reports unsupported YAML content and continues parsing",
     arguments: [
       ("a: &x {b: 1}\nc:\n  <<: *x\n", "a merge key cannot be encrypted", 3),
       ("1: x\n", "a key is not a string", 1), ("true: x\n", "a key is not a string", 1),
@@ -26,7 +26,7 @@ struct ObstacleTests {
   }
 
   @Test(
-    "in JSON",
+    "reports unsupported JSON content",
     arguments: [
       (#"{"a": 1, "a": 2}"#, "duplicate key in a mapping"),
       (#"{"a": 1e999}"#, "a number is too large for SOPS"),
@@ -37,7 +37,7 @@ struct ObstacleTests {
   }
 
   @Test(
-    "in INI",
+    "reports unsupported INI content",
     arguments: [
       ("c = a;b\n", "\"#\" and \";\" in a value start a comment"),
       ("c = \"a#b\"\n", "\"#\" and \";\" in a value start a comment"),
@@ -53,7 +53,7 @@ struct ObstacleTests {
   }
 
   @Test(
-    "nothing is told of what people commonly write",
+    "reports nothing for common syntax",
     arguments: [
       ("a: &x 1\nb: *x\nc: !!str 2\nd: !!map {}\n---\na: 1\n", SOPSFormat.yaml),
       (#"{"a": [1, 2.5, null, "é\ud83d\ude42"]}"#, .json), ("# c\nA=1\nB=\n", .dotenv),
@@ -64,7 +64,7 @@ struct ObstacleTests {
   }
 
   @Test(
-    "what cannot be read is refused with its place and not a word of it",
+    "reports the location of a syntax error without echoing the content",
     arguments: [
       ("a: \"hunter2\n", SOPSFormat.yaml, 1, 4), ("- hunter2\n", .yaml, 1, 1),
       ("hunter2\n", .yaml, 1, 1), ("a: 1\nhunter2\nb: 1\n", .yaml, 2, 1),

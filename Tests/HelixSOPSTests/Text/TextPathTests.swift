@@ -3,7 +3,7 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("values by their path")
+@Suite("access to values by path")
 struct TextPathTests {
   private func excerpt(_ text: String, _ path: [PathStep], _ format: SOPSFormat = .yaml) throws
     -> String
@@ -21,7 +21,7 @@ struct TextPathTests {
     return result
   }
 
-  @Test("text comes out as it is, and maps and lists as documents of their own")
+  @Test("extracts strings verbatim, and maps and lists as separate documents")
   func excerpts() throws {
     let text =
       "a:\n  b: \"x\\ny\"\n  # c\n  d:\n    - 1\n    - e: |\n        two\n  f: {g: 1}\nh: true\n"
@@ -44,7 +44,7 @@ struct TextPathTests {
   }
 
   @Test(
-    "what is there is replaced",
+    "replaces an existing value",
     arguments: [
       ("a: 1 # c\nb: 2\n", "\"x\"", "a: x # c\nb: 2\n"),
       ("a:\nb: 2\n", "7", "a: 7\nb: 2\n"),
@@ -89,7 +89,7 @@ struct TextPathTests {
     #expect(try set("a = 1\n", [.key("u"), .key("c")], "\"x\"", .ini) == "a = 1\n[u]\nc = x\n")
   }
 
-  @Test("JSON is set with its own layout")
+  @Test("preserves JSON formatting when setting a value")
   func json() throws {
     #expect(
       try set("{\n\t\"a\": 1\n}\n", [.key("b")], "{\"c\": 1}", .json)
@@ -105,7 +105,7 @@ struct TextPathTests {
   }
 
   @Test(
-    "what cannot be set is refused",
+    "rejects invalid paths",
     arguments: [
       ([PathStep.key("sops"), .key("mac")], SOPSFormat.yaml), ([], .yaml), ([.index(0)], .yaml),
       ([.key("a"), .key("b")], .dotenv),

@@ -5,10 +5,10 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("values are replaced where they stand")
+@Suite("in-place value replacement")
 struct TextReplacingTests {
   @Test(
-    "nothing replaced changes nothing, in published files",
+    "an empty edit leaves published files unchanged",
     .needsPublicData(.sops),
     arguments: ["files", "plain", "negative"])
   func identity(part: String) throws {
@@ -57,7 +57,7 @@ struct TextReplacingTests {
     do {
       bytes = try plain.replacing(edits, metadata: block)
     } catch {
-      // Below an alias of a map or list nothing can be encrypted.
+      // Values in an aliased map or list cannot be encrypted.
       guard plain.hasContainerAlias else { throw error }
       return
     }
@@ -128,7 +128,7 @@ extension SOPSText {
       result += String(decoding: bytes[position..<range.lowerBound], as: UTF8.self) + "‹›"
       position = range.upperBound
     }
-    // A block leaves two holes, and what takes its place one.
+    // Drop the markers, because a block scalar has two removed ranges and its replacement has one.
     return (result + String(decoding: bytes[position...], as: UTF8.self))
       .replacing("‹›", with: "")
   }

@@ -35,10 +35,10 @@ extension SOPSText {
     String(decoding: try replacing(edits, metadata: metadata), as: UTF8.self)
   }
 
-  /// Places and values without comments, for comparing two texts.
+  /// The paths and values without comments, for comparing two texts.
   var typed: [String] { typed(\.self) }
 
-  /// The same as decrypting gives it back.
+  /// The paths and values expected after encryption and decryption.
   var typedAsKept: [String] { typed(\.asKept) }
 
   private func typed(_ value: (SOPSValue) -> SOPSValue) -> [String] {
@@ -50,7 +50,7 @@ extension SOPSText {
 }
 
 extension SOPSValue {
-  /// SOPS keeps no point of a whole number: `1.0` comes back as `1`.
+  /// The value after a round trip through SOPS, which turns `1.0` into `1`.
   var asKept: SOPSValue {
     guard case .number(let number) = self, let whole = Int64(exactly: number),
       whole != 0 || number.sign == .plus
@@ -59,7 +59,7 @@ extension SOPSValue {
   }
 }
 
-/// Ciphertext as SOPS writes it, of made-up bytes.
+/// Returns a fake ciphertext in SOPS format.
 func ciphertext(_ number: Int, type: String = "str") -> String {
   "ENC[AES256_GCM,data:c2VjcmV0\(number),iv:2+/=,tag:dGFn==,type:\(type)]"
 }

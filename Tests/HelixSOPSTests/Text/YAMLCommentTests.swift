@@ -3,7 +3,7 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("comments of YAML")
+@Suite("YAML comments")
 struct YAMLCommentTests {
   private func comments(_ text: String) throws -> [String] {
     try SOPSText.parse(text).items.filter(\.isComment).map { item in
@@ -13,7 +13,7 @@ struct YAMLCommentTests {
   }
 
   @Test(
-    "belong to the map that go-yaml gives them to",
+    "assigns each comment to the same map as go-yaml",
     arguments: [
       ("# top\na: 1\n", ["| top"]),
       ("a:\n  # in\n  b: 1\n", ["a| in"]),
@@ -36,14 +36,14 @@ struct YAMLCommentTests {
     #expect(try comments(text) == expected)
   }
 
-  @Test("name every container that may hold them")
+  @Test("lists every possible parent of a comment")
   func candidates() throws {
     let item = try #require(
       try SOPSText.parse("a:\n  b:\n    c: 1\n# x\nd: 1\n").items.first(where: \.isComment))
     #expect(item.containers == [[], [.key("a"), .key("b")], [.key("a")]])
   }
 
-  @Test("are walked before the value that they stand behind")
+  @Test("visits an inline comment before its value")
   func order() throws {
     let values = try SOPSText.parse("a: 1 # c\nb: # d\n  e: 2\n").items.map(\.value)
     #expect(
@@ -52,7 +52,7 @@ struct YAMLCommentTests {
       ])
   }
 
-  @Test("speak for what follows them, and for all that is in it")
+  @Test("a comment applies to the next node and its descendants")
   func rules() throws {
     let text = """
       # one
@@ -81,12 +81,12 @@ struct YAMLCommentTests {
     #expect(second.comments == [Array(" one".utf8)])
   }
 
-  @Test("inside of text are none")
+  @Test("does not treat # inside a string as a comment")
   func text() throws {
     #expect(try comments("a: |\n  # no\nb: \"# no\"\nc: x#no\nd: 'a\n  # no'\n").isEmpty)
   }
 
-  @Test("in the sops block are left out")
+  @Test("skips comments in the sops block")
   func metadata() throws {
     #expect(try comments("a: 1\nsops: # x\n  mac: y # z\n  # w\n  age: []\n") == [])
   }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("plain scalars have the types that go-yaml gives them")
+@Suite("go-yaml scalar type resolution")
 struct YAMLScalarTests {
   static let texts = [
     "yes", "no", "on", "off", "y", "n", "Yes", "NO", "12:30:45", "190:20:30", "1.2.3",
@@ -14,13 +14,13 @@ struct YAMLScalarTests {
     "2001-01-02 01:02:03 +00:00", "02001-01-02", "2001-01-02T01:02:03+0100",
   ]
 
-  @Test("words, versions and half numbers stay text", arguments: texts)
+  @Test("resolves words, versions and malformed numbers as strings", arguments: texts)
   func text(_ scalar: String) {
     #expect(YAMLResolver.resolve(Array(scalar.utf8)) == .text(Array(scalar.utf8)))
   }
 
   @Test(
-    "words of truth and nothing",
+    "resolves Booleans and nulls",
     arguments: [
       ("true", SOPSValue.boolean(true)), ("True", .boolean(true)), ("TRUE", .boolean(true)),
       ("false", .boolean(false)), ("False", .boolean(false)), ("FALSE", .boolean(false)),
@@ -31,7 +31,7 @@ struct YAMLScalarTests {
   }
 
   @Test(
-    "integers in all their bases",
+    "resolves binary, octal, decimal and hexadecimal integers",
     arguments: [
       ("0", 0), ("7", 7), ("-7", -7), ("+12", 12), ("0777", 511), ("-0777", -511),
       ("0o777", 511), ("0O17", 15), ("0x1F", 31), ("0X1f", 31), ("-0x10", -16), ("+0x10", 16),
@@ -44,7 +44,7 @@ struct YAMLScalarTests {
   }
 
   @Test(
-    "floating point numbers",
+    "resolves floating-point numbers",
     arguments: [
       ("1.0", 1), ("1e3", 1000), ("1E3", 1000), ("1e+3", 1000), (".5", 0.5), ("1.", 1),
       ("-.5", -0.5), ("+1.5", 1.5), ("089", 89), ("1_0.5", 10.5), (".5_0", 0.5),
@@ -56,7 +56,7 @@ struct YAMLScalarTests {
     #expect(YAMLResolver.resolve(Array(scalar.utf8)) == .number(value))
   }
 
-  @Test("not a number", arguments: [".nan", ".NaN", ".NAN"])
+  @Test("resolves NaN", arguments: [".nan", ".NaN", ".NAN"])
   func notANumber(_ scalar: String) {
     guard case .number(let number)? = YAMLResolver.resolve(Array(scalar.utf8)) else {
       Issue.record("\(scalar) is no number")
@@ -66,7 +66,7 @@ struct YAMLScalarTests {
   }
 
   @Test(
-    "times, with nanoseconds and without trailing zeros",
+    "normalizes timestamps to nanosecond precision without trailing zeros",
     arguments: [
       ("2001-01-02", "2001-01-02T00:00:00Z"), ("2001-1-2", "2001-01-02T00:00:00Z"),
       ("2001-12-14T21:59:43.1-05:00", "2001-12-14T21:59:43.1-05:00"),
@@ -86,14 +86,14 @@ struct YAMLScalarTests {
   }
 
   @Test(
-    "an integer that fits only without a sign has no type",
+    "rejects integers that fit only in UInt64",
     arguments: ["9223372036854775808", "18446744073709551615", "0xFFFFFFFFFFFFFFFF"])
   func unsigned(_ scalar: String) {
     #expect(YAMLResolver.resolve(Array(scalar.utf8)) == nil)
   }
 
   @Test(
-    "quotes, blocks and tags",
+    "resolves quoted, block and tagged scalars",
     arguments: [
       ("\"1\"", SOPSValue.text(Array("1".utf8))), ("'true'", .text(Array("true".utf8))),
       ("|\n  1", .text(Array("1".utf8))), ("|\n  1\n", .text(Array("1\n".utf8))),
@@ -107,7 +107,7 @@ struct YAMLScalarTests {
     #expect(try SOPSText.parse("k: \(scalar)").items.map(\.value) == [value])
   }
 
-  @Test("what is written plain is read back as the same value")
+  @Test("encoded scalars parse back to the same value")
   func spelling() {
     var random = SeededGenerator(seed: 11)
     let alphabet = Array("ab1 :#-?,[]{}&*!|>'\"%@`.\n\t\\_=~<0xeéyn".unicodeScalars)

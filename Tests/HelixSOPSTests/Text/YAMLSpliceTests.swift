@@ -3,7 +3,7 @@ import Testing
 
 @testable import HelixSOPS
 
-@Suite("YAML is unchanged except for the edits")
+@Suite("in-place YAML editing")
 struct YAMLSpliceTests {
   private func edit(
     _ text: String, _ edits: [Int: Replacement], _ metadata: MetadataValue? = nil
@@ -15,7 +15,7 @@ struct YAMLSpliceTests {
   private let sealed = Replacement.ciphertext("ENC[x,data:y]")
 
   @Test(
-    "ciphertext takes the place of a value and leaves quotes, comments and blanks",
+    "replaces a value with ciphertext, preserving quotes, comments and whitespace",
     arguments: [
       ("a:   1   # one\n\n\nb: 2\n", "a:   ENC[x,data:y]   # one\n\n\nb: 2\n", 1),
       ("a: \"x\"\r\nb: 2\r\n", "a: \"ENC[x,data:y]\"\r\nb: 2\r\n", 0),
@@ -38,7 +38,7 @@ struct YAMLSpliceTests {
     #expect(try edit(before, [item: sealed]) == after)
   }
 
-  @Test("an alias of a value gets a value of its own when its anchor changes")
+  @Test("expands a scalar alias when its anchor changes")
   func aliases() throws {
     let text = "a: &n x\nb: *n\nc: [*n]\nd: x\n"
     #expect(
@@ -49,7 +49,7 @@ struct YAMLSpliceTests {
     #expect(try edit(text, [:]) == text)
   }
 
-  @Test("below an alias of a map nothing can change, and nothing that it repeats")
+  @Test("rejects changes to an aliased map, through the anchor or the alias")
   func containerAliases() throws {
     let text = "a: &n\n  x: 1\nb: *n\nc: 2\n"
     #expect(
@@ -70,7 +70,7 @@ struct YAMLSpliceTests {
   }
 
   @Test(
-    "text of several lines becomes a block where one can hold it",
+    "writes multi-line text as a block scalar where possible",
     arguments: [
       ("a: ENC[1]\n", "x\ny\n", "a: |\n    x\n    y\n"),
       ("a: ENC[1] # c\nb: 1\n", "x\ny", "a: |- # c\n    x\n    y\nb: 1\n"),
@@ -89,7 +89,7 @@ struct YAMLSpliceTests {
     #expect(try edit(before, [index: text(value)]) == after)
   }
 
-  @Test("comment ciphertexts that are list items become comments")
+  @Test("restores comments that were encrypted as list items")
   func listComments() throws {
     let comment = Replacement.value(.comment(Array(" note".utf8)))
     #expect(
@@ -158,7 +158,7 @@ struct YAMLSpliceTests {
   }
 
   @Test(
-    "taking metadata away gives back what was there before",
+    "removing metadata restores the original text",
     arguments: [
       "a: 1\n", "a: 1", "a: |\n  x\n", "a: |-\n  x", "a: 1\r\nb: 2\r\n", "a: 1\n# end\n\n",
       "{a: 1}\n", "{}\n",
@@ -170,7 +170,7 @@ struct YAMLSpliceTests {
     #expect(try edit(with, [:]) == text)
   }
 
-  @Test("metadata with the same fields changes only where its values do")
+  @Test("rewrites only the changed values if the metadata fields are the same")
   func updating() throws {
     let text =
       "a: 1\nsops: # ours\n  mac: 'x'\n  # note\n  age:\n  - recipient: r\n    enc: |\n      a\n      b\n  lastmodified: 2026-01-02T03:04:05Z\n"
@@ -185,7 +185,7 @@ struct YAMLSpliceTests {
     )
   }
 
-  @Test("metadata with other fields is written anew where it stood")
+  @Test("rewrites the sops block in place if its fields change")
   func rewriting() throws {
     let text = "a: 1\nsops:\n  mac: x\n  pgp: []\nb: 2\n"
     #expect(
@@ -194,7 +194,7 @@ struct YAMLSpliceTests {
     #expect(try edit(text, [:]) == "a: 1\nb: 2\n")
   }
 
-  @Test("nothing can be added to a document that says null")
+  @Test("refuses to add metadata to a null document")
   func nothing() {
     #expect(throws: Diagnostic.self) { try edit("--- null\n", [:], Self.block) }
   }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import HelixSOPS
 
-/// Counts from nought, so that tests are exact; each word is another.
+/// A deterministic generator for reproducible tests, whose outputs do not repeat.
 struct CountingGenerator: RandomNumberGenerator {
   private var state: UInt64
 
@@ -19,7 +19,7 @@ struct CountingGenerator: RandomNumberGenerator {
 }
 
 extension DataKey {
-  /// The key of the vectors here: the bytes from 0 to 31.
+  /// The key of the test vectors: the bytes 0 through 31.
   static var counted: DataKey {
     get throws {
       var bytes = [UInt8](0..<32)
@@ -28,9 +28,9 @@ extension DataKey {
   }
 }
 
-@Suite("a value's ciphertext")
+@Suite("value encryption")
 struct ValueTests {
-  /// Made with Python's cryptography under the counted key: text, place, and what it holds.
+  /// The ciphertext, additional data and plaintext of each vector, generated with Python's cryptography package.
   static let vectors: [(String, String, SOPSValue)] = [
     (
       "data:G9O2XUcj,iv:ICAgICAgICAgICAgICAgICAgICAgICAgICAgICAgICA=,"
@@ -67,7 +67,7 @@ struct ValueTests {
     ),
   ]
 
-  @Test("opens as another program made it", arguments: vectors.indices)
+  @Test("decrypts ciphertexts from an independent implementation", arguments: vectors.indices)
   func vector(index: Int) throws {
     let (fields, place, value) = Self.vectors[index]
     let cipher = ValueCipher(key: try .counted)
@@ -80,7 +80,7 @@ struct ValueTests {
   }
 
   @Test(
-    "gives back every type",
+    "round-trips every value type",
     arguments: [
       SOPSValue.text([0xff, 0, 10]), .text(Array("ENC[".utf8)), .integer(.min), .integer(7),
       .number(1e21), .number(-0.0), .number(0.1), .number(.infinity), .boolean(false),
@@ -97,7 +97,7 @@ struct ValueTests {
     #expect(text != cipher.seal(value, at: place, random: &random), "the same IV twice")
   }
 
-  @Test("is not made for an empty value", arguments: [SOPSValue.null, .text([]), .comment([])])
+  @Test("does not encrypt empty values", arguments: [SOPSValue.null, .text([]), .comment([])])
   func empty(value: SOPSValue) throws {
     var random = CountingGenerator()
     #expect(ValueCipher(key: try .counted).seal(value, at: [58], random: &random) == nil)
@@ -105,7 +105,7 @@ struct ValueTests {
   }
 
   @Test(
-    "is refused when it is none",
+    "rejects malformed ciphertexts",
     arguments: [
       "hunter2", "ENC[", "ENC[AES256_GCM,data:,iv:AA==,tag:AA==,type:str]",
       "ENC[AES256_GCM,data:AA==,iv:AA==,type:str]", "ENC[AES256_GCM,data:AA=,iv:A,tag:A,type:s]",
@@ -117,7 +117,7 @@ struct ValueTests {
     #expect(throws: ValueProblem.notEncrypted) { try cipher.open(Array(text.utf8), at: []) }
   }
 
-  @Test("reports what is wrong with its content")
+  @Test("reports an unknown type or a plaintext of the wrong type")
   func wrongContent() throws {
     let cipher = ValueCipher(key: try .counted)
     var random = CountingGenerator()
@@ -133,10 +133,10 @@ struct ValueTests {
   }
 }
 
-@Suite("a value's canonical bytes")
+@Suite("canonical value encoding")
 struct CanonicalTests {
   @Test(
-    "spell numbers without exponents",
+    "formats numbers without exponents",
     arguments: [
       (1.0, "1"), (1e21, "1000000000000000000000"), (-0.0, "-0"), (0.1, "0.1"),
       (1.5e-7, "0.00000015"),
@@ -149,7 +149,7 @@ struct CanonicalTests {
     #expect(number.plainDecimal == text)
   }
 
-  @Test("read back as the same number", arguments: 0..<200)
+  @Test("formatted numbers parse back to the same value", arguments: 0..<200)
   func numbersReadBack(seed: Int) throws {
     var random = CountingGenerator(seed: UInt64(seed))
     let number = Double(bitPattern: random.next())
@@ -158,7 +158,7 @@ struct CanonicalTests {
     #expect(!number.plainDecimal.contains("e"))
   }
 
-  @Test("count as the other programs count them")
+  @Test("computes the same MAC as other implementations")
   func mac() {
     var mac = DocumentMAC(countsOnlyEncrypted: false)
     mac.add(.text([97]), isEncrypted: true)
@@ -174,10 +174,10 @@ struct CanonicalTests {
   }
 }
 
-@Suite("a timestamp")
+@Suite("timestamps")
 struct TimestampTests {
   @Test(
-    "is read and written as RFC 3339",
+    "parses and formats RFC 3339",
     arguments: [
       ("2023-12-25T10:31:01Z", "2023-12-25T10:31:01Z", "2023-12-25T10:31:01Z"),
       ("2023-12-25T10:31:01.500Z", "2023-12-25T10:31:01Z", "2023-12-25T10:31:01.5Z"),
@@ -191,7 +191,7 @@ struct TimestampTests {
   }
 
   @Test(
-    "is not read from anything else",
+    "rejects invalid timestamps",
     arguments: [
       "", "2023-12-25", "2023-12-25 10:31:01Z", "2023-13-25T10:31:01Z", "2023-12-25T10:31:01",
       "2023-12-25T10:31:01.Z", "2023-12-25T24:31:01Z", "2023-12-25T10:31:01z",
@@ -202,7 +202,7 @@ struct TimestampTests {
   }
 
   @Test(
-    "is the calendar's",
+    "converts Unix time to a calendar date",
     arguments: [
       (0, "1970-01-01T00:00:00Z"), (951_782_399, "2000-02-28T23:59:59Z"),
       (951_782_400, "2000-02-29T00:00:00Z"), (1_703_500_261, "2023-12-25T10:31:01Z"),

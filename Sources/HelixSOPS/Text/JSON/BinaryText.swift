@@ -1,9 +1,9 @@
 import HelixModel
 import HelixYAML
 
-/// Binary files: any bytes in clear, JSON with one string when encrypted.
+/// Support for binary files, which are arbitrary bytes when decrypted and JSON with one string when encrypted.
 extension SOPSText {
-  /// Reads a binary file; bytes that are not SOPS's JSON are the one value themselves.
+  /// Parses a binary file; unless it is a SOPS JSON envelope, the entire content is a single value.
   init(binary bytes: [UInt8], file: String) {
     if let wrapped = Self.wrapped(bytes, file: file) {
       self = wrapped
@@ -33,7 +33,7 @@ extension SOPSText {
     return wrapped
   }
 
-  /// A binary file with its value replaced: JSON when there is metadata, else the bytes.
+  /// Replaces a binary file's value, returning the JSON envelope if there is metadata and the raw bytes otherwise.
   func replacingBinary(
     _ edits: [Int: Replacement], metadata: MetadataValue?
   ) throws(Diagnostic) -> [UInt8] {

@@ -1,13 +1,13 @@
 import HelixModel
 import HelixYAML
 
-/// Writes values as JSON, which YAML's brackets take as well.
+/// Writes values as JSON, which is also valid YAML flow style.
 struct JSONWriter {
-  /// One level's indentation; nil writes all on one line.
+  /// The indentation per level; nil for single-line output.
   var unit: [UInt8]?
   var lineBreak: [UInt8]
 
-  /// The text of a value that stands so many levels deep.
+  /// Serializes a value at the given nesting level.
   func text(_ value: SOPSTree, level: Int) -> [UInt8] {
     switch value {
     case .leaf(let leaf): JSONScalarEncoder.encode(leaf) ?? Array("null".utf8)
@@ -16,12 +16,12 @@ struct JSONWriter {
     }
   }
 
-  /// A key and its value; YAML needs the blank between them.
+  /// Serializes a key and its value, with the space after the colon that YAML requires.
   func member(_ field: SOPSTree.Field, level: Int) -> [UInt8] {
     JSONString.quoted(Array(field.name.utf8)) + Array(": ".utf8) + text(field.value, level: level)
   }
 
-  /// The line break and indentation before something so many levels deep.
+  /// Returns a line break and the indentation for a nesting level.
   func gap(_ level: Int) -> [UInt8] {
     guard let unit else { return [] }
     return lineBreak + Array(repeating: unit, count: level).flatMap { $0 }
@@ -40,9 +40,9 @@ struct JSONWriter {
   }
 }
 
-/// How values are written in JSON.
+/// Encodes scalar values as JSON.
 enum JSONScalarEncoder {
-  /// The text of a value; nil when JSON has none.
+  /// Returns nil if JSON cannot represent the value.
   static func encode(_ value: SOPSValue) -> [UInt8]? {
     switch value {
     case .text(let text): UTF8Step.isValid(text) ? JSONString.quoted(text) : nil

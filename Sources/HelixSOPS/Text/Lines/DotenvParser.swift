@@ -1,6 +1,6 @@
 import HelixYAML
 
-/// Reads dotenv as SOPS does, which trims and unquotes nothing.
+/// Parses dotenv as SOPS does, without trimming whitespace or removing quotes.
 enum DotenvParser {
   static let prefix = Array("sops_".utf8)
   static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
@@ -43,7 +43,7 @@ enum DotenvParser {
       return try lines.add(Array(text.utf8), key: name, in: nil, at: spot)
     }
     var text = bytes[value]
-    // An editor of Windows's may have been at it.
+    // A Windows editor may have converted the line endings to CRLF.
     if text.last == 0x0D { text = text.dropLast() }
     try lines.add(
       LinesBody.Entry(

@@ -1,20 +1,20 @@
 import HelixYAML
 
-/// Metadata as flat names and text, the only form that dotenv and INI have.
+/// Converts metadata to and from the flat key-value pairs that dotenv and INI require.
 enum FlatMetadata {
   private static let map = "__map_"
   private static let list = "__list_"
 
-  /// No metadata is deeper.
+  /// The maximum nesting depth, which valid metadata never exceeds.
   private static let maxTokens = 16
 
-  /// What a name is made of.
+  /// A component of a flattened name.
   private enum Token: Hashable {
     case key(String)
     case index(Int)
   }
 
-  /// A value that grows while names are read.
+  /// A mutable tree node, built up as names are parsed.
   private final class Growing {
     var text: String?
     var keys: [(name: String, value: Growing)] = []
@@ -54,7 +54,7 @@ enum FlatMetadata {
     }
   }
 
-  /// The value that flat names and their text spell, with the place of each name.
+  /// Rebuilds nested metadata from flat entries, whose offsets are used in errors.
   static func unflatten(
     _ entries: [(name: String, text: String, offset: Int)]
   ) throws(ParseError) -> MetadataValue {
@@ -77,7 +77,7 @@ enum FlatMetadata {
     return value
   }
 
-  /// The parts of a name; of one that is too deep only the first, since each looks through the rest.
+  /// Splits a name into components, stopping past `maxTokens` because each step scans the rest of the name.
   private static func tokens(_ name: String) -> [Token] {
     var result: [Token] = []
     var rest = name[...]
@@ -98,7 +98,7 @@ enum FlatMetadata {
     return result
   }
 
-  /// Flat names and text in alphabetical order; empty lists and nothing have no name.
+  /// Returns flat entries sorted by name, omitting nulls and empty lists.
   static func flatten(_ value: MetadataValue) -> [(name: String, text: String)] {
     var result: [(name: String, text: String)] = []
     flatten(value, name: "", to: &result)
@@ -124,7 +124,7 @@ enum FlatMetadata {
     }
   }
 
-  /// Text on one line, and back; both ways as upstream does it.
+  /// Escapes line feeds as SOPS does.
   static func escaped(_ text: String) -> String { text.replacing("\n", with: "\\n") }
   static func unescaped(_ text: String) -> String { text.replacing("\\n", with: "\n") }
 }

@@ -1,7 +1,8 @@
 import HelixYAML
 
-/// Reads INI as go-ini does, which SOPS reads with: quotes go, and `;` and `#` start comments
-/// anywhere in a value.
+/// Parses INI like go-ini, the parser that SOPS uses.
+///
+/// Quotes are removed, and `;` or `#` starts a comment anywhere in a value.
 struct INIParser {
   private let bytes: [UInt8]
   private var lines: LineItems
@@ -110,7 +111,7 @@ struct INIParser {
     lines.body.section = start..<offset
   }
 
-  /// Comment lines are one comment to go-ini, which leads the section or follows its key.
+  /// Adds the pending lines as one comment, which go-ini places at the start of the section or after its key.
   private mutating func addComment() throws(ParseError) {
     defer { pending = [] }
     guard let first = pending.first, let last = pending.last else { return }
@@ -220,7 +221,7 @@ struct INIParser {
     return LinesBody.Spot(range: range)
   }
 
-  /// A value in backquotes or three quotes, which may go over lines.
+  /// Parses a value in backticks or triple quotes, which may span lines.
   private mutating func readQuoted(
     _ text: Range<Int>, _ line: Range<Int>, _ quote: LinesBody.Quote, _ mark: [UInt8]
   ) throws(ParseError) -> LinesBody.Spot {

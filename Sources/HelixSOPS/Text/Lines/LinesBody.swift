@@ -1,16 +1,16 @@
 import HelixModel
 import HelixYAML
 
-/// Where the items of a text of lines stand, dotenv or INI.
+/// The source positions of the items in a dotenv or INI file.
 struct LinesBody: Sendable {
   var spots: [Spot] = []
   var metadata: [Entry] = []
   /// The lines of INI's `[sops]` section.
   var section: Range<Int>?
-  /// The other sections of INI, and where the last line of each ends.
+  /// The other INI sections, each with the end offset of its last line.
   var sections: [(name: String, end: Int)] = []
 
-  /// The bytes of a value or comment.
+  /// The byte range of a value or comment.
   struct Spot: Sendable {
     var range: Range<Int>
     var quote = Quote.none
@@ -25,7 +25,7 @@ struct LinesBody: Sendable {
     var text: String
   }
 
-  /// What stands around a value of INI.
+  /// The quoting style of an INI value.
   enum Quote: String, Sendable {
     case none = ""
     case double = "\""
@@ -35,7 +35,7 @@ struct LinesBody: Sendable {
   }
 }
 
-/// Gathers the items of a text of lines.
+/// Collects the items of a dotenv or INI file during parsing.
 struct LineItems {
   private(set) var items: [SOPSItem] = []
   private(set) var obstacles: [Diagnostic] = []
@@ -77,7 +77,7 @@ struct LineItems {
     active = texts.count - 1
   }
 
-  /// A new map begins, and comments of the last one say nothing about it.
+  /// Starts a section, to which the previous section's comments do not apply.
   mutating func startSection() { active = -1 }
 
   mutating func obstacle(_ summary: String, because reason: String, at offset: Int) {
@@ -85,13 +85,13 @@ struct LineItems {
     obstacles.append(Diagnostic(summary, reason: reason, at: cursor.location(of: offset)))
   }
 
-  /// Notes a field of the metadata.
+  /// Records a metadata field.
   mutating func add(_ entry: LinesBody.Entry) throws(ParseError) {
     try check(entry.line.lowerBound)
     body.metadata.append(entry)
   }
 
-  /// Notes a section of INI.
+  /// Records an INI section.
   mutating func add(section: String, end: Int) throws(ParseError) {
     try check(end)
     body.sections.append((section, end))
@@ -104,7 +104,7 @@ struct LineItems {
     guard taken <= limit else { throw ParseError(TextLimit.tooMany, at: offset) }
   }
 
-  /// The items tied to their comments.
+  /// Returns the items with the comment table attached.
   func bound() -> [SOPSItem] {
     var result = items
     SOPSItem.bind(&result, to: CommentTable(texts: texts, previous: previous))

@@ -1,7 +1,7 @@
 import HelixModel
 import HelixYAML
 
-/// Replaces values in dotenv and INI where they stand.
+/// Edits dotenv and INI values in place.
 struct LinesEdit {
   private let source: SOPSText
   private let body: LinesBody
@@ -20,7 +20,7 @@ struct LinesEdit {
     return edit.splices.applied(to: source.bytes)
   }
 
-  /// The text with one value set.
+  /// Returns the text with the value at `path` set.
   static func setting(
     _ source: SOPSText, _ body: LinesBody, _ value: SOPSTree, at path: [PathStep]
   ) throws(Diagnostic) -> [UInt8] {
@@ -68,7 +68,7 @@ struct LinesEdit {
     insert(body.section == nil ? header : header + lineBreak, at: place)
   }
 
-  /// Puts a line before the one that starts at an offset.
+  /// Inserts a line before the line that starts at `offset`.
   private mutating func insert(_ line: [UInt8], at offset: Int) {
     let lacksBreak = offset == layout.bytes.count && offset > 0 && layout.bytes.last != 0x0A
     splices.insert(lacksBreak ? lineBreak + line : line + lineBreak, at: offset)
@@ -97,14 +97,14 @@ struct LinesEdit {
         "cannot store the value in an INI file",
         because: "it contains triple quotes and also a line break or backtick", at: index)
     }
-    // An empty value stands right behind its "=".
+    // An empty value directly follows the "=", so insert a space.
     let touches =
       spot.range.isEmpty && spot.range.lowerBound > 0
       && !Array(" \t".utf8).contains(layout.bytes[spot.range.lowerBound - 1])
     splices.replace(spot.range, with: (touches ? [0x20] : []) + spelled)
   }
 
-  /// A comment's text; lines without a mark of their own get one.
+  /// Formats a comment, adding a comment marker to each line that needs one.
   private func commentLines(_ text: [UInt8]) -> [UInt8] {
     let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
     if source.format == .dotenv {
@@ -147,7 +147,7 @@ struct LinesEdit {
     return INIScalarEncoder.encode(flat, quote: quote == .triple ? .none : quote) ?? flat
   }
 
-  /// The lines of the metadata, the last without its break.
+  /// Serializes the metadata, without a trailing line break.
   private func written(_ fields: [(name: String, text: String)]) -> [UInt8] {
     var lines: [[UInt8]]
     if source.format == .dotenv {
@@ -167,7 +167,7 @@ struct LinesEdit {
     return Array(lines.joined(separator: lineBreak))
   }
 
-  /// dotenv knows no line break but the line feed: a return before it would belong to a value.
+  /// The line ending to write; always LF for dotenv, where a CR would become part of the value.
   private var lineBreak: [UInt8] { source.format == .dotenv ? [0x0A] : layout.lineBreak }
 
   private mutating func setLines(_ lines: [UInt8]) {
@@ -175,7 +175,7 @@ struct LinesEdit {
     let reachesEnd =
       layout.bytes.last != 0x0A
       && body.metadata.contains { $0.line.upperBound == layout.bytes.count }
-    // The lines at the end that follow each other.
+    // Find the start of the contiguous metadata lines at the end of the file.
     var tail = layout.bytes.count
     for entry in body.metadata.reversed() where entry.line.upperBound == tail {
       tail = entry.line.lowerBound
@@ -186,7 +186,7 @@ struct LinesEdit {
       if entry.line == first.line, !lines.isEmpty {
         text = reachesEnd && range.lowerBound == tail ? lines : lines + lineBreak
       }
-      // Without a last line break in the text, the one before the metadata came with it.
+      // Without a trailing newline, the line break before the metadata was added with it, so remove both.
       if reachesEnd, range.lowerBound == tail, text.isEmpty {
         range = layout.beforeBreak(range.lowerBound)..<range.upperBound
       }
@@ -209,7 +209,7 @@ struct LinesEdit {
       let last = layout.beforeBreak(end)
       return splices.replace(section.lowerBound..<max(last, section.lowerBound), with: lines)
     }
-    // The empty line before the section came with it.
+    // Also remove the blank line that was added before the section.
     var start = section.lowerBound
     let before = layout.beforeBreak(start)
     if before < start, before == 0 || layout.beforeBreak(before) < before { start = before }
@@ -220,7 +220,7 @@ struct LinesEdit {
   }
 }
 
-/// How values are written where every value is text.
+/// Converts values to strings for formats that have no other types.
 enum FlatText {
   static func text(of value: SOPSValue) -> [UInt8] {
     switch value {
@@ -231,9 +231,9 @@ enum FlatText {
   }
 }
 
-/// How values are written in INI so that go-ini reads the same text.
+/// Quotes INI values so that go-ini parses them back unchanged.
 enum INIScalarEncoder {
-  /// The text with the quotes that it needs; nil where no quotes help.
+  /// Returns the text, quoted if necessary, or nil if no quoting style can represent it.
   static func encode(_ text: [UInt8], quote: LinesBody.Quote) -> [UInt8]? {
     let marks = Array("#;".utf8)
     let isSafe =

@@ -1,6 +1,6 @@
-/// Times as go-yaml reads them, written as SOPS counts and encrypts them.
+/// Parses timestamps as go-yaml does, and formats them as SOPS does for encryption and the MAC.
 enum GoTime {
-  /// RFC 3339 with nanoseconds, trailing zeros dropped; nil when the text is no time.
+  /// Returns the time in RFC 3339 format with nanoseconds and no trailing zeros, or nil if the text is not a time.
   static func parse(_ text: [UInt8]) -> String? {
     guard text.count >= 8, text.count <= 64, text[4] == UInt8(ascii: "-") else { return nil }
     var reader = Reader(rest: text[...])
@@ -36,7 +36,7 @@ enum GoTime {
     var second = 0
     /// Nine digits or fewer, trailing zeros dropped.
     var fraction = ""
-    /// Minutes east of Greenwich.
+    /// The UTC offset in minutes.
     var offset = 0
 
     var text: String {
@@ -63,7 +63,7 @@ enum GoTime {
       return true
     }
 
-    /// Go takes any number of blanks where its layout has one.
+    /// Consumes one or more spaces, as Go does for a space in a time layout.
     mutating func takeBlanks() -> Bool {
       guard take(" ") else { return false }
       while take(" ") {}
@@ -77,7 +77,7 @@ enum GoTime {
       return digits.reduce(0) { $0 * 10 + Int($1 - UInt8(ascii: "0")) }
     }
 
-    /// One digit or two.
+    /// Parses a one- or two-digit number in `range`.
     mutating func number(_ range: ClosedRange<Int>) -> Int? {
       let digits = rest.prefix(2).prefix(while: Self.isDigit)
       guard !digits.isEmpty else { return nil }
@@ -103,7 +103,7 @@ enum GoTime {
       return true
     }
 
-    /// `Z` or hours and minutes of two digits; Go allows 24 and 60 in them.
+    /// Parses `Z` or `±hh:mm`; Go accepts up to 24 hours and 60 minutes.
     mutating func zone() -> Int? {
       if take("Z") { return 0 }
       let isWest = rest.first == UInt8(ascii: "-")

@@ -1,19 +1,19 @@
-/// Writes maps and lists as YAML by indentation.
+/// Writes maps and lists in YAML block style.
 struct YAMLBlockWriter {
   let lineBreak: [UInt8]
   /// The column of the outermost keys or dashes.
   let base: Int
-  /// How far what is in something is indented; nil for the form that SOPS 3.13 gives its metadata.
+  /// The indentation per level; nil selects the metadata layout of SOPS 3.13.
   var step: Int?
 
-  /// Lines for the fields of a map at the base, each with its break.
+  /// Serializes map fields at the base column, with a trailing line break.
   func lines(_ fields: [SOPSTree.Field]) -> [UInt8] {
     var result: [UInt8] = []
     write(fields, column: 0, to: &result, isIndented: false)
     return result
   }
 
-  /// A map or list whose first line is indented already, and whose last line has no break.
+  /// Serializes a value without leading indentation or a trailing line break.
   func inPlace(_ tree: SOPSTree) -> [UInt8] {
     var result: [UInt8] = []
     switch tree {
@@ -24,12 +24,12 @@ struct YAMLBlockWriter {
     return result.dropLast(lineBreak.count)
   }
 
-  /// A key or dash with what stands behind it, not indented, its last line without a break.
+  /// Serializes a map entry, or a list item if `name` is nil, without leading indentation or a trailing line break.
   func entry(_ name: String?, _ value: SOPSTree) -> [UInt8] {
     inPlace(name.map { .map([SOPSTree.Field($0, value)]) } ?? .list([value]))
   }
 
-  /// SOPS indents by four, counted from the margin and not from the dash of an item.
+  /// Returns the next level's column; SOPS uses multiples of four from the margin, not from a list item's dash.
   private func deeper(_ column: Int) -> Int { step.map { column + $0 } ?? (column / 4 + 1) * 4 }
 
   private func indent(_ column: Int) -> [UInt8] {

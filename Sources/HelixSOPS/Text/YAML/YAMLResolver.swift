@@ -1,8 +1,8 @@
 import HelixYAML
 
-/// Which type go-yaml gives a plain scalar; neither YAML 1.1 nor 1.2 says it so.
+/// Resolves the type of a plain scalar by go-yaml's rules, which match neither YAML 1.1 nor 1.2.
 enum YAMLResolver {
-  /// The value, or nil for an integer that fits only without a sign, which SOPS has no type for.
+  /// Returns the typed value, or nil for an integer that fits only in UInt64, which SOPS does not support.
   static func resolve(_ bytes: [UInt8]) -> SOPSValue? {
     guard let first = bytes.first else { return .null }
     switch first {
@@ -44,7 +44,7 @@ enum YAMLResolver {
       return .number(float)
     }
     for (prefix, radix) in [("0b", 2), ("0o", 8)] {
-      // go-yaml reads what follows once more with its sign: "0b-1" is minus one.
+      // go-yaml accepts a sign after the prefix: "0b-1" is -1.
       if plain.hasPrefix(prefix), let value = Int64(plain.dropFirst(2), radix: radix) {
         return .integer(value)
       }

@@ -1,21 +1,19 @@
 import HelixModel
 import HelixYAML
 
-/// How values are written in YAML so that reading gives the same value and type.
+/// Encodes YAML scalars so that they parse back with the same value and type.
 enum YAMLScalarEncoder {
-  /// What a value becomes.
   enum Encoded: Equatable {
     case inline([UInt8])
-    /// A block of text: its header and its lines, not yet indented.
+    /// A block scalar's header and unindented lines.
     case block(header: [UInt8], lines: [ArraySlice<UInt8>])
   }
 
-  /// Where a value is to stand.
+  /// The syntactic context in which a value is written.
   struct Position {
     var style: TextNode.Style
     var isInFlow: Bool
-    /// How far lines of a block are indented, and the block that it stands in; nil where no block
-    /// may stand.
+    /// The indentation of a block scalar's lines; nil if block scalars are not allowed.
     var contentIndent: Int?
     var parentIndent = 0
   }
@@ -34,7 +32,7 @@ enum YAMLScalarEncoder {
     }
   }
 
-  /// A number; a whole one has no point, as `sops set` makes a fraction of every number.
+  /// Formats a float, omitting the point for whole numbers because `sops set` stores every number as a float.
   static func number(_ number: Double) -> String {
     if number.isNaN { return ".nan" }
     if number.isInfinite { return number < 0 ? "-.inf" : ".inf" }
@@ -65,9 +63,9 @@ enum YAMLScalarEncoder {
     return [quote] + text.flatMap { $0 == quote ? [quote, quote] : [$0] } + [quote]
   }
 
-  // MARK: What may stand where
+  // MARK: Quoting rules
 
-  /// Whether text is one line of characters that YAML takes as they are.
+  /// Whether the text is a single line that needs no escaping.
   private static func isPrintable(_ text: [UInt8]) -> Bool {
     String(decoding: text, as: UTF8.self).unicodeScalars.allSatisfy {
       switch $0.value {
@@ -77,7 +75,7 @@ enum YAMLScalarEncoder {
     }
   }
 
-  /// Whether text may stand without quotes and is read as text, by readers of YAML 1.1 too.
+  /// Whether the text parses as a string without quotes, including in YAML 1.1.
   static func isPlain(_ text: [UInt8], isInFlow: Bool) -> Bool {
     guard let first = text.first, let last = text.last else { return false }
     guard case .text? = YAMLResolver.resolve(text), !isOldWord(text), isPrintable(text) else {
@@ -111,7 +109,7 @@ enum YAMLScalarEncoder {
       || Character(Unicode.Scalar(byte)).isLetter
   }
 
-  /// Words and numbers that YAML 1.1 has and go-yaml reads as text; it quotes them as well.
+  /// Whether the text is a YAML 1.1 Boolean or base-60 number, which go-yaml reads as a string but writes quoted.
   private static func isOldWord(_ text: [UInt8]) -> Bool {
     guard text.count <= 40, let first = text.first else { return false }
     if let digit = Character(Unicode.Scalar(first)).wholeNumberValue ?? sign(first) {
@@ -131,13 +129,13 @@ enum YAMLScalarEncoder {
     byte == UInt8(ascii: "+") || byte == UInt8(ascii: "-") ? 0 : nil
   }
 
-  // MARK: Blocks
+  // MARK: Block scalars
 
-  /// Text of several lines as a literal block; nil where a block would not be read as it was.
+  /// Encodes multi-line text as a literal block scalar; returns nil if it would not parse back unchanged.
   private static func block(_ text: [UInt8], at position: Position) -> Encoded? {
     guard let indent = position.contentIndent, !position.isInFlow else { return nil }
     let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
-    // More than one empty line at the end would swallow or need what stands behind the block.
+    // With several trailing newlines, the value would depend on the blank lines after the block.
     guard text.first != 0x0A, !text.suffix(2).elementsEqual([0x0A, 0x0A]) else { return nil }
     for line in lines {
       guard line.last != UInt8(ascii: " "), line.last != 0x09,
