@@ -2,7 +2,8 @@ import Foundation
 
 extension AgeFile {
   static func encrypt(
-    _ feed: BufferedReader, size: Int?, to sink: @escaping Sink, for recipients: [any AgeRecipient],
+    _ reader: BufferedReader, size: Int?, to sink: @escaping Sink,
+    for recipients: [any AgeRecipient],
     armored: Bool
   ) throws {
     let key = AgeFileKey.random()
@@ -13,7 +14,7 @@ extension AgeFile {
     let write = armor?.append ?? sink
     try (header.bytes + nonce).withUnsafeBytes { try write($0) }
     let payload = Payload(key, nonce: nonce)
-    let pipeline = Pipeline(feed, unit: Payload.chunkSize, size: size) { piece in
+    let pipeline = Pipeline(reader, chunkSize: Payload.chunkSize, size: size) { piece in
       try piece.withUnsafeBytes {
         try write(UnsafeRawBufferPointer(rebasing: $0[Payload.head...]))
       }
@@ -49,13 +50,13 @@ extension AgeFile {
       outcome.problem = error
       return outcome
     }
-    let isEnd = if case .over = batch.ending { true } else { false }
+    let isEnd = if case .endOfInput = batch.ending { true } else { false }
     var (rest, number) = (UnsafeRawBufferPointer(batch.bytes)[...], batch.number)
     do {
       repeat {
         let chunk = UnsafeRawBufferPointer(rebasing: rest.prefix(Payload.chunkSize))
         rest = rest.dropFirst(Payload.chunkSize)
-        outcome.pieces.append(
+        outcome.outputChunks.append(
           try payload.seal(chunk, number: number, isLast: isEnd && rest.isEmpty))
         number += 1
       } while !rest.isEmpty
@@ -70,19 +71,22 @@ extension AgeFile {
 
 extension AgeFile {
   static func decrypt(
-    _ feed: BufferedReader, size: Int?, to sink: @escaping Sink, with identities: [any AgeIdentity],
+    _ reader: BufferedReader, size: Int?, to sink: @escaping Sink,
+    with identities: [any AgeIdentity],
     form: Form?
   ) throws {
-    let content = try content(of: feed, form)
+    let content = try content(of: reader, form)
     let header = try AgeHeader(content)
     let key = try key(of: header, with: identities)
-    guard key.isValidMAC(header.mac, over: header.covered) else { throw AgeProblem.hmac }
+    guard key.isValidMAC(header.mac, over: header.authenticatedBytes) else {
+      throw AgeProblem.hmac
+    }
     var nonce = [UInt8](repeating: 0, count: Payload.nonceSize)
     guard try nonce.withUnsafeMutableBytes({ try content.fill($0) }) == Payload.nonceSize else {
       throw AgeProblem.header("the file is truncated before the payload")
     }
     let payload = Payload(key, nonce: nonce)
-    let pipeline = Pipeline(content, unit: Payload.sealedSize, size: size) { piece in
+    let pipeline = Pipeline(content, chunkSize: Payload.sealedSize, size: size) { piece in
       try piece.withUnsafeMutableBytes {
         try sink(UnsafeRawBufferPointer($0))
         AgeSecret.wipe($0)
@@ -94,9 +98,9 @@ extension AgeFile {
   }
 
   /// Returns a reader for the binary form of the file, decoding ASCII armor if present.
-  static func content(of feed: BufferedReader, _ form: Form?) throws -> BufferedReader {
-    let isArmored = try form.map { $0 == .armored } ?? Armor.isAhead(in: feed)
-    return isArmored ? BufferedReader(capacity: 1 << 12, ArmorReader(feed).read) : feed
+  static func content(of reader: BufferedReader, _ form: Form?) throws -> BufferedReader {
+    let isArmored = try form.map { $0 == .armored } ?? Armor.isPresent(in: reader)
+    return isArmored ? BufferedReader(capacity: 1 << 12, ArmorReader(reader).read) : reader
   }
 
   private static func key(
@@ -125,12 +129,12 @@ extension AgeFile {
     var (start, number) = (0, batch.number)
     repeat {
       let count = min(Payload.sealedSize, batch.count - start)
-      let chunk = Opening(
+      let chunk = EncryptedChunk(
         memory: UnsafeMutableRawBufferPointer(
           rebasing: batch.memory[start..<start + Payload.head + count]),
         number: number, ending: start + count < batch.count ? .more : batch.ending)
       let (piece, problem) = chunk.open(payload)
-      if let piece { outcome.pieces.append(piece) }
+      if let piece { outcome.outputChunks.append(piece) }
       outcome.problem = problem
       start += count
       number += 1
@@ -139,7 +143,7 @@ extension AgeFile {
   }
 
   /// An encrypted chunk and the state of the input after it.
-  private struct Opening {
+  private struct EncryptedChunk {
     let memory: UnsafeMutableRawBufferPointer
     let number: UInt64
     let ending: Pipeline.Ending
@@ -150,7 +154,7 @@ extension AgeFile {
     func open(_ payload: Payload) -> (Data?, (any Error)?) {
       let damaged = AgeProblem.payload("the payload failed authentication")
       switch ending {
-      case .over:
+      case .endOfInput:
         if let piece = payload.open(memory, number: number, isLast: true) {
           guard !piece.isEmpty || number == 0 else { return (nil, damaged) }
           return (piece, nil)

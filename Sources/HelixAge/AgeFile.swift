@@ -17,7 +17,7 @@ package enum AgeFile {
     _ plaintext: [UInt8], to recipients: [any AgeRecipient], armored: Bool = false
   ) throws(AgeProblem) -> [UInt8] {
     var file: [UInt8] = []
-    try known {
+    try withTypedError {
       try plaintext.withUnsafeBytes { bytes in
         try encrypt(
           BufferedReader(over: bytes), size: bytes.count, to: { file += $0 }, for: recipients,
@@ -34,7 +34,7 @@ package enum AgeFile {
     var plaintext: [UInt8] = []
     // Reserve capacity first, because reallocation would leave copies of the plaintext in memory.
     plaintext.reserveCapacity(file.count)
-    try known {
+    try withTypedError {
       try file.withUnsafeBytes { bytes in
         try decrypt(
           BufferedReader(over: bytes), size: bytes.count, to: { plaintext += $0 }, with: identities,
@@ -69,7 +69,7 @@ package enum AgeFile {
   /// Returns the header stanzas of an in-memory file, which identify the recipient types.
   package static func stanzas(of file: [UInt8]) throws(AgeProblem) -> [AgeStanza] {
     var stanzas: [AgeStanza] = []
-    try known {
+    try withTypedError {
       try file.withUnsafeBytes { bytes in
         stanzas = try AgeHeader(content(of: BufferedReader(over: bytes), nil)).stanzas
       }
@@ -78,7 +78,7 @@ package enum AgeFile {
   }
 
   /// Runs `body` and narrows its error type to `AgeProblem`.
-  private static func known(_ body: () throws -> Void) throws(AgeProblem) {
+  private static func withTypedError(_ body: () throws -> Void) throws(AgeProblem) {
     do {
       try body()
     } catch let problem as AgeProblem {

@@ -14,7 +14,7 @@ package struct AgeFileKey: Sendable {
   /// Fills memory with random bytes from the system.
   static func fill(_ memory: UnsafeMutableRawBufferPointer) {
     var generator = SystemRandomNumberGenerator()
-    for place in memory.indices { memory[place] = generator.next() }
+    for index in memory.indices { memory[index] = generator.next() }
   }
 
   func headerMAC(over header: [UInt8]) -> [UInt8] {

@@ -10,7 +10,7 @@ struct AgeFileTests {
 
   @Test("round-trips plaintext in binary and armored form", arguments: sizes, [false, true])
   func roundTrip(size: Int, armored: Bool) throws {
-    let (plain, pair) = (pattern(size), try pair(.x25519))
+    let (plain, pair) = (pseudorandomBytes(size), try pair(.x25519))
     let file = try AgeFile.encrypt(plain, to: [pair.recipient], armored: armored)
     #expect(try AgeFile.decrypt(file, with: [pair.identity]) == plain)
     #expect(file.starts(with: armored ? Armor.begin : AgeHeader.intro))
@@ -63,21 +63,21 @@ struct AgeFileTests {
   }
 
   @Test("rejects a file in which any byte is modified")
-  func damage() throws {
+  func rejectsModifiedBytes() throws {
     let pair = try pair(.x25519)
-    let file = try AgeFile.encrypt(pattern(20), to: [pair.recipient])
-    for place in file.indices {
+    let file = try AgeFile.encrypt(pseudorandomBytes(20), to: [pair.recipient])
+    for index in file.indices {
       var damaged = file
-      damaged[place] ^= 1
-      #expect(throws: AgeProblem.self, "byte \(place)") {
+      damaged[index] ^= 1
+      #expect(throws: AgeProblem.self, "byte \(index)") {
         try AgeFile.decrypt(damaged, with: [pair.identity])
       }
     }
   }
 
   @Test("outputs only the chunks before a corrupt chunk")
-  func released() throws {
-    let (plain, pair) = (pattern(40 * 65_536), try pair(.x25519))
+  func outputsChunksBeforeCorruption() throws {
+    let (plain, pair) = (pseudorandomBytes(40 * 65_536), try pair(.x25519))
     var file = try AgeFile.encrypt(plain, to: [pair.recipient])
     let head = file.count - 40 * 65_552
     file[head + 33 * 65_552 + 7] ^= 1
@@ -95,7 +95,7 @@ struct AgeFileTests {
   }
 
   @Test("propagates errors from the source and the sink")
-  func foreignErrors() throws {
+  func propagatesStreamErrors() throws {
     struct Broken: Error {}
     let pair = try pair(.x25519)
     #expect(throws: Broken.self) {
@@ -118,9 +118,9 @@ struct AgeFileTests {
     let identity: any AgeIdentity
   }
 
-  private func pair(_ sort: AgeKeyPair.Sort) throws -> Pair {
-    var chance = SystemRandomNumberGenerator()
-    let made = try AgeKeyPair(sort, using: &chance)
+  private func pair(_ keyType: AgeKeyPair.Sort) throws -> Pair {
+    var generator = SystemRandomNumberGenerator()
+    let made = try AgeKeyPair(keyType, using: &generator)
     return Pair(
       recipient: try keys.recipient(made.recipient),
       identity: try keys.identity(String(decoding: made.identity.reveal(), as: UTF8.self)))

@@ -9,9 +9,9 @@ import Testing
 @Suite("age keys")
 struct AgeKeysTests {
   @Test("parses generated keys and key files", arguments: [AgeKeyPair.Sort.x25519, .hybrid])
-  func text(sort: AgeKeyPair.Sort) throws {
-    var chance = SeededGenerator(seed: 7)
-    let pair = try AgeKeyPair(sort, using: &chance)
+  func text(keyType: AgeKeyPair.Sort) throws {
+    var generator = SeededGenerator(seed: 7)
+    let pair = try AgeKeyPair(keyType, using: &generator)
     let identity = try keys.identity(String(decoding: pair.identity.reveal(), as: UTF8.self))
     #expect(identity.recipients == [pair.recipient])
     #expect(try keys.recipient(pair.recipient).text == pair.recipient)
@@ -23,10 +23,10 @@ struct AgeKeysTests {
   }
 
   @Test("omits key material from debug output")
-  func hidden() throws {
+  func omitsKeyMaterial() throws {
     for name in ["classic.txt", "quantum.txt", "ed25519", "rsa", "ed25519-locked"] {
       var shown = ""
-      for identity in try Asked(nil).keys.identities(name) { dump(identity, to: &shown) }
+      for identity in try ScriptedPrompt(nil).keys.identities(name) { dump(identity, to: &shown) }
       #expect(shown.hasPrefix("- ‹"))
       #expect(shown.split(separator: "\n").count == 1)
       #expect(!shown.contains("AGE-SECRET"))
@@ -197,14 +197,14 @@ struct AgeKeysTests {
 @Suite("key files")
 struct KeyFileTests {
   @Test("accepts multiple identities, comments, blank lines and CRLF")
-  func several() throws {
+  func multipleIdentities() throws {
     let (first, second) = (try line("classic.txt"), try line("quantum.txt"))
     let text = "# one\r\n\(first)\r\n\r\n#two\n\(second)"
     #expect(try keys.identities(in: SecretValue(text), path: "keys.txt").count == 2)
   }
 
   @Test("reports the line number of an invalid identity without echoing it")
-  func broken() throws {
+  func invalidIdentity() throws {
     let key = try line("classic.txt")
     for bad in [
       " \(key)", "\(key) ", "\(key.dropLast())", key.lowercased(), " # comment", "secret",
@@ -224,15 +224,15 @@ struct KeyFileTests {
   func encrypted() throws {
     let recipient = try PassphraseRecipient(SecretValue("open sesame"), logN: 4)
     for armored in [false, true] {
-      let asked = Asked("sesame", "open sesame")
+      let prompt = ScriptedPrompt("sesame", "open sesame")
       let file = try AgeFile.encrypt(
         try fixture("classic.txt"), to: [recipient], armored: armored)
-      let identities = try asked.keys.identities(in: SecretValue(file), path: "keys.age")
-      #expect(asked.times == 0)
+      let identities = try prompt.keys.identities(in: SecretValue(file), path: "keys.age")
+      #expect(prompt.callCount == 0)
       #expect(identities.map(\.recipients) == [[]])
       let plain = try AgeFile.decrypt(try fixture("x25519.age"), with: identities)
       #expect(plain == (try fixture("greeting")))
-      #expect(asked.times == 2)
+      #expect(prompt.callCount == 2)
       #expect(identities[0].recipients.first?.hasPrefix("age1") == true)
       #expect(throws: Diagnostic.self) {
         try keys.identities(in: SecretValue(file), path: "keys.age")

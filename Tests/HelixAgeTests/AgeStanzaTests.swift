@@ -5,7 +5,7 @@ import Testing
 @Suite("stanzas")
 struct AgeStanzaTests {
   @Test("equality compares the type, arguments and body")
-  func parts() {
+  func equality() {
     let stanza = AgeStanza(type: "X25519", arguments: ["a"], body: [1])
     #expect(stanza != AgeStanza(type: "x25519", arguments: ["a"], body: [1]))
     #expect(stanza != AgeStanza(type: "X25519", arguments: ["b"], body: [1]))

@@ -5,13 +5,13 @@ import Testing
 
 @Suite("files written by age")
 struct FixtureTests {
-  private static let openings = [
+  private static let filesAndKeys = [
     ("x25519.age", "classic.txt"), ("armored.age", "classic.txt"), ("ed25519.age", "ed25519"),
     ("rsa.age", "rsa"), ("several.age", "classic.txt"), ("several.age", "ed25519"),
     ("several.age", "rsa"), ("hybrid.age", "quantum.txt"),
   ]
 
-  @Test("decrypts a file with each recipient's identity", arguments: openings)
+  @Test("decrypts a file with each recipient's identity", arguments: filesAndKeys)
   func readable(file: String, key: String) throws {
     let plain = try AgeFile.decrypt(try fixture(file), with: try keys.identities(key))
     #expect(plain == (try fixture("greeting")))
@@ -31,32 +31,33 @@ struct FixtureTests {
   }
 
   @Test(
-    "decrypts with an encrypted SSH key and prompts only once", arguments: ["ed25519-locked", "rsa-locked"])
+    "decrypts with an encrypted SSH key and prompts only once",
+    arguments: ["ed25519-locked", "rsa-locked"])
   func locked(key: String) throws {
-    let asked = Asked("open sesame")
-    let identities = try asked.keys.identities(key)
+    let prompt = ScriptedPrompt("open sesame")
+    let identities = try prompt.keys.identities(key)
     #expect(identities.map(\.recipients) == [[try publicText(key)]])
     for _ in 0..<2 {
       let plain = try AgeFile.decrypt(try fixture("locked.age"), with: identities)
       #expect(plain == (try fixture("greeting")))
     }
-    #expect(asked.times == 1)
+    #expect(prompt.callCount == 1)
   }
 
   @Test("requires the .pub file for an encrypted PEM key")
   func lockedPEM() throws {
-    let asked = Asked("open sesame")
-    #expect(throws: Diagnostic.self) { try asked.keys.identities("rsa-pem-locked") }
-    let identities = try asked.keys.identities(
+    let prompt = ScriptedPrompt("open sesame")
+    #expect(throws: Diagnostic.self) { try prompt.keys.identities("rsa-pem-locked") }
+    let identities = try prompt.keys.identities(
       "rsa-pem-locked", publicKey: try fixtureText("rsa.pub"))
     let plain = try AgeFile.decrypt(try fixture("rsa.age"), with: identities)
     #expect(plain == (try fixture("greeting")))
   }
 
   @Test("encrypted keys do not prompt for files with other recipients")
-  func notAsked() throws {
-    let asked = Asked("open sesame")
-    let locked = try asked.keys.identities("ed25519-locked")
+  func skipsUnneededPrompt() throws {
+    let prompt = ScriptedPrompt("open sesame")
+    let locked = try prompt.keys.identities("ed25519-locked")
     #expect(throws: AgeProblem.noMatch) {
       try AgeFile.decrypt(try fixture("ed25519.age"), with: locked)
     }
@@ -66,28 +67,28 @@ struct FixtureTests {
     let file = try AgeFile.encrypt(
       [1], to: [try keys.recipient(try fixtureText("ed25519-locked.pub")), classic])
     #expect(try AgeFile.decrypt(file, with: both) == [1])
-    #expect(asked.times == 0)
+    #expect(prompt.callCount == 0)
   }
 
   @Test("allows three attempts to enter the passphrase")
   func mistyped() throws {
-    let asked = Asked("open", "sesame", "open sesame")
-    let identities = try asked.keys.identities("ed25519-locked")
+    let prompt = ScriptedPrompt("open", "sesame", "open sesame")
+    let identities = try prompt.keys.identities("ed25519-locked")
     let plain = try AgeFile.decrypt(try fixture("locked.age"), with: identities)
     #expect(plain == (try fixture("greeting")))
-    #expect(asked.times == 3)
+    #expect(prompt.callCount == 3)
   }
 
   @Test("fails without prompting again if no passphrase is entered")
   func noAnswer() throws {
-    let asked = Asked(nil)
-    let identities = try asked.keys.identities("ed25519-locked")
+    let prompt = ScriptedPrompt(nil)
+    let identities = try prompt.keys.identities("ed25519-locked")
     for _ in 0..<2 {
       #expect(throws: AgeProblem.key("no passphrase was entered for the key file ed25519-locked")) {
         try AgeFile.decrypt(try fixture("locked.age"), with: identities)
       }
     }
-    #expect(asked.times == 1)
+    #expect(prompt.callCount == 1)
   }
 
   private func publicText(_ key: String) throws -> String {

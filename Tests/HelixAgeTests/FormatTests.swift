@@ -8,7 +8,7 @@ struct FormatTests {
   @Test("base64 accepts only the canonical encoding")
   func base64() {
     for count in 0..<70 {
-      let bytes = pattern(count)
+      let bytes = pseudorandomBytes(count)
       let text = Base64.encode(bytes, isPadded: false)
       #expect(Base64.decode(text, isPadded: false) == bytes)
       #expect(Base64.decode(text + "A", isPadded: false) != bytes)
@@ -20,11 +20,11 @@ struct FormatTests {
 
   @Test("bech32 finds every mistyped character")
   func bech32() throws {
-    let text = Bech32.encode(prefix: "age", pattern(32))
-    #expect(try Bech32.decode(text).bytes == pattern(32))
-    for place in text.indices {
+    let text = Bech32.encode(prefix: "age", pseudorandomBytes(32))
+    #expect(try Bech32.decode(text).bytes == pseudorandomBytes(32))
+    for index in text.indices {
       var wrong = text
-      wrong.replaceSubrange(place...place, with: text.unicodeScalars[place] == "q" ? "p" : "q")
+      wrong.replaceSubrange(index...index, with: text.unicodeScalars[index] == "q" ? "p" : "q")
       #expect(throws: AgeProblem.self, "\(wrong)") { try Bech32.decode(wrong) }
     }
     for bad in ["", "1", "age1", "age1q", "1qqqqqq", "äge1qqqqqq"] {
@@ -44,19 +44,19 @@ struct FormatTests {
   }
 
   @Test("rejects an endless header before memory is exhausted")
-  func endless() {
+  func rejectsEndlessHeader() {
     for text in ["-> a\n\n", "-> a\n" + String(repeating: "A", count: 64) + "\n", "->", "-> a a"] {
       let piece = Array(text.utf8)
-      var place = -AgeHeader.intro.count
+      var index = -AgeHeader.intro.count
       #expect(throws: AgeProblem.self) {
         try AgeFile.decrypt(
           from: { memory in
             for offset in memory.indices {
-              let at = place + offset
+              let at = index + offset
               memory[offset] =
                 at < 0 ? AgeHeader.intro[at + AgeHeader.intro.count] : piece[at % piece.count]
             }
-            place += memory.count
+            index += memory.count
             return memory.count
           }, to: { _ in }, with: [])
       }

@@ -21,7 +21,7 @@ struct FuzzTests {
   }
 
   @Test("mutations reach every stage of decryption")
-  func depth() throws {
+  func stageCoverage() throws {
     let run = try FuzzRun(target("age-header"), seed: 3)
     let identities = try keys.identities("classic.txt")
     var outcomes: Set<String> = []
@@ -41,16 +41,18 @@ struct FuzzTests {
     let run = try FuzzRun(target("age-header"), seed: 1)
     let started = Mutex<[Int]>([])
     let finding = try #require(throws: FuzzRun.Finding.self) {
-      try run.measure(0..<3, meter: Greedy()) { number in started.withLock { $0.append(number) } }
+      try run.measure(0..<3, meter: ExcessiveGrowthMeter()) { number in
+        started.withLock { $0.append(number) }
+      }
     }
     #expect(finding.description.hasPrefix("age-header input 0, "))
     #expect(started.withLock { $0 } == [0, 1, 2])
-    let dog = Watchdog(patience: .zero)
-    dog.started(7)
-    #expect(dog.stuck == 7)
+    let watchdog = Watchdog(timeout: .zero)
+    watchdog.started(7)
+    #expect(watchdog.timedOutInput == 7)
   }
 
-  private struct Greedy: GrowthMeter {
+  private struct ExcessiveGrowthMeter: GrowthMeter {
     func growth(_ work: () -> Void) -> Int {
       work()
       return 1 << 30

@@ -51,17 +51,17 @@ struct HeaderTests {
   @Test("rejects a truncated payload and trailing data")
   func payload() throws {
     let size = Payload.chunkSize
-    let sealed = try sealed(pattern(2 * size))
+    let sealed = try sealed(pseudorandomBytes(2 * size))
     let head = sealed.count - 2 * Payload.sealedSize
-    let first = Array(pattern(2 * size)[..<size])
+    let first = Array(pseudorandomBytes(2 * size)[..<size])
     try expect(sealed, cutTo: head + Payload.sealedSize, releases: first)
     try expect(sealed, cutTo: head + Payload.sealedSize + 16, releases: first)
     try expect(sealed, cutTo: head + Payload.sealedSize - 1, releases: [])
     try expect(sealed, cutTo: head, releases: [])
-    try expect(sealed + [0], cutTo: sealed.count + 1, releases: pattern(2 * size))
+    try expect(sealed + [0], cutTo: sealed.count + 1, releases: pseudorandomBytes(2 * size))
     try expect(
       sealed + sealed[head...], cutTo: sealed.count + 2 * Payload.sealedSize,
-      releases: pattern(2 * size))
+      releases: pseudorandomBytes(2 * size))
     let problem = try #require(throws: AgeProblem.self) { try open(Array(sealed[..<(head - 1)])) }
     #expect(problem == .header("the file is truncated before the payload"))
   }
@@ -71,9 +71,9 @@ struct HeaderTests {
     let key = AgeFileKey.random()
     let recipient = try keys.recipient(try identity().recipients[0])
     let header = AgeHeader([try recipient.wrap(key)], key: key)
-    let nonce = pattern(16)
+    let nonce = pseudorandomBytes(16)
     let payload = Payload(key, nonce: nonce)
-    let chunk = pattern(Payload.chunkSize)
+    let chunk = pseudorandomBytes(Payload.chunkSize)
     var file = header.bytes + nonce
     file += try chunk.withUnsafeBytes {
       try payload.seal($0, number: 0, isLast: false).dropFirst(Payload.head)
@@ -119,11 +119,14 @@ struct HeaderTests {
     let key = AgeFileKey.random()
     let recipient = try keys.recipient(try identity().recipients[0])
     var header = AgeHeader([], key: key)
-    var covered = AgeHeader.intro + Array(stanza.utf8)
-    covered += AgeHeader([try recipient.wrap(key)], key: key).covered.dropFirst(
-      AgeHeader.intro.count)
-    (header.covered, header.mac) = (covered, key.headerMAC(over: covered))
-    let nonce = pattern(16)
+    var authenticatedBytes = AgeHeader.intro + Array(stanza.utf8)
+    authenticatedBytes += AgeHeader([try recipient.wrap(key)], key: key).authenticatedBytes
+      .dropFirst(
+        AgeHeader.intro.count)
+    (header.authenticatedBytes, header.mac) = (
+      authenticatedBytes, key.headerMAC(over: authenticatedBytes)
+    )
+    let nonce = pseudorandomBytes(16)
     let chunk = try plain.withUnsafeBytes {
       try Payload(key, nonce: nonce).seal($0, number: 0, isLast: true)
     }

@@ -13,7 +13,7 @@ import Testing
     "age-speed is only built with HELIX_DEVELOPMENT=1"))
 struct LargeFileTests {
   private static let size = 128 << 20
-  private static let mostKiB = 32 << 10
+  private static let maxKiB = 32 << 10
 
   @Test("encrypts and decrypts in constant memory")
   func memory() throws {
@@ -27,24 +27,24 @@ struct LargeFileTests {
         "decrypt", fixtures.appendingPathComponent("classic.txt").path, folder.path("sealed"),
         folder.path("opened"),
       ])
-    #expect(sealed < Self.mostKiB)
-    #expect(opened < Self.mostKiB)
+    #expect(sealed < Self.maxKiB)
+    #expect(opened < Self.maxKiB)
     let same = try run("cmp", [folder.path("plain"), folder.path("opened")])
     #expect(same.status == 0, "\(same.all)")
   }
 
   /// Runs age-speed and returns its peak memory use in KiB.
   private static func ageSpeed(_ arguments: [String]) throws -> Int {
-    let ran = try run(builtProgram("age-speed"), arguments)
-    try #require(ran.status == 0, "\(ran.all)")
-    return try #require(Int(ran.output.split(separator: " ")[1]))
+    let result = try run(builtProgram("age-speed"), arguments)
+    try #require(result.status == 0, "\(result.all)")
+    return try #require(Int(result.output.split(separator: " ")[1]))
   }
 
   private func write(to path: String) throws {
     try Data().write(to: URL(fileURLWithPath: path))
     let file = try #require(FileHandle(forWritingAtPath: path))
     defer { try? file.close() }
-    let block = pattern(1 << 20)
+    let block = pseudorandomBytes(1 << 20)
     for number in 0..<(Self.size >> 20) {
       // Make every block unique so that reordering is detected.
       file.write(Data(withUnsafeBytes(of: number) { Array($0) } + block[8...]))

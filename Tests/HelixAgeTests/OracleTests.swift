@@ -13,10 +13,11 @@ struct OracleTests {
   private static let sizes = [0, 1, 65_535, 65_536, 65_537, 1_048_576]
 
   @Test(
-    "interoperates with age", .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed"),
+    "interoperates with age",
+    .enabled(if: (try? run("age", ["--version"]).status) == 0, "age is not installed"),
     arguments: ["classic.txt", "ed25519", "rsa"], sizes)
   func age(key: String, size: Int) throws {
-    let (folder, plain) = (try Folder(), pattern(size))
+    let (folder, plain) = (try Folder(), pseudorandomBytes(size))
     try folder.write(plain, to: "plain")
     let identities = try keys.identities(key)
     let recipient = try #require(identities.first?.recipients.first)
@@ -46,27 +47,27 @@ struct OracleTests {
   func agePassphrase() throws {
     let folder = try Folder()
     let recipient = try PassphraseRecipient(SecretValue("open sesame"), logN: 8)
-    try folder.write(try AgeFile.encrypt(pattern(70_000), to: [recipient]), to: "ours")
+    try folder.write(try AgeFile.encrypt(pseudorandomBytes(70_000), to: [recipient]), to: "ours")
     let command = ["age", "-d", "-o", folder.path("opened"), folder.path("ours")]
-    let ran = try run(
+    let result = try run(
       "python3", ExpectScript.arguments(typing: "open sesame\n", at: "passphrase", into: command))
-    try #require(ran.status == 0, "\(ran.all)")
-    #expect(try folder.read("opened") == pattern(70_000))
+    try #require(result.status == 0, "\(result.all)")
+    #expect(try folder.read("opened") == pseudorandomBytes(70_000))
   }
 
   @Test(
     "interoperates with pyrage", .enabled(if: python != nil, "pyrage is not in $HELIX_ORACLES"),
     arguments: ["classic.txt", "ed25519", "rsa"], sizes)
   func pyrage(key: String, size: Int) throws {
-    let (folder, plain) = (try Folder(), pattern(size))
+    let (folder, plain) = (try Folder(), pseudorandomBytes(size))
     try folder.write(plain, to: "plain")
     let identities = try keys.identities(key)
     let recipient = try #require(identities.first?.recipients.first)
     try folder.write(try AgeFile.encrypt(plain, to: [keys.recipient(recipient)]), to: "ours")
     let path = fixtures.appendingPathComponent(key).path
-    let ran = try run(
+    let result = try run(
       try #require(python), ["-c", Self.script, path, recipient, folder.url.path])
-    try #require(ran.status == 0, "\(ran.all)")
+    try #require(result.status == 0, "\(result.all)")
     #expect(try folder.read("opened") == plain)
     #expect(try AgeFile.decrypt(folder.read("theirs"), with: identities) == plain)
   }

@@ -22,13 +22,13 @@ func fixtureText(_ name: String) throws -> String {
 let keys = AgeKeys(ssh: EncryptionKeys())
 
 /// A passphrase prompt that returns scripted answers and counts its calls.
-final class Asked: Sendable {
+final class ScriptedPrompt: Sendable {
   private let answers: [String?]
   private let count = Mutex(0)
 
   init(_ answers: String?...) { self.answers = answers }
 
-  var times: Int { count.withLock { $0 } }
+  var callCount: Int { count.withLock { $0 } }
 
   var keys: AgeKeys {
     AgeKeys(ssh: EncryptionKeys()) { _ in
@@ -49,7 +49,7 @@ extension AgeKeys {
 }
 
 /// Returns deterministic pseudorandom bytes.
-func pattern(_ count: Int) -> [UInt8] {
+func pseudorandomBytes(_ count: Int) -> [UInt8] {
   var word: UInt32 = 1
   return (0..<count).map { _ in
     word = word &* 1_664_525 &+ 1_013_904_223

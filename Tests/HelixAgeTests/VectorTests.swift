@@ -71,7 +71,7 @@ private struct Vector {
         }, to: { sink(Array($0)) }, with: identities, form: form)
       return "success"
     } catch let problem as AgeProblem {
-      return problem.word
+      return problem.resultName
     } catch {
       return "\(error)"
     }
@@ -79,14 +79,14 @@ private struct Vector {
 }
 
 extension AgeProblem {
-  fileprivate var word: String {
+  fileprivate var resultName: String {
     switch self {
     case .armor: "armor failure"
     case .header: "header failure"
     case .noMatch: "no match"
     case .hmac: "HMAC failure"
     case .payload: "payload failure"
-    case .key(let words): "key: \(words)"
+    case .key(let message): "key: \(message)"
     }
   }
 }
@@ -100,7 +100,7 @@ private func inflated(_ path: String, from offset: Int) throws -> [UInt8] {
     data = open(sys.argv[1], "rb").read()[int(sys.argv[2]):]
     open(sys.argv[3], "wb").write(zlib.decompress(data))
     """
-  let ran = try TestSupport.run("python3", ["-c", script, path, "\(offset)", target.path])
-  try #require(ran.status == 0, "\(ran.all)")
+  let result = try TestSupport.run("python3", ["-c", script, path, "\(offset)", target.path])
+  try #require(result.status == 0, "\(result.all)")
   return [UInt8](try Data(contentsOf: target))
 }

@@ -21,7 +21,7 @@ struct SOPSConfigTests {
   }
 
   /// Returns a config's errors as `line:column summary`.
-  private func mistakes(_ text: String) -> [String] {
+  private func errors(_ text: String) -> [String] {
     do {
       _ = try SOPSConfig.read(text, file: ".sops.yaml")
       return []
@@ -187,8 +187,8 @@ struct SOPSConfigTests {
       ),
       ("creation_rules:\n- path_regex: [a]", ["2:15 \"path_regex\" must be a string"]),
     ])
-  func mistakePlaces(text: String, expected: [String]) {
-    #expect(mistakes(text) == expected)
+  func errorLocations(text: String, expected: [String]) {
+    #expect(errors(text) == expected)
   }
 
   @Test("does not print a secret key that is given as a recipient")
@@ -204,7 +204,7 @@ struct SOPSConfigTests {
   }
 
   @Test("warns about settings that SOPS silently ignores")
-  func passedOver() throws {
+  func warnsAboutIgnoredSettings() throws {
     #expect(
       try warnings("creation_rules:\n- encrypted_regexp: ^data$\n  age: age1a\n  zzz: 1")
         == [
@@ -254,15 +254,15 @@ struct SOPSConfigTests {
   }
 
   @Test("aliases that expand exponentially are refused")
-  func hostile() {
+  func rejectsAliasExpansion() {
     var text = "a: &a0 {age: [age1a]}\n"
     for level in 1...40 {
       text += "b\(level): &a\(level) {merge: [*a\(level - 1), *a\(level - 1)]}\n"
     }
     text += "creation_rules:\n- key_groups: [*a40]\n"
-    #expect(mistakes(text).first?.contains("too many values") == true)
+    #expect(errors(text).first?.contains("too many values") == true)
     let deep = "creation_rules: " + String(repeating: "[", count: 5000)
-    #expect(mistakes(deep).count == 1)
+    #expect(errors(deep).count == 1)
   }
 }
 
@@ -350,7 +350,7 @@ struct ConfigSearchTests {
   }
 
   @Test("ignores .sops.yml with a warning")
-  func otherName() throws {
+  func ignoresYMLExtension() throws {
     let with = try find([".sops.yml", "../.sops.yaml"])
     #expect(with.config?.file == "../.sops.yaml")
     #expect(with.warnings.map(\.summary) == ["\".sops.yml\" is ignored"])

@@ -34,17 +34,17 @@ struct SelectionTests {
   }
 
   @Test("rejects lookahead and explains how SOPS would behave")
-  func dangerIsNamed() throws {
+  func explainsInvalidPattern() throws {
     let rule = SelectionRule.encryptedRegex("^(?!metadata)")
     do {
       _ = try ValueSelection(rule)
-      Issue.record("the pattern was read")
+      Issue.record("the invalid pattern was accepted")
     } catch {
       let place = SourceLocation(file: ".sops.yaml", line: 3, column: 22)
-      let words = error.diagnostic(
-        in: "encrypted_regex", danger: rule.dangerOfBadPattern, at: place)
-      #expect(words.summary.hasSuffix("(?!"))
-      #expect(words.reason?.contains("leave every value in plain text") == true)
+      let diagnostic = error.diagnostic(
+        in: "encrypted_regex", effect: rule.invalidPatternEffect, at: place)
+      #expect(diagnostic.summary.hasSuffix("(?!"))
+      #expect(diagnostic.reason?.contains("leave every value in plain text") == true)
     }
   }
 
@@ -63,7 +63,7 @@ struct SelectionTests {
   }
 
   @Test("a comment that matches a comment rule stays unencrypted")
-  func commentsOfThemselves() throws {
+  func markerCommentsStayUnencrypted() throws {
     let place = SourceLocation(file: "a.yaml", line: 1, column: 1)
     let item = SOPSItem(
       document: 0, holders: [nil], comment: Array(" mark".utf8), activeComment: -1,

@@ -48,12 +48,12 @@ struct AnsibleVaultTests {
     "decrypts or rejects the same data as Ansible, including modified files",
     .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
   func sameAsAnsible() throws {
-    var chance = SeededGenerator(seed: 34)
+    var generator = SeededGenerator(seed: 34)
     let script = URL(filePath: #filePath).deletingLastPathComponent()
       .appending(path: "Reference/vault_cases.py").path
     let answer = try output(
       of: "\(oracles ?? "")/bin/python3",
-      [script, folder.path, "\(tries(400))", "\(UInt32.random(in: 0...99_999, using: &chance))"])
+      [script, folder.path, "\(tries(400))", "\(UInt32.random(in: 0...99_999, using: &generator))"])
     let cases = try answer.split(separator: "\n").map {
       try JSONDecoder().decode(Case.self, from: Data($0.utf8))
     }
@@ -94,7 +94,7 @@ struct AnsibleVaultTests {
       _ = try decrypt(with: [
         "\(path)/wrong", "a@\(path)/empty", "\(path)/broken", "b@\(path)/none",
       ])
-      Issue.record("a wrong password decrypts it")
+      Issue.record("decryption succeeded with a wrong password")
     } catch let error as Diagnostic {
       #expect(
         error.summary

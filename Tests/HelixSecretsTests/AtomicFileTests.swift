@@ -41,7 +41,7 @@ struct AtomicFileTests {
   }
 
   @Test("does not overwrite a concurrent change")
-  func foreignChange() throws {
+  func concurrentChange() throws {
     let file = try write("old", to: "a")
     _ = try write("theirs", to: "a")
     let error = #expect(throws: Diagnostic.self) { try file.replace(with: Array("ours".utf8)) }

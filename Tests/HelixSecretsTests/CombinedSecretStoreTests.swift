@@ -47,7 +47,7 @@ struct CombinedSecretStoreTests {
   }
 
   @Test("resolves a name to a top-level key, a path in an encrypted file, or a plaintext file")
-  func places() throws {
+  func resolvesNames() throws {
     let file = try seal(
       "k3s-token: abc\nstringData: { \"tls.crt\": pem }\n---\nstringData: { a: second }\n",
       as: "cluster.sops.yaml")

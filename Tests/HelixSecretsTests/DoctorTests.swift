@@ -30,9 +30,9 @@ struct DoctorTests {
 
   private func problems(_ entries: [ClusterKeys.Entry]) -> [String] {
     let cluster = ClusterKeys(namespace: "flux-system", name: "sops-age", entries: entries)
-    let reading = DoctorInput(
+    let input = DoctorInput(
       findings: [finding], configuredIdentity: nil, config: nil, scan: scan, cluster: cluster)
-    return reading.problems().map { [$0.summary, $0.reason ?? ""].joined(separator: ": ") }
+    return input.problems().map { [$0.summary, $0.reason ?? ""].joined(separator: ": ") }
   }
 
   private func entry(
@@ -42,7 +42,7 @@ struct DoctorTests {
   }
 
   @Test("reports nothing if the Secret has an identity that decrypts the files")
-  func well() {
+  func noProblems() {
     #expect(problems([entry("flux-system", "age.agekey", [pair.recipient])]).isEmpty)
     #expect(problems([entry("flux-system", "age.agekey", [], unknown: 1)]).isEmpty)
   }
@@ -62,7 +62,7 @@ struct DoctorTests {
   }
 
   @Test("reports files that the cluster cannot decrypt")
-  func closed() throws {
+  func undecryptableFiles() throws {
     var random = SystemRandomNumberGenerator()
     let other = try AgeKeyPair(.x25519, using: &random).recipient
     let found = problems([entry("flux-system", "age.agekey", [other])])

@@ -29,7 +29,7 @@ struct EditorTempFileTests {
   }
 
   @Test("keeps the files of an active edit session")
-  func living() throws {
+  func keepsActiveSession() throws {
     let first = try EditorTempFile(name: "a.yaml", Array("a: b\n".utf8))
     let second = try EditorTempFile(name: "b.yaml", [])
     #expect(try first.text() == Array("a: b\n".utf8))

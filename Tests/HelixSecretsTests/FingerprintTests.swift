@@ -58,8 +58,9 @@ struct FingerprintTests {
   @Test("different keys produce different fingerprints")
   func keyed() throws {
     let other = try FingerprintKeyFile(path: "\(scratch.path)/other-key").key()
-    let stranger = KeyedFingerprinter(key: other, secrets: FolderSecretStore(folder: scratch.path))
-    #expect(try stranger.fingerprint(of: "x") != fingerprinter.fingerprint(of: "x"))
+    let otherFingerprinter = KeyedFingerprinter(
+      key: other, secrets: FolderSecretStore(folder: scratch.path))
+    #expect(try otherFingerprinter.fingerprint(of: "x") != fingerprinter.fingerprint(of: "x"))
   }
 
   @Test("text with a value that is not known yet has no fingerprint")
@@ -74,16 +75,16 @@ struct FingerprintTests {
       try fingerprinter.fingerprint(of: text)
     }
     #expect(problem.summary == "no secret named \"tokem\"")
-    #expect(!shown(problem).contains("canary"))
+    #expect(!debugOutput(problem).contains("canary"))
   }
 
   @Test("omits the contents of unknown store errors from diagnostics")
-  func foreignError() throws {
-    let careless = KeyedFingerprinter(key: key, secrets: CarelessStore())
+  func unknownStoreError() throws {
+    let leaky = KeyedFingerprinter(key: key, secrets: LeakyStore())
     let problem = try #require(throws: Diagnostic.self) {
-      try careless.fingerprint(of: "\(secret: SecretName("token"))")
+      try leaky.fingerprint(of: "\(secret: SecretName("token"))")
     }
-    #expect(!shown(problem).contains("canary"))
+    #expect(!debugOutput(problem).contains("canary"))
   }
 
   @Test("computes the same digest as sha256sum", arguments: ["", "abc", "é\n"])
@@ -94,16 +95,16 @@ struct FingerprintTests {
 
   @Test("a fingerprinter shows neither key nor value when it is printed")
   func printed() {
-    #expect(!shown(fingerprinter).contains(String(decoding: key.reveal(), as: UTF8.self)))
+    #expect(!debugOutput(fingerprinter).contains(String(decoding: key.reveal(), as: UTF8.self)))
   }
 }
 
 /// A store whose errors contain the secret value.
-private struct CarelessStore: SecretStore {
-  struct Told: Error { let value: String }
+private struct LeakyStore: SecretStore {
+  struct LeakyError: Error { let value: String }
 
   func value(of name: SecretName) throws -> SecretValue {
-    throw Told(value: "canary")
+    throw LeakyError(value: "canary")
   }
 }
 
@@ -114,7 +115,7 @@ struct FingerprintKeyFileTests {
   init() throws { scratch = try ScratchFolder() }
 
   @Test("generates the key once, with owner-only file and directory permissions")
-  func drawnOnce() throws {
+  func generatesOnce() throws {
     let file = FingerprintKeyFile(path: "\(scratch.path)/state/fingerprint-key")
     let key = try file.key().reveal()
     #expect(key.count == 64)
@@ -143,7 +144,7 @@ struct FingerprintKeyFileTests {
     let problem = try #require(throws: Diagnostic.self) { try FingerprintKeyFile(path: path).key() }
     #expect(problem.summary == "\(path) is not a valid fingerprint key")
     #expect(try String(contentsOfFile: path, encoding: .utf8) == text)
-    #expect(!shown(problem).contains("canary"))
+    #expect(!debugOutput(problem).contains("canary"))
   }
 
   @Test("a key that others can read is refused")

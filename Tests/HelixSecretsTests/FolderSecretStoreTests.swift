@@ -32,7 +32,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test("reads a rejected file again after it is fixed")
-  func refusedThenRight() throws {
+  func rereadsAfterFix() throws {
     try scratch.write(canary, to: "secrets/token", mode: 0o644)
     #expect(throws: Diagnostic.self) { try store.value(of: SecretName("token")) }
     try scratch.write(canary, to: "secrets/token")
@@ -51,7 +51,8 @@ struct FolderSecretStoreTests {
   }
 
   @Test(
-    "advises recovering a missing or empty secret instead of generating it", arguments: ["none", "empty"])
+    "advises recovering a missing or empty secret instead of generating it",
+    arguments: ["none", "empty"])
   func neverGenerated(name: String) throws {
     try scratch.write("", to: "secrets/empty")
     let remedy = try #require(try refusal(of: name).remedy)
@@ -59,7 +60,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test("the suggested command creates a valid secret")
-  func recipeWorks() throws {
+  func suggestedCommandWorks() throws {
     let store = FolderSecretStore(folder: "\(scratch.path)/new folder")
     let problem = try refusal(of: "k3s-token", in: store)
     let remedy = try #require(problem.remedy)
@@ -80,7 +81,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test("accepts a file that only its owner can access", arguments: [0o600, 0o400])
-  func ownMode(bits: Int) throws {
+  func ownerOnlyMode(bits: Int) throws {
     try scratch.write(canary, to: "secrets/token", mode: bits)
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
@@ -161,8 +162,8 @@ struct FolderSecretStoreTests {
   func printed() throws {
     try scratch.write(canary, to: "secrets/token")
     let value = try store.value(of: SecretName("token"))
-    #expect(!shown(value).contains(canary))
-    #expect(!shown(store).contains(canary))
+    #expect(!debugOutput(value).contains(canary))
+    #expect(!debugOutput(store).contains(canary))
   }
 
   /// Returns the error for a name, after checking that it does not contain the canary.
@@ -173,14 +174,14 @@ struct FolderSecretStoreTests {
     let problem = try #require(throws: Diagnostic.self, sourceLocation: sourceLocation) {
       try (other ?? store).value(of: SecretName(name))
     }
-    #expect(!shown(problem).contains(canary), sourceLocation: sourceLocation)
-    #expect(problem.location == nil, "a place would have its line quoted")
+    #expect(!debugOutput(problem).contains(canary), sourceLocation: sourceLocation)
+    #expect(problem.location == nil, "a location would print the line with the secret")
     return problem
   }
 }
 
 /// Returns the combined description, dump and reflection output for a value.
-func shown(_ value: Any) -> String {
+func debugOutput(_ value: Any) -> String {
   var text = String(describing: value) + String(reflecting: value)
   dump(value, to: &text)
   for child in Mirror(reflecting: value).children { text += "\(child)" }

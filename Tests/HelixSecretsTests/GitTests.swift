@@ -37,7 +37,7 @@ struct GitTests {
   }
 
   @Test("ignores a tracked file whose path only shares a suffix")
-  func sameEnding() throws {
+  func sharedSuffix() throws {
     try scratch.folder("copy/project/secrets")
     try scratch.write("x", to: "copy/project/secrets/token")
     try inRepository("add", "-f", "copy/project/secrets/token")

@@ -89,12 +89,12 @@ struct IdentitySourcesTests {
     let found = sources(
       ["SOPS_AGE_KEY": text(try key())], configured: try file("configured.key", pair)
     ).findings()
-    let planted = try ClusterAgeIdentities(found).text()
+    let keyFile = try ClusterAgeIdentities(found).text()
     #expect(
-      String(decoding: planted.reveal(), as: UTF8.self)
+      String(decoding: keyFile.reveal(), as: UTF8.self)
         == "# public key: \(pair.recipient)\n\(text(pair))\n")
     let broken = sources(["SOPS_AGE_KEY": text(try key())], configured: "/none").findings()
-    #expect(throws: Diagnostic.self, "the file that is meant is not silently passed over") {
+    #expect(throws: Diagnostic.self, "a missing configured file must be an error") {
       try ClusterAgeIdentities(broken).text()
     }
   }

@@ -19,7 +19,7 @@ struct IdentityVerificationTests {
     other = try AgeKeyPair(.x25519, using: &random)
   }
 
-  private func seal(_ name: String, for pair: AgeKeyPair) throws {
+  private func encrypt(_ name: String, for pair: AgeKeyPair) throws {
     var random = SystemRandomNumberGenerator()
     let sealed = try SOPSDocument.encrypt(
       Array("a: b\n".utf8), format: .yaml, file: name,
@@ -44,9 +44,9 @@ struct IdentityVerificationTests {
   }
 
   @Test("counts matching files, decrypts one per rule, and lists files for other recipients")
-  func well() throws {
-    for name in ["a1.yaml", "a2.yaml", "b.yaml"] { try seal(name, for: own) }
-    try seal("c.yaml", for: other)
+  func succeeds() throws {
+    for name in ["a1.yaml", "a2.yaml", "b.yaml"] { try encrypt(name, for: own) }
+    try encrypt("c.yaml", for: other)
     let proof = try proof(
       ["a1.yaml", "a2.yaml", "b.yaml", "c.yaml"], rules: [("^a", own), ("^b", own), ("^c", other)])
     #expect(proof.problems.isEmpty)
@@ -57,23 +57,23 @@ struct IdentityVerificationTests {
   }
 
   @Test("fails if a file lacks the cluster recipient that its rule lists")
-  func notForThem() throws {
-    try seal("a.yaml", for: other)
+  func missingRecipient() throws {
+    try encrypt("a.yaml", for: other)
     let proof = try proof(["a.yaml"], rules: [("^a", own)])
     #expect(proof.problems.count == 1)
     #expect(proof.problems.first?.summary.contains("is not encrypted for") == true)
   }
 
   @Test("fails if no rule or no file lists the cluster's recipients")
-  func nothing() throws {
-    try seal("a.yaml", for: other)
+  func noMatchingRuleOrFile() throws {
+    try encrypt("a.yaml", for: other)
     #expect(try proof(["a.yaml"], rules: [("^a", other)]).problems.count == 1)
     #expect(try proof([], rules: [("^a", own)]).problems.count == 1)
   }
 
   @Test("fails if an encrypted file is corrupt")
-  func damaged() throws {
-    try seal("a.yaml", for: own)
+  func corruptFile() throws {
+    try encrypt("a.yaml", for: own)
     let path = "\(scratch.path)/a.yaml"
     let text = String(decoding: try AtomicFile(reading: path).bytes, as: UTF8.self)
     try scratch.write(text.replacing("type:str]\nsops", with: "type:int]\nsops"), to: "a.yaml")

@@ -5,7 +5,7 @@ struct AgeHeader: Sendable {
   var stanzas: [AgeStanza]
   var mac: [UInt8]
   /// The header bytes that the MAC covers.
-  var covered: [UInt8]
+  var authenticatedBytes: [UInt8]
 
   static let intro = Array("age-encryption.org/v1\n".utf8)
   private static let footer = Array("---".utf8)
@@ -16,32 +16,34 @@ struct AgeHeader: Sendable {
 
   /// A header for a new file.
   init(_ stanzas: [AgeStanza], key: AgeFileKey) {
-    covered = Self.intro
-    for stanza in stanzas { stanza.append(to: &covered) }
-    covered += Self.footer
+    authenticatedBytes = Self.intro
+    for stanza in stanzas { stanza.append(to: &authenticatedBytes) }
+    authenticatedBytes += Self.footer
     self.stanzas = stanzas
-    mac = key.headerMAC(over: covered)
+    mac = key.headerMAC(over: authenticatedBytes)
   }
 
   /// The serialized header.
-  var bytes: [UInt8] { covered + Array(" \(Base64.encode(mac, isPadded: false))\n".utf8) }
+  var bytes: [UInt8] {
+    authenticatedBytes + Array(" \(Base64.encode(mac, isPadded: false))\n".utf8)
+  }
 
   /// Parses a header and leaves the reader at the start of the payload.
   ///
   /// - Throws: an `AgeProblem`, or an error from the reader.
-  init(_ feed: BufferedReader) throws {
-    (stanzas, mac, covered) = ([], [], [])
-    guard try takeLine(feed, { Array($0) == Self.intro.dropLast() }) else {
+  init(_ reader: BufferedReader) throws {
+    (stanzas, mac, authenticatedBytes) = ([], [], [])
+    guard try takeLine(reader, { Array($0) == Self.intro.dropLast() }) else {
       throw AgeProblem.header("the file does not start with an age version line")
     }
-    while try !feed.peek(3).elementsEqual(Self.footer) {
+    while try !reader.peek(3).elementsEqual(Self.footer) {
       guard stanzas.count < Self.maxStanzas else {
         throw AgeProblem.header("the header has too many recipients")
       }
-      stanzas.append(try stanza(feed))
+      stanzas.append(try stanza(reader))
     }
-    let last = try line(feed) { Array($0) }
-    covered += Self.footer
+    let last = try line(reader) { Array($0) }
+    authenticatedBytes += Self.footer
     guard last.starts(with: Array("--- ".utf8)),
       let mac = last.withUnsafeBytes({
         Base64.decode(UnsafeRawBufferPointer(rebasing: $0[4...]), isPadded: false)
@@ -50,12 +52,12 @@ struct AgeHeader: Sendable {
     self.mac = mac
   }
 
-  private mutating func stanza(_ feed: BufferedReader) throws -> AgeStanza {
-    guard var stanza = try takeLine(feed, { AgeStanza(opening: $0) }) else {
+  private mutating func stanza(_ reader: BufferedReader) throws -> AgeStanza {
+    guard var stanza = try takeLine(reader, { AgeStanza(opening: $0) }) else {
       throw AgeProblem.header("a recipient's first line is malformed")
     }
     while true {
-      let line = try takeLine(feed) { line in
+      let line = try takeLine(reader) { line in
         guard line.count <= Self.bodyColumns else { return ([UInt8], Int)?.none }
         return Base64.decode(line, isPadded: false).map { ($0, line.count) }
       }
@@ -69,25 +71,25 @@ struct AgeHeader: Sendable {
 
   /// Reads a line that the MAC covers.
   private mutating func takeLine<Result>(
-    _ feed: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
+    _ reader: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
   ) throws -> Result {
     var line: [UInt8] = []
-    let result = try self.line(feed) { bytes in
+    let result = try self.line(reader) { bytes in
       line = Array(bytes)
       return read(bytes)
     }
-    covered += line
-    covered.append(0x0a)
+    authenticatedBytes += line
+    authenticatedBytes.append(0x0a)
     return result
   }
 
   private func line<Result>(
-    _ feed: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
+    _ reader: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
   ) throws -> Result {
     let tooLong = AgeProblem.header("the header is too long")
-    let result = try feed.line(limit: Self.limit - covered.count, problem: tooLong) {
-      line, isWhole in
-      guard isWhole else { throw AgeProblem.header("the file is truncated") }
+    let result = try reader.line(limit: Self.limit - authenticatedBytes.count, problem: tooLong) {
+      line, hasLineFeed in
+      guard hasLineFeed else { throw AgeProblem.header("the file is truncated") }
       return read(line)
     }
     guard let result else { throw AgeProblem.header("the file is truncated") }

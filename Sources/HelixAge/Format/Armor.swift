@@ -7,13 +7,13 @@ enum Armor {
   static let columns = 64
   static let lineBytes = 48
   /// The maximum number of whitespace bytes before or after the armor.
-  static let maxBlank = 1024
+  static let maxWhitespace = 1024
 
   static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || (0x09...0x0d).contains(byte) }
 
   /// Detects armor from the first bytes of the input, without consuming them.
-  static func isAhead(in feed: BufferedReader) throws -> Bool {
-    let ahead = try feed.peek(maxBlank + 5)
+  static func isPresent(in reader: BufferedReader) throws -> Bool {
+    let ahead = try reader.peek(maxWhitespace + 5)
     return ahead.drop(while: isBlank).starts(with: begin.prefix(5))
   }
 }
@@ -22,14 +22,14 @@ enum Armor {
 ///
 /// Only the canonical encoding is accepted: no headers, no blank lines, and no short line except the last.
 final class ArmorReader {
-  private enum State { case start, lines, over }
+  private enum State { case start, lines, finished }
 
-  private let feed: BufferedReader
+  private let reader: BufferedReader
   private var state = State.start
   /// Decoded bytes that did not fit into the caller's buffer.
   private var rest: [UInt8] = []
 
-  init(_ feed: BufferedReader) { self.feed = feed }
+  init(_ reader: BufferedReader) { self.reader = reader }
 
   /// Decodes into the buffer and returns the byte count, or 0 at the end of the input.
   func read(_ memory: UnsafeMutableRawBufferPointer) throws -> Int {
@@ -46,10 +46,10 @@ final class ArmorReader {
     }
     guard count == 0, state == .lines else { return count }
     try withUnsafeTemporaryAllocation(byteCount: Armor.lineBytes, alignment: 1) { line in
-      let got = try self.line(into: line)
-      count = min(got, memory.count)
+      let decodedCount = try self.line(into: line)
+      count = min(decodedCount, memory.count)
       memory.copyMemory(from: UnsafeRawBufferPointer(rebasing: line[..<count]))
-      rest = Array(line[count..<got])
+      rest = Array(line[count..<decodedCount])
     }
     return count
   }
@@ -66,7 +66,7 @@ final class ArmorReader {
           throw AgeProblem.armor("the first line is not the age BEGIN marker")
         }
         blanks += line.count + 1
-        guard blanks <= Armor.maxBlank else {
+        guard blanks <= Armor.maxWhitespace else {
           throw AgeProblem.armor("too much whitespace before the BEGIN marker")
         }
       }
@@ -79,7 +79,7 @@ final class ArmorReader {
     let count = try takeLine { line -> Int in
       if line.elementsEqual(Armor.end) {
         isLast = true
-        state = .over
+        state = .finished
         return 0
       }
       guard !line.isEmpty else { throw AgeProblem.armor("the file contains an empty line") }
@@ -95,16 +95,16 @@ final class ArmorReader {
       guard try takeLine({ $0.elementsEqual(Armor.end) }) else {
         throw AgeProblem.armor("the last line is not the age END marker")
       }
-      state = .over
+      state = .finished
     }
-    if state == .over { try finish() }
+    if state == .finished { try finish() }
     return count
   }
 
   private func takeLine<Result>(_ body: (UnsafeRawBufferPointer) throws -> Result) throws -> Result
   {
     let tooLong = AgeProblem.armor("a line is too long")
-    let result = try feed.line(limit: Armor.maxBlank + 80, problem: tooLong) { line, _ in
+    let result = try reader.line(limit: Armor.maxWhitespace + 80, problem: tooLong) { line, _ in
       // Accept CRLF line endings.
       try body(UnsafeRawBufferPointer(rebasing: line.last == 0x0d ? line.dropLast() : line[...]))
     }
@@ -113,11 +113,11 @@ final class ArmorReader {
   }
 
   private func finish() throws {
-    let after = try feed.peek(Armor.maxBlank + 1)
+    let after = try reader.peek(Armor.maxWhitespace + 1)
     guard after.allSatisfy(Armor.isBlank) else {
       throw AgeProblem.armor("unexpected data after the END marker")
     }
-    guard after.count <= Armor.maxBlank else {
+    guard after.count <= Armor.maxWhitespace else {
       throw AgeProblem.armor("too much whitespace after the END marker")
     }
   }
@@ -129,7 +129,7 @@ final class ArmorWriter {
 
   private let write: Write
   /// Buffered bytes that do not fill a line yet.
-  private var kept: [UInt8] = []
+  private var pending: [UInt8] = []
   private var text: [UInt8]
 
   init(_ write: @escaping Write) {
@@ -139,24 +139,24 @@ final class ArmorWriter {
 
   func append(_ bytes: UnsafeRawBufferPointer) throws {
     var rest = bytes[...]
-    if !kept.isEmpty {
-      let missing = rest.prefix(Armor.lineBytes - kept.count)
-      kept += missing
+    if !pending.isEmpty {
+      let missing = rest.prefix(Armor.lineBytes - pending.count)
+      pending += missing
       rest = rest.dropFirst(missing.count)
-      guard kept.count == Armor.lineBytes else { return }
-      kept.withUnsafeBytes { line($0[...]) }
-      kept = []
+      guard pending.count == Armor.lineBytes else { return }
+      pending.withUnsafeBytes { line($0[...]) }
+      pending = []
     }
     while rest.count >= Armor.lineBytes {
       line(rest.prefix(Armor.lineBytes))
       rest = rest.dropFirst(Armor.lineBytes)
     }
-    kept += rest
+    pending += rest
     try flush()
   }
 
   func finish() throws {
-    if !kept.isEmpty { kept.withUnsafeBytes { line($0[...]) } }
+    if !pending.isEmpty { pending.withUnsafeBytes { line($0[...]) } }
     text += Armor.end + [0x0a]
     try flush()
   }

@@ -3,15 +3,15 @@ private import Glibc
 /// Buffers a byte source to support peeking and reading by line.
 final class BufferedReader {
   /// Reads into the buffer and returns the byte count, or 0 at the end of the input.
-  typealias Pull = (UnsafeMutableRawBufferPointer) throws -> Int
+  typealias Source = (UnsafeMutableRawBufferPointer) throws -> Int
 
-  private let pull: Pull
+  private let source: Source
   private var memory: UnsafeMutableRawBufferPointer
   private var (start, end) = (0, 0)
-  private var isOver = false
+  private var isAtEnd = false
 
-  init(capacity: Int = 1 << 16, _ pull: @escaping Pull) {
-    self.pull = pull
+  init(capacity: Int = 1 << 16, _ source: @escaping Source) {
+    self.source = source
     memory = .allocate(byteCount: capacity, alignment: 16)
   }
 
@@ -33,17 +33,17 @@ final class BufferedReader {
     var count = min(target.count, end - start)
     target.copyBytes(from: memory[start..<start + count])
     start += count
-    while count < target.count, !isOver {
-      let some = try pull(UnsafeMutableRawBufferPointer(rebasing: target[count...]))
-      isOver = some == 0
-      count += some
+    while count < target.count, !isAtEnd {
+      let bytesRead = try source(UnsafeMutableRawBufferPointer(rebasing: target[count...]))
+      isAtEnd = bytesRead == 0
+      count += bytesRead
     }
     return count
   }
 
   /// Returns the next `count` bytes without consuming them, or fewer at the end of the input.
   func peek(_ count: Int) throws -> UnsafeRawBufferPointer {
-    while end - start < count, try more() {}
+    while end - start < count, try refill() {}
     return UnsafeRawBufferPointer(rebasing: memory[start..<min(end, start + count)])
   }
 
@@ -64,7 +64,7 @@ final class BufferedReader {
       }
       seen = end - start
       guard seen <= limit else { throw problem }
-      guard try more() else { break }
+      guard try refill() else { break }
     }
     guard seen > 0 else { return nil }
     let line = UnsafeRawBufferPointer(rebasing: memory[start..<end])
@@ -80,26 +80,26 @@ final class BufferedReader {
   }
 
   /// Appends more input to the buffer; returns false at the end of the input.
-  private func more() throws -> Bool {
-    guard !isOver else { return false }
+  private func refill() throws -> Bool {
+    guard !isAtEnd else { return false }
     if end == memory.count { makeRoom() }
-    let count = try pull(UnsafeMutableRawBufferPointer(rebasing: memory[end...]))
-    isOver = count == 0
+    let count = try source(UnsafeMutableRawBufferPointer(rebasing: memory[end...]))
+    isAtEnd = count == 0
     end += count
     return count > 0
   }
 
   private func makeRoom() {
-    let kept = UnsafeRawBufferPointer(rebasing: memory[start..<end])
-    if start > 0, kept.count < memory.count / 2 {
-      memory.copyMemory(from: kept)
+    let unread = UnsafeRawBufferPointer(rebasing: memory[start..<end])
+    if start > 0, unread.count < memory.count / 2 {
+      memory.copyMemory(from: unread)
     } else {
       let larger = UnsafeMutableRawBufferPointer.allocate(
         byteCount: max(memory.count * 2, 64), alignment: 16)
-      larger.copyMemory(from: kept)
+      larger.copyMemory(from: unread)
       memory.deallocate()
       memory = larger
     }
-    (start, end) = (0, kept.count)
+    (start, end) = (0, unread.count)
   }
 }

@@ -34,7 +34,7 @@ struct Payload: Sendable {
 
   private static func nonce(_ number: UInt64, _ isLast: Bool) -> [UInt8] {
     var nonce = [UInt8](repeating: 0, count: 12)
-    for place in 0..<8 { nonce[10 - place] = UInt8(truncatingIfNeeded: number >> (8 * place)) }
+    for index in 0..<8 { nonce[10 - index] = UInt8(truncatingIfNeeded: number >> (8 * index)) }
     nonce[11] = isLast ? 1 : 0
     return nonce
   }

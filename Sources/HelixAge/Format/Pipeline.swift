@@ -2,14 +2,14 @@ import Dispatch
 import Foundation
 
 /// Processes batches of chunks in parallel, in constant memory, and writes the results in input order.
-// @unchecked: `reading` guards the source. Only the worker whose ticket equals `turn` uses the sink. `turns` guards the
-// fields declared after it.
+// @unchecked: `readLock` guards the source. Only the worker that holds `nextTicketToWrite` uses the sink.
+// `writeCondition` guards the fields declared after it.
 final class Pipeline: @unchecked Sendable {
   /// The state of the input after a batch.
   enum Ending {
     /// More input follows.
     case more
-    case over
+    case endOfInput
     case failed(any Error)
   }
 
@@ -30,38 +30,39 @@ final class Pipeline: @unchecked Sendable {
 
   /// The output chunks of a batch, and any error that occurred after them.
   struct Outcome {
-    var pieces: [Data] = []
+    var outputChunks: [Data] = []
     var problem: (any Error)?
   }
 
   typealias Work = @Sendable (Batch) -> Outcome
   typealias Write = (inout Data) throws -> Void
 
-  private static let chunks = 4
+  private static let chunksPerBatch = 4
   private static let workers = min(4, ProcessInfo.processInfo.activeProcessorCount)
 
-  private let unit: Int
+  private let chunkSize: Int
   private let capacity: Int
   private let work: Work
 
-  private let reading = NSLock()
-  private let feed: BufferedReader
+  private let readLock = NSLock()
+  private let reader: BufferedReader
   private var nextTicket = 0
-  private var isOver = false
+  private var isAtEnd = false
   /// The first byte of the next batch, read ahead to detect the end of the input.
-  private var ahead: UInt8?
+  private var lookahead: UInt8?
 
   private let write: Write
-  private let turns = NSCondition()
-  private var turn = 0
+  private let writeCondition = NSCondition()
+  private var nextTicketToWrite = 0
   private var problem: (any Error)?
 
-  /// Creates a pipeline for input chunks of `unit` bytes; `size` is the maximum input size, if known.
+  /// Creates a pipeline for input chunks of `chunkSize` bytes; `size` is the maximum input size, if known.
   init(
-    _ feed: BufferedReader, unit: Int, size: Int?, write: @escaping Write, work: @escaping Work
+    _ reader: BufferedReader, chunkSize: Int, size: Int?, write: @escaping Write,
+    work: @escaping Work
   ) {
-    (self.feed, self.unit, self.write, self.work) = (feed, unit, write, work)
-    capacity = Payload.head + min(unit * Self.chunks, size ?? .max - 1) + 1
+    (self.reader, self.chunkSize, self.write, self.work) = (reader, chunkSize, write, work)
+    capacity = Payload.head + min(chunkSize * Self.chunksPerBatch, size ?? .max - 1) + 1
   }
 
   /// Processes the entire input.
@@ -71,7 +72,7 @@ final class Pipeline: @unchecked Sendable {
     withMemory { memory in
       guard let first = read(memory) else { return }
       guard case .more = first.ending else { return handle(first) }
-      Self.keepFreedMemory()
+      Self.raiseMmapThreshold()
       // If a worker gets no thread, the other workers process its share.
       DispatchQueue.concurrentPerform(iterations: Self.workers) { worker in
         guard worker == 0 else { return withMemory { loop($0) } }
@@ -86,7 +87,7 @@ final class Pipeline: @unchecked Sendable {
   ///
   /// The cipher library allocates and grows a buffer for every chunk. Until a block of this size has been freed, glibc
   /// calls mmap for each buffer, which takes a third of the run time.
-  private static func keepFreedMemory() {
+  private static func raiseMmapThreshold() {
     let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: 4 << 20, alignment: 16)
     // Write to the block so that the compiler cannot remove the allocation.
     AgeSecret.wipe(UnsafeMutableRawBufferPointer(rebasing: memory[..<1]))
@@ -106,61 +107,62 @@ final class Pipeline: @unchecked Sendable {
   }
 
   private func read(_ memory: UnsafeMutableRawBufferPointer) -> Batch? {
-    reading.lock()
-    defer { reading.unlock() }
-    guard !isOver else { return nil }
+    readLock.lock()
+    defer { readLock.unlock() }
+    guard !isAtEnd else { return nil }
     let target = UnsafeMutableRawBufferPointer(rebasing: memory[Payload.head...])
     var count = 0
-    if let ahead {
-      target[0] = ahead
+    if let lookahead {
+      target[0] = lookahead
       count = 1
     }
-    var ending = Ending.over
+    var ending = Ending.endOfInput
     do {
-      count += try feed.fill(UnsafeMutableRawBufferPointer(rebasing: target[count...]))
+      count += try reader.fill(UnsafeMutableRawBufferPointer(rebasing: target[count...]))
       if count == target.count {
         count -= 1
-        ahead = target[count]
+        lookahead = target[count]
         ending = .more
       }
     } catch {
       ending = .failed(error)
     }
-    if case .more = ending {} else { isOver = true }
+    if case .more = ending {} else { isAtEnd = true }
     defer { nextTicket += 1 }
     return Batch(
-      memory: memory, count: count, number: UInt64(nextTicket * Self.chunks), ending: ending,
+      memory: memory, count: count, number: UInt64(nextTicket * Self.chunksPerBatch),
+      ending: ending,
       ticket: nextTicket)
   }
 
   private func handle(_ batch: Batch) {
     var outcome = work(batch)
-    guard waitForTurn(batch.ticket) else { return }
+    guard waitToWrite(batch.ticket) else { return }
     do {
-      for place in outcome.pieces.indices { try write(&outcome.pieces[place]) }
+      for index in outcome.outputChunks.indices { try write(&outcome.outputChunks[index]) }
     } catch {
       outcome.problem = error
     }
-    pass(outcome.problem)
+    finishWrite(outcome.problem)
   }
 
   /// Waits until all earlier batches are written; returns false if any of them failed.
-  private func waitForTurn(_ ticket: Int) -> Bool {
-    turns.lock()
-    defer { turns.unlock() }
-    while turn != ticket, problem == nil { turns.wait() }
+  private func waitToWrite(_ ticket: Int) -> Bool {
+    writeCondition.lock()
+    defer { writeCondition.unlock() }
+    while nextTicketToWrite != ticket, problem == nil { writeCondition.wait() }
     return problem == nil
   }
 
-  private func pass(_ problem: (any Error)?) {
-    turns.lock()
-    turn += 1
+  private func finishWrite(_ problem: (any Error)?) {
+    writeCondition.lock()
+    nextTicketToWrite += 1
     self.problem = problem
-    turns.broadcast()
-    turns.unlock()
+    writeCondition.broadcast()
+    writeCondition.unlock()
     guard problem != nil else { return }
-    reading.lock()
-    isOver = true
-    reading.unlock()
+    readLock.lock()
+    isAtEnd = true
+    readLock.unlock()
   }
 }

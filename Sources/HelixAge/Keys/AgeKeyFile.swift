@@ -76,7 +76,7 @@ extension AgeKeys {
     }
     guard let passphrase else { throw noPassphrase(place) }
     return LockedIdentity(
-      purpose: "the key file \(path)", known: [], passphrase: passphrase
+      purpose: "the key file \(path)", knownRecipients: [], passphrase: passphrase
     ) { answer in
       do {
         let text = try AgeFile.decrypt(file, with: [PassphraseIdentity(answer)])
@@ -107,7 +107,7 @@ extension AgeKeys {
       guard key.isLocked else { return try Self.identity(key.key(passphrase: nil)) }
       guard let passphrase else { throw noPassphrase(place) }
       return try Self.locked(
-        key, beside: publicKey.flatMap { SSHPublicKey($0) }, path: path, passphrase)
+        key, fallbackPublicKey: publicKey.flatMap { SSHPublicKey($0) }, path: path, passphrase)
     } catch let refusal as SSHKeyError {
       throw Diagnostic("the key file cannot be used", reason: refusal.reason, at: place)
     } catch let problem as Diagnostic {
@@ -119,10 +119,11 @@ extension AgeKeys {
 
   /// Returns an identity that prompts for its passphrase only if a file has a matching stanza.
   private static func locked(
-    _ key: any SSHKeyText, beside: SSHPublicKey?, path: String,
+    _ key: any SSHKeyText, fallbackPublicKey: SSHPublicKey?, path: String,
     _ passphrase: @escaping AgePassphrase
   ) throws -> any AgeIdentity {
-    guard let publicKey = key.publicBlob.flatMap({ SSHPublicKey(blob: $0) }) ?? beside else {
+    guard let publicKey = key.publicBlob.flatMap({ SSHPublicKey(blob: $0) }) ?? fallbackPublicKey
+    else {
       throw Diagnostic(
         "cannot determine the public key of the encrypted SSH key",
         reason: "without the public key, the passphrase would be required for every file",
@@ -134,8 +135,8 @@ extension AgeKeys {
       throw SSHKeyError.unsupported(algorithm: publicKey.algorithm)
     }
     return LockedIdentity(
-      purpose: "the key file \(path)", known: [publicKey.text], passphrase: passphrase,
-      isWanted: { stanzas in
+      purpose: "the key file \(path)", knownRecipients: [publicKey.text], passphrase: passphrase,
+      canMatch: { stanzas in
         stanzas.contains {
           $0.type == publicKey.algorithm && $0.arguments.first == publicKey.tag
         }

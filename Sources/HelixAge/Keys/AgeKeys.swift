@@ -16,16 +16,18 @@ package struct AgeKeys: Sendable {
   ///
   /// - Throws: an `AgeProblem` that omits `text`, because it may be a private key.
   package func recipient(_ text: String) throws(AgeProblem) -> any AgeRecipient {
-    let low = text.prefix(80).lowercased()
-    if low.hasPrefix("age-") || low.contains("private key") {
+    let lowercasePrefix = text.prefix(80).lowercased()
+    if lowercasePrefix.hasPrefix("age-") || lowercasePrefix.contains("private key") {
       throw .key(
         "expected a recipient (public key), but found an identity (private key), which"
           + " must stay secret")
     }
-    if low.hasPrefix("ssh-") || low.hasPrefix("ecdsa-") || low.hasPrefix("sk-") {
+    if lowercasePrefix.hasPrefix("ssh-") || lowercasePrefix.hasPrefix("ecdsa-")
+      || lowercasePrefix.hasPrefix("sk-")
+    {
       return try sshRecipient(text)
     }
-    guard low.hasPrefix("age1") else {
+    guard lowercasePrefix.hasPrefix("age1") else {
       throw .key("the value is neither an age key nor an SSH key")
     }
     let decoded = try Bech32.decode(text)
@@ -86,17 +88,19 @@ package struct AgeKeyPair: Sendable {
   package let identity: SecretValue
 
   /// Generates a random key pair; only tests may pass their own generator.
-  package init(_ sort: Sort, using generator: inout some RandomNumberGenerator) throws(AgeProblem) {
+  package init(_ keyType: Sort, using generator: inout some RandomNumberGenerator)
+    throws(AgeProblem)
+  {
     let secret = AgeSecret(count: 32) { memory in
-      for place in memory.indices { memory[place] = generator.next() }
+      for index in memory.indices { memory[index] = generator.next() }
     }
-    switch sort {
+    switch keyType {
     case .x25519:
-      let made = try X25519Identity(secret)
-      (recipient, identity) = (made.recipient.text, made.text)
+      let generated = try X25519Identity(secret)
+      (recipient, identity) = (generated.recipient.text, generated.text)
     case .hybrid:
-      let made = try HybridIdentity(secret)
-      (recipient, identity) = (made.recipient.text, made.text)
+      let generated = try HybridIdentity(secret)
+      (recipient, identity) = (generated.recipient.text, generated.text)
     }
   }
 

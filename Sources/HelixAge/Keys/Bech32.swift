@@ -6,7 +6,7 @@ enum Bech32 {
     var bytes: [UInt8]
   }
 
-  private static let letters = Array("qpzry9x8gf2tvdw0s3jn54khce6mua7l".utf8)
+  private static let alphabet = Array("qpzry9x8gf2tvdw0s3jn54khce6mua7l".utf8)
   private static let separator = UInt8(ascii: "1")
   private static let checksumCount = 6
 
@@ -16,7 +16,7 @@ enum Bech32 {
     let sum = polynomial(expand(low) + values + [UInt8](repeating: 0, count: checksumCount)) ^ 1
     values += (0..<checksumCount).map { UInt8(sum >> UInt32(5 * (5 - $0)) & 31) }
     let text = String(
-      decoding: low + [separator] + values.map { letters[Int($0)] }, as: UTF8.self)
+      decoding: low + [separator] + values.map { alphabet[Int($0)] }, as: UTF8.self)
     return prefix == prefix.uppercased() ? text.uppercased() : text
   }
 
@@ -30,22 +30,23 @@ enum Bech32 {
     guard !isUpper || !bytes.contains(where: { (0x61...0x7a).contains($0) }) else {
       throw .key("the key mixes upper and lower case")
     }
-    guard let mark = bytes.lastIndex(of: separator), mark > 0 else {
+    guard let separatorIndex = bytes.lastIndex(of: separator), separatorIndex > 0 else {
       throw .key("the value is not an age key")
     }
     let low = isUpper ? bytes.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 } : bytes
-    let places = low[(mark + 1)...].map { letters.firstIndex(of: $0) }
-    guard places.count >= checksumCount, !places.contains(nil) else {
+    let positions = low[(separatorIndex + 1)...].map { alphabet.firstIndex(of: $0) }
+    guard positions.count >= checksumCount, !positions.contains(nil) else {
       throw .key("the key is truncated or contains an invalid character")
     }
-    let values = places.map { UInt8($0 ?? 0) }
-    guard polynomial(expand(low[..<mark]) + values) == 1 else {
+    let values = positions.map { UInt8($0 ?? 0) }
+    guard polynomial(expand(low[..<separatorIndex]) + values) == 1 else {
       throw .key("invalid key checksum: a character is missing or mistyped")
     }
     guard let content = regroup(values.dropLast(checksumCount), from: 5, to: 8) else {
       throw .key("the key ends in invalid padding bits")
     }
-    return Decoded(prefix: String(decoding: bytes[..<mark], as: UTF8.self), bytes: content)
+    return Decoded(
+      prefix: String(decoding: bytes[..<separatorIndex], as: UTF8.self), bytes: content)
   }
 
   private static func expand(_ prefix: some Collection<UInt8>) -> [UInt8] {

@@ -2,7 +2,7 @@ import Foundation
 import HelixModel
 
 /// Encrypted identities that prompt for the passphrase on first use and cache the result.
-// @unchecked: `lock` guards `opened` and also prevents concurrent prompts.
+// @unchecked: `lock` guards `cachedResult` and also prevents concurrent prompts.
 final class LockedIdentity: AgeIdentity, @unchecked Sendable {
   /// The result of trying a passphrase.
   enum Attempt {
@@ -12,29 +12,29 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
   }
 
   /// The maximum number of passphrase prompts.
-  private static let tries = 3
+  private static let maxAttempts = 3
 
   private let purpose: String
-  private let known: [String]
-  private let isWanted: @Sendable ([AgeStanza]) -> Bool
+  private let knownRecipients: [String]
+  private let canMatch: @Sendable ([AgeStanza]) -> Bool
   private let unlock: @Sendable (SecretValue) -> Attempt
   private let passphrase: AgePassphrase
   private let lock = NSLock()
-  private var opened: Result<[any AgeIdentity], AgeProblem>?
+  private var cachedResult: Result<[any AgeIdentity], AgeProblem>?
 
   /// - Parameters:
   ///   - purpose: The subject of the prompt, such as a file name.
-  ///   - known: The recipients that are known before unlocking.
+  ///   - knownRecipients: The recipients that are known before unlocking.
   ///   - passphrase: Prompts for the passphrase.
-  ///   - isWanted: Returns whether the identities could match a file's stanzas.
+  ///   - canMatch: Returns whether the identities could match a file's stanzas.
   ///   - unlock: Tries a passphrase.
   init(
-    purpose: String, known: [String], passphrase: @escaping AgePassphrase,
-    isWanted: @escaping @Sendable ([AgeStanza]) -> Bool = { _ in true },
+    purpose: String, knownRecipients: [String], passphrase: @escaping AgePassphrase,
+    canMatch: @escaping @Sendable ([AgeStanza]) -> Bool = { _ in true },
     unlock: @escaping @Sendable (SecretValue) -> Attempt
   ) {
-    (self.purpose, self.known, self.passphrase) = (purpose, known, passphrase)
-    (self.isWanted, self.unlock) = (isWanted, unlock)
+    (self.purpose, self.knownRecipients, self.passphrase) = (purpose, knownRecipients, passphrase)
+    (self.canMatch, self.unlock) = (canMatch, unlock)
   }
 
   var asks: Bool { true }
@@ -43,12 +43,12 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
   var recipients: [String] {
     lock.lock()
     defer { lock.unlock() }
-    guard case .success(let identities) = opened else { return known }
+    guard case .success(let identities) = cachedResult else { return knownRecipients }
     return identities.flatMap(\.recipients)
   }
 
   func unwrap(_ stanzas: [AgeStanza]) throws(AgeProblem) -> AgeFileKey? {
-    guard isWanted(stanzas) else { return nil }
+    guard canMatch(stanzas) else { return nil }
     for identity in try identities().get() {
       if let key = try identity.unwrap(stanzas) { return key }
     }
@@ -58,15 +58,15 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
   private func identities() -> Result<[any AgeIdentity], AgeProblem> {
     lock.lock()
     defer { lock.unlock() }
-    if let opened { return opened }
+    if let cachedResult { return cachedResult }
     let result = open()
-    opened = result
+    cachedResult = result
     return result
   }
 
   private func open() -> Result<[any AgeIdentity], AgeProblem> {
     var last: SecretValue?
-    for _ in 0..<Self.tries {
+    for _ in 0..<Self.maxAttempts {
       guard let answer = passphrase(purpose) else {
         return .failure(.key("no passphrase was entered for \(purpose)"))
       }

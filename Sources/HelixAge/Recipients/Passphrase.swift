@@ -66,7 +66,7 @@ package struct PassphraseIdentity: AgeIdentity {
     guard stanza.arguments.count == 2,
       let salt = Base64.decode(stanza.arguments[0], isPadded: false),
       salt.count == 16, stanza.body.count == AgeFileKey.sealedSize,
-      let logN = Self.cost(stanza.arguments[1])
+      let logN = Self.parseWorkFactor(stanza.arguments[1])
     else { throw .header("the passphrase recipient is malformed") }
     guard logN <= PassphraseRecipient.maxLogN else {
       throw .header("the scrypt work factor of the passphrase is too high")
@@ -79,7 +79,7 @@ package struct PassphraseIdentity: AgeIdentity {
   }
 
   /// Parses the work factor: a decimal number with no sign or leading zeros.
-  private static func cost(_ text: String) -> Int? {
+  private static func parseWorkFactor(_ text: String) -> Int? {
     guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) }), !text.hasPrefix("0") else {
       return nil
     }

@@ -88,11 +88,11 @@ struct SSHEd25519Identity: AgeIdentity {
     guard stanza.arguments.count == 2,
       let share = Base64.decode(stanza.arguments[1], isPadded: false),
       share.count == 32, stanza.body.count == AgeFileKey.sealedSize,
-      let theirs = try? Curve25519.KeyAgreement.PublicKey(rawRepresentation: share)
+      let ephemeralKey = try? Curve25519.KeyAgreement.PublicKey(rawRepresentation: share)
     else { throw malformed }
     guard stanza.arguments[0] == publicKey.tag else { return nil }
     let wrapping = SSHEd25519Recipient.wrappingKey(
-      key, with: theirs, share: share, recipient: key.publicKey, publicKey: publicKey)
+      key, with: ephemeralKey, share: share, recipient: key.publicKey, publicKey: publicKey)
     guard let wrapping else { throw malformed }
     return AgeFileKey(opening: stanza.body, under: wrapping)
   }

@@ -5,14 +5,14 @@ struct SSHRSARecipient: AgeRecipient {
   static let stanzaType = "ssh-rsa"
   static let label = Array("age-encryption.org/v1/ssh-rsa".utf8)
   /// Shorter keys are insecure.
-  private static let leastBits = 2048
+  private static let minBits = 2048
 
   let publicKey: SSHPublicKey
   private let keys: any SSHKeys
 
   init(_ publicKey: SSHPublicKey, _ keys: any SSHKeys) throws(AgeProblem) {
     guard let bits = publicKey.rsaBits else { throw .key("the value is not a valid RSA key") }
-    guard bits >= Self.leastBits else { throw .key("an RSA key of \(bits) bits is too weak") }
+    guard bits >= Self.minBits else { throw .key("an RSA key of \(bits) bits is too weak") }
     (self.publicKey, self.keys) = (publicKey, keys)
   }
 

@@ -80,8 +80,8 @@ package struct X25519Identity: AgeIdentity {
     guard stanza.arguments.count == 1,
       let share = Base64.decode(stanza.arguments[0], isPadded: false),
       share.count == 32, stanza.body.count == AgeFileKey.sealedSize,
-      let theirs = try? Curve25519.KeyAgreement.PublicKey(rawRepresentation: share),
-      let secret = key.sharedSecret(with: theirs)
+      let ephemeralKey = try? Curve25519.KeyAgreement.PublicKey(rawRepresentation: share),
+      let secret = key.sharedSecret(with: ephemeralKey)
     else { throw .header("an X25519 recipient is malformed") }
     let wrapping = X25519Recipient.wrappingKey(secret, share: share, recipient: key.publicKey)
     return AgeFileKey(opening: stanza.body, under: wrapping)

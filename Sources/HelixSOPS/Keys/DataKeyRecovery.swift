@@ -33,10 +33,10 @@ struct DataKeyRecovery {
   }
 
   private mutating func run() throws(DataKeyProblem) -> DataKey {
-    let silent = keyring.identities.filter { !$0.asks }
-    let own = Set(silent.flatMap(\.recipients).map { MasterKey.age($0).canonical })
-    attempt(silent) { own.contains($0.canonical) }
-    attempt(silent) { $0.kind == "age" }
+    let nonInteractive = keyring.identities.filter { !$0.asks }
+    let localKeys = Set(nonInteractive.flatMap(\.recipients).map { MasterKey.age($0).canonical })
+    attempt(nonInteractive) { localKeys.contains($0.canonical) }
+    attempt(nonInteractive) { $0.kind == "age" }
     attempt(keyring.identities.filter(\.asks)) { $0.kind == "age" }
     attemptByRecipient()
     attempt { $0.kind == "pgp" }
@@ -60,14 +60,14 @@ struct DataKeyRecovery {
     _ identities: [any AgeIdentity] = [], _ isCandidate: (MasterKey) -> Bool
   ) {
     for group in groups.indices {
-      for (place, entry) in groups[group].enumerated() where isCandidate(entry.key) {
-        let former = outcomes[group][place]
-        let isOpen = former == nil || former == .noIdentity && !identities.isEmpty
-        guard found < needed, parts[group] == nil, isOpen else { continue }
+      for (index, entry) in groups[group].enumerated() where isCandidate(entry.key) {
+        let previous = outcomes[group][index]
+        let shouldTry = previous == nil || previous == .noIdentity && !identities.isEmpty
+        guard found < needed, parts[group] == nil, shouldTry else { continue }
         let length = groups.count > 1 ? DataKey.length + 1 : DataKey.length
         let (part, outcome) = keyring.unwrap(
           entry, length: length, identities: identities)
-        outcomes[group][place] = outcome
+        outcomes[group][index] = outcome
         parts[group] = part
         if part != nil { found += 1 }
       }
@@ -86,7 +86,7 @@ struct DataKeyRecovery {
   }
 
   private mutating func wipe() {
-    for place in parts.indices { parts[place]?.wipe() }
+    for index in parts.indices { parts[index]?.wipe() }
   }
 }
 

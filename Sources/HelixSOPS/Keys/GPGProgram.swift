@@ -11,8 +11,8 @@ package struct GPGProgram: Sendable {
   /// - Parameter environment: The environment for `gpg`. As in SOPS, `SOPS_GPG_EXEC` overrides the program. `GNUPGHOME`
   ///   overrides the key directory.
   package init(environment: [String: String]) {
-    let other = environment["SOPS_GPG_EXEC"] ?? ""
-    program = other.hasPrefix("/") ? other : "gpg"
+    let customProgram = environment["SOPS_GPG_EXEC"] ?? ""
+    program = customProgram.hasPrefix("/") ? customProgram : "gpg"
     self.environment = environment
   }
 
@@ -47,13 +47,13 @@ package struct GPGProgram: Sendable {
     let lines = environment.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
     let gpg = Program(
       [program] + arguments, environment: lines, input: .bytes(input), outputLimit: Self.maxLength)
-    guard var ran = try? gpg.run() else { throw .cannotStart(program: program) }
-    guard ran.status == 0 else {
-      ran.output.wipe()
-      let said = String(decoding: ran.errors, as: UTF8.self).split(separator: "\n")
-      throw .failed(status: ran.status, lastLines: said.suffix(4).map(String.init))
+    guard var result = try? gpg.run() else { throw .cannotStart(program: program) }
+    guard result.status == 0 else {
+      result.output.wipe()
+      let errorLines = String(decoding: result.errors, as: UTF8.self).split(separator: "\n")
+      throw .failed(status: result.status, lastLines: errorLines.suffix(4).map(String.init))
     }
-    return ran.output
+    return result.output
   }
 }
 

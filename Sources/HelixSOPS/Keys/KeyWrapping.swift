@@ -31,7 +31,7 @@ extension EncryptionTools {
       guard let shares else { throw .threshold(needed, groups: groups.count) }
       parts = shares
     }
-    defer { for place in parts.indices { parts[place].wipe() } }
+    defer { for index in parts.indices { parts[index].wipe() } }
     var entries: [[SOPSMetadata.Entry]] = []
     for (group, part) in zip(groups, parts) {
       entries.append(

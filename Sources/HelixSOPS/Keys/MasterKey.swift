@@ -31,24 +31,26 @@ extension MasterKey {
       guard let fingerprint = text("fp") else { return nil }
       self = .pgp(fingerprint)
     default:
-      let names = Self.identifying[kind] ?? entry.map(\.name).filter { !Self.wrapping.contains($0) }
+      let names =
+        Self.identifyingFields[kind]
+        ?? entry.map(\.name).filter { !Self.wrappedKeyFields.contains($0) }
       self = .remote(kind: kind, name: names.compactMap(text).joined(separator: "/"))
     }
   }
 
   /// The fields that identify a key, for each remote key type that SOPS supports.
-  private static let identifying: [String: [String]] = [
+  private static let identifyingFields: [String: [String]] = [
     "kms": ["arn"], "gcp_kms": ["resource_id"], "hckms": ["key_id"],
     "azure_kv": ["vault_url", "name", "version"],
     "hc_vault": ["vault_address", "engine_path", "key_name"],
   ]
 
   /// Fields that describe the wrapped data key and do not identify the master key.
-  private static let wrapping: Set<String> = ["enc", "created_at"]
+  private static let wrappedKeyFields: Set<String> = ["enc", "created_at"]
 
   /// Whether `kind` is a known master key type, which identifies a key list even if it is empty.
   static func isKnown(kind: String) -> Bool {
-    kind == "age" || kind == "pgp" || identifying[kind] != nil
+    kind == "age" || kind == "pgp" || identifyingFields[kind] != nil
   }
 
   /// The normalized key, for comparisons.
@@ -104,10 +106,10 @@ extension [MetadataValue.Field] {
   subscript(name: String) -> MetadataValue? {
     get { first { $0.name == name }?.value }
     set {
-      let place = firstIndex { $0.name == name }
-      switch (place, newValue) {
-      case (let place?, let value?): self[place].value = value
-      case (let place?, nil): remove(at: place)
+      let index = firstIndex { $0.name == name }
+      switch (index, newValue) {
+      case (let index?, let value?): self[index].value = value
+      case (let index?, nil): remove(at: index)
       case (nil, let value?):
         insert(.init(name, value), at: firstIndex { $0.name > name } ?? endIndex)
       case (nil, nil): break

@@ -9,17 +9,17 @@ enum Shamir {
     guard (2...255).contains(count), (2...count).contains(threshold), !secret.isEmpty else {
       return nil
     }
-    let places = (1...UInt8(count))
-    var shares = places.map { _ in [UInt8]() }
+    let xCoordinates = (1...UInt8(count))
+    var shares = xCoordinates.map { _ in [UInt8]() }
     for byte in secret {
       var polynomial = [byte] + random.bytes(threshold - 1)
       defer { polynomial.wipe() }
-      for place in places {
-        let value = polynomial.reversed().reduce(UInt8(0)) { product($0, place) ^ $1 }
-        shares[Int(place) - 1].append(value)
+      for x in xCoordinates {
+        let value = polynomial.reversed().reduce(UInt8(0)) { product($0, x) ^ $1 }
+        shares[Int(x) - 1].append(value)
       }
     }
-    return zip(shares, places).map { $0 + [$1] }
+    return zip(shares, xCoordinates).map { $0 + [$1] }
   }
 
   /// Recovers a secret from its shares; too few or incorrect shares yield garbage.
@@ -29,18 +29,20 @@ enum Shamir {
     guard shares.count >= 2, let length = shares.first?.count, length >= 2,
       shares.allSatisfy({ $0.count == length })
     else { return nil }
-    let places = shares.map { $0[length - 1] }
-    guard Set(places).count == places.count, !places.contains(0) else { return nil }
-    let weights = places.map { weight(of: $0, among: places) }
+    let xCoordinates = shares.map { $0[length - 1] }
+    guard Set(xCoordinates).count == xCoordinates.count, !xCoordinates.contains(0) else {
+      return nil
+    }
+    let weights = xCoordinates.map { weight(of: $0, among: xCoordinates) }
     return (0..<length - 1).map { index in
       zip(shares, weights).reduce(UInt8(0)) { $0 ^ product($1.0[index], $1.1) }
     }
   }
 
   /// Returns a share's Lagrange coefficient at x = 0.
-  private static func weight(of place: UInt8, among places: [UInt8]) -> UInt8 {
-    places.filter { $0 != place }.reduce(UInt8(1)) { weight, other in
-      product(weight, product(other, inverse(other ^ place)))
+  private static func weight(of x: UInt8, among xCoordinates: [UInt8]) -> UInt8 {
+    xCoordinates.filter { $0 != x }.reduce(UInt8(1)) { weight, other in
+      product(weight, product(other, inverse(other ^ x)))
     }
   }
 

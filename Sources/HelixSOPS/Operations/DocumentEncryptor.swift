@@ -19,21 +19,21 @@ struct DocumentEncryptor {
     self.text = text
     cipher = ValueCipher(key: dataKey)
     selection = ValueSelection(lenient: metadata.rule)
-    mac = DocumentMAC(countsOnlyEncrypted: metadata.macOnlyEncrypted)
+    mac = DocumentMAC(coversOnlyEncrypted: metadata.macOnlyEncrypted)
   }
 
   /// Encrypts the values that the rule selects, in document order.
   ///
   /// - Parameters:
   ///   - values: Returns an item's plaintext value.
-  ///   - kept: Returns an item's existing ciphertext, if it can be reused.
+  ///   - existingCiphertext: Returns an item's existing ciphertext, if it can be reused.
   ///   - random: The source of initialization vectors.
   /// - Throws: a `SOPSProblem` if the rule's pattern is invalid.
   mutating func run(
-    values: (Int) -> SOPSValue, kept: (Int) -> String? = { _ in nil },
+    values: (Int) -> SOPSValue, existingCiphertext: (Int) -> String? = { _ in nil },
     random: inout some RandomNumberGenerator
   ) throws(SOPSProblem) {
-    try selection.checkReadable(file: file)
+    try selection.validatePattern(file: file)
     for (index, item) in text.items.enumerated() {
       let value = values(index)
       self.values.append(value)
@@ -43,7 +43,7 @@ struct DocumentEncryptor {
       if !value.isComment { selectedValues += 1 }
       let isBlank = value == .comment([]) && text.format == .yaml
       guard
-        let encrypted = kept(index)
+        let encrypted = existingCiphertext(index)
           ?? cipher.seal(isBlank ? .blankComment : value, at: item.binding, random: &random)
       else { continue }
       if !value.isComment { encryptedValues += 1 }
@@ -52,10 +52,10 @@ struct DocumentEncryptor {
   }
 
   /// Marks the items' ciphertexts to be written unquoted, as in the original file.
-  mutating func write(bare items: Set<Int>) {
+  mutating func write(unquoted items: Set<Int>) {
     for index in items {
       if case .ciphertext(let text)? = replacements[index] {
-        replacements[index] = .bareCiphertext(text)
+        replacements[index] = .unquotedCiphertext(text)
       }
     }
   }
@@ -88,19 +88,19 @@ extension SOPSDocument {
   static func check(
     _ bytes: [UInt8], format: SOPSFormat, file: String, dataKey: DataKey, values: [SOPSValue]
   ) throws(SOPSProblem) {
-    let isFaithful: Bool
+    let roundTrips: Bool
     do throws(SOPSProblem) {
       let encrypted = try EncryptedDocument(bytes, format: format, file: file)
       let found = try SOPSDocument(encrypted, dataKey: dataKey).leaves.map(\.value)
-      isFaithful = found.countedBytes == values.countedBytes
+      roundTrips = found.canonicalValues == values.canonicalValues
     } catch {
-      isFaithful = false
+      roundTrips = false
     }
-    guard isFaithful else { throw .roundTripFailed(file: file) }
+    guard roundTrips else { throw .roundTripFailed(file: file) }
   }
 }
 
 extension [SOPSValue] {
   /// The canonical bytes of each value, excluding comments.
-  fileprivate var countedBytes: [[UInt8]?] { filter { !$0.isComment }.map(\.canonicalBytes) }
+  fileprivate var canonicalValues: [[UInt8]?] { filter { !$0.isComment }.map(\.canonicalBytes) }
 }

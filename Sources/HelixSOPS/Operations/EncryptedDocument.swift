@@ -10,7 +10,7 @@ package struct EncryptedDocument: Sendable {
     self.text = text
     let file = text.file
     guard let block = text.metadata else {
-      throw text.holdsCiphertext ? .truncated(file: file) : .notEncrypted(file: file)
+      throw text.containsCiphertext ? .truncated(file: file) : .notEncrypted(file: file)
     }
     do throws(MetadataProblem) {
       metadata = try SOPSMetadata(block)
@@ -41,7 +41,7 @@ package struct EncryptedDocument: Sendable {
 
 extension SOPSText {
   /// Whether any value is a ciphertext; a truncated binary file parses as one value that starts like JSON.
-  fileprivate var holdsCiphertext: Bool {
+  fileprivate var containsCiphertext: Bool {
     items.contains { item in
       guard let text = item.value.textBytes else { return false }
       guard format == .binary else { return CipherText.begins(text) }
@@ -102,9 +102,9 @@ extension EncryptedDocument {
 
   /// Returns the key groups after adding and removing keys; new keys are added to the first group.
   package func recipients(adding added: [MasterKey], removing removed: [MasterKey]) -> [KeyGroup] {
-    let out = Set(removed.map(\.canonical))
+    let removedKeys = Set(removed.map(\.canonical))
     var groups = recipients.map { group in
-      KeyGroup(group.keys.filter { !out.contains($0.canonical) })
+      KeyGroup(group.keys.filter { !removedKeys.contains($0.canonical) })
     }
     if groups.isEmpty { groups = [KeyGroup([])] }
     for key in added where !groups.contains(where: { $0.canonical.contains(key.canonical) }) {

@@ -27,8 +27,8 @@ extension MetadataProblem {
 extension DataKeyProblem {
   /// Whether the file has age recipients, and this machine has the identity of none of them.
   package var lacksAgeIdentity: Bool {
-    let ages = attempts.joined().filter { $0.key.kind == "age" }
-    return !ages.isEmpty && ages.allSatisfy { $0.outcome == .noIdentity }
+    let ageAttempts = attempts.joined().filter { $0.key.kind == "age" }
+    return !ageAttempts.isEmpty && ageAttempts.allSatisfy { $0.outcome == .noIdentity }
   }
 
   func diagnostic(in file: String) -> Diagnostic {
@@ -88,18 +88,19 @@ extension PGPProblem {
 extension WrapProblem {
   func diagnostic(in file: String) -> Diagnostic {
     let place = SourceLocation.start(of: file)
-    func cannot(_ key: MasterKey, _ reason: String, _ remedy: String) -> Diagnostic {
+    func wrapFailure(_ key: MasterKey, _ reason: String, _ remedy: String) -> Diagnostic {
       Diagnostic(
         "cannot encrypt the data key for \(key.kind) \(key.shortName)", reason: reason,
         remedy: remedy, at: place)
     }
     return switch self {
-    case .age(let key, let problem): cannot(key, problem.reason, "correct or remove the recipient")
+    case .age(let key, let problem):
+      wrapFailure(key, problem.reason, "correct or remove the recipient")
     case .pgp(let key, let problem):
-      cannot(key, problem.message, "import the public key with gpg --import")
-    case .noProgram(let key): cannot(key, "gpg is not available", "install gpg")
+      wrapFailure(key, problem.message, "import the public key with gpg --import")
+    case .noProgram(let key): wrapFailure(key, "gpg is not available", "install gpg")
     case .remote(let key):
-      cannot(
+      wrapFailure(
         key, "cloud KMS and Vault keys are not supported",
         "use sops instead, or remove the key from the rule and from the file")
     case .noKeys:

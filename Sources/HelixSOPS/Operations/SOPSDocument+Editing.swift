@@ -10,11 +10,11 @@ extension SOPSDocument {
     guard edited != (try decrypted()) else { return nil }
     let plain = try Self.plainText(edited, format: encrypted.text.format, file: file)
     let text = encrypted.addingMetadata(to: plain) ?? plain
-    let former = FormerCiphertexts(leaves, of: encrypted.text, for: text)
+    let former = ReusableCiphertexts(leaves, of: encrypted.text, for: text)
     var encryptor = DocumentEncryptor(text, dataKey, encrypted.metadata)
     try encryptor.run(
-      values: { text.items[$0].value }, kept: { former.texts[$0] }, random: &random)
-    encryptor.write(bare: former.bare)
+      values: { text.items[$0].value }, existingCiphertext: { former.texts[$0] }, random: &random)
+    encryptor.write(unquoted: former.unquoted)
     guard encryptor.selectedValues > 0 else {
       throw .nothingSelected(encrypted.metadata.rule, file: file)
     }
@@ -43,7 +43,7 @@ extension SOPSDocument {
       return item.document == 0 && !leaves[index].value.isComment && item.place.starts(with: path)
     }
     guard let place = below.first else {
-      guard let new = encrypted.text.makingRoom(at: path) else {
+      guard let new = encrypted.text.insertingPlaceholder(at: path) else {
         throw .noSuchPlace(path, file: file)
       }
       var leaves = leaves.map(Optional.some)
@@ -68,7 +68,7 @@ extension SOPSDocument {
     var encryptor = DocumentEncryptor(text, dataKey, encrypted.metadata)
     try encryptor.run(
       values: { $0 == place ? value : leaves[$0]?.value ?? .null },
-      kept: { new.contains($0) ? nil : leaves[$0]?.ciphertext }, random: &random)
+      existingCiphertext: { new.contains($0) ? nil : leaves[$0]?.ciphertext }, random: &random)
     guard encryptor.selectedValues > 0 else {
       throw .nothingSelected(encrypted.metadata.rule, file: file)
     }
@@ -86,11 +86,11 @@ extension SOPSDocument.Leaf {
 }
 
 /// The ciphertexts that can be reused after an edit because their value, type and key path are unchanged.
-private struct FormerCiphertexts {
+private struct ReusableCiphertexts {
   /// The ciphertexts by item index in the edited text.
   private(set) var texts: [Int: String] = [:]
   /// The indices of the ciphertexts that were unquoted.
-  private(set) var bare: Set<Int> = []
+  private(set) var unquoted: Set<Int> = []
 
   /// The properties that must match for a ciphertext to be reused.
   private struct Content: Hashable {
@@ -106,38 +106,38 @@ private struct FormerCiphertexts {
     }
   }
 
-  private struct Exact: Hashable {
+  private struct LocatedContent: Hashable {
     let document: Int
     let place: [PathStep]
     let content: Content
   }
 
   init(_ leaves: [SOPSDocument.Leaf], of former: SOPSText, for text: SOPSText) {
-    var there: [Exact: [Int]] = [:]
+    var unmoved: [LocatedContent: [Int]] = [:]
     for index in leaves.indices.reversed() where leaves[index].isEncrypted {
-      there[exact(leaves[index]), default: []].append(index)
+      unmoved[locatedContent(leaves[index]), default: []].append(index)
     }
-    var isTaken = leaves.map { _ in false }
-    var waiting: [Int] = []
+    var isReused = leaves.map { _ in false }
+    var unmatched: [Int] = []
     for (index, item) in text.items.enumerated() {
-      let key = Exact(document: item.document, place: item.place, content: content(item))
-      if let leaf = there[key]?.popLast() {
-        isTaken[leaf] = true
+      let key = LocatedContent(document: item.document, place: item.place, content: content(item))
+      if let leaf = unmoved[key]?.popLast() {
+        isReused[leaf] = true
         texts[index] = leaves[leaf].ciphertext
-        if former.isPlain(leaf) { bare.insert(index) }
+        if former.isPlain(leaf) { unquoted.insert(index) }
       } else {
-        waiting.append(index)
+        unmatched.append(index)
       }
     }
     // A value that moved within a list keeps its key path, so its ciphertext is still valid.
     var moved: [Content: [Int]] = [:]
-    for index in leaves.indices.reversed() where leaves[index].isEncrypted && !isTaken[index] {
-      moved[exact(leaves[index]).content, default: []].append(index)
+    for index in leaves.indices.reversed() where leaves[index].isEncrypted && !isReused[index] {
+      moved[locatedContent(leaves[index]).content, default: []].append(index)
     }
-    for index in waiting {
+    for index in unmatched {
       guard let leaf = moved[content(text.items[index])]?.popLast() else { continue }
       texts[index] = leaves[leaf].ciphertext
-      if former.isPlain(leaf) { bare.insert(index) }
+      if former.isPlain(leaf) { unquoted.insert(index) }
     }
   }
 
@@ -145,8 +145,8 @@ private struct FormerCiphertexts {
     Content(item.binding, item.value)
   }
 
-  private func exact(_ leaf: SOPSDocument.Leaf) -> Exact {
-    Exact(
+  private func locatedContent(_ leaf: SOPSDocument.Leaf) -> LocatedContent {
+    LocatedContent(
       document: leaf.item.document, place: leaf.item.place,
       content: Content(leaf.binding, leaf.value))
   }
@@ -155,7 +155,8 @@ private struct FormerCiphertexts {
 extension SOPSText {
   /// Whether an item is an unquoted YAML scalar.
   fileprivate func isPlain(_ item: Int) -> Bool {
-    guard format == .yaml, case .tree(let body) = body, case .node(let node) = body.spots[item]
+    guard format == .yaml, case .tree(let body) = body,
+      case .node(let node) = body.itemPositions[item]
     else { return false }
     return body.tree.nodes[node].style == .plain
   }
@@ -164,17 +165,17 @@ extension SOPSText {
   ///
   /// Returns the new text, the value's index, and the indices of comments whose path changed. The text is parsed again
   /// to verify that nothing else changed.
-  fileprivate func makingRoom(
+  fileprivate func insertingPlaceholder(
     at path: [PathStep]
   ) -> (text: SOPSText, index: Int, moved: Set<Int>)? {
     guard let bytes = try? setting(.leaf(.text([])), at: path),
-      let made = try? SOPSText.parse(bytes, format: format, file: file),
-      made.metadata == metadata, made.items.count == items.count + 1,
-      let index = made.items.firstIndex(where: {
+      let parsed = try? SOPSText.parse(bytes, format: format, file: file),
+      parsed.metadata == metadata, parsed.items.count == items.count + 1,
+      let index = parsed.items.firstIndex(where: {
         $0.document == 0 && $0.place == path && $0.value == .text([])
       })
     else { return nil }
-    var rest = made.items
+    var rest = parsed.items
     rest.remove(at: index)
     var moved: Set<Int> = []
     for (place, (new, old)) in zip(rest, items).enumerated() {
@@ -184,6 +185,6 @@ extension SOPSText {
       guard new.isComment else { return nil }
       moved.insert(place < index ? place : place + 1)
     }
-    return (made, index, moved)
+    return (parsed, index, moved)
   }
 }

@@ -139,17 +139,17 @@ private struct DocumentDecryptor {
     guard let opened = try? cipher.open(Array(stored.utf8), at: binding),
       let expected = opened.textBytes
     else { throw .macNotAuthentic(file: encrypted.file) }
-    func isRight(_ convert: (SOPSValue) -> SOPSValue) -> Bool {
+    func matchesMAC(_ convert: (SOPSValue) -> SOPSValue) -> Bool {
       mac(convert).utf8.elementsEqual(expected)
     }
-    if isRight({ $0 }) { return }
+    if matchesMAC({ $0 }) { return }
     // SOPS before 3.13.2 parsed every JSON number as a float, which changes large integers.
-    if encrypted.text.format == .json, isRight(\.asFloat) { return }
+    if encrypted.text.format == .json, matchesMAC(\.asFloat) { return }
     throw .macMismatch(file: encrypted.file)
   }
 
   private func mac(_ convert: (SOPSValue) -> SOPSValue) -> String {
-    var mac = DocumentMAC(countsOnlyEncrypted: encrypted.metadata.macOnlyEncrypted)
+    var mac = DocumentMAC(coversOnlyEncrypted: encrypted.metadata.macOnlyEncrypted)
     for leaf in leaves {
       mac.add(leaf.isEncrypted ? leaf.value : convert(leaf.value), isEncrypted: leaf.isSelected)
     }

@@ -60,7 +60,7 @@ extension SOPSProblem {
 extension SOPSProblem {
   /// The diagnostics, which may include file names, paths and recipients but never values.
   package var diagnostics: [Diagnostic] {
-    func about(
+    func fileDiagnostics(
       _ file: String, _ summary: String, reason: String, remedy: String? = nil
     ) -> [Diagnostic] {
       [Diagnostic(summary, reason: reason, remedy: remedy, at: .start(of: file))]
@@ -75,58 +75,58 @@ extension SOPSProblem {
     case .rule(let problem, let rule, let file):
       [
         problem.diagnostic(
-          in: rule.fieldName, danger: rule.dangerOfBadPattern, at: .start(of: file))
+          in: rule.fieldName, effect: rule.invalidPatternEffect, at: .start(of: file))
       ]
     case .macMissing(let file):
-      about(
+      fileDiagnostics(
         file, "the file has no MAC",
         reason: "without a MAC, added or removed values cannot be detected",
         remedy: "restore the file from git or a backup")
     case .macNotAuthentic(let file):
-      about(
+      fileDiagnostics(
         file, "the file's MAC does not match its data key and lastmodified",
         reason: "lastmodified or mac was changed by hand or by a merge",
         remedy:
           "take the whole file from one side of the merge, then edit it: helix-infra secrets edit"
           + " \(shellQuoted(file))")
     case .macMismatch(let file):
-      about(
+      fileDiagnostics(
         file, "the values do not match the file's MAC",
         reason: "a value was changed, removed, added or moved without SOPS",
         remedy:
           "restore the file from git, then edit it: helix-infra secrets edit \(shellQuoted(file))")
     case .empty(let file):
-      about(file, "the file is empty", reason: "there is nothing to encrypt")
+      fileDiagnostics(file, "the file is empty", reason: "there is nothing to encrypt")
     case .notEncrypted(let file):
-      about(
+      fileDiagnostics(
         file, "the file is not encrypted with SOPS", reason: "it has no sops block",
         remedy: "encrypt it: helix-infra secrets encrypt -i \(shellQuoted(file))")
     case .truncated(let file):
-      about(
+      fileDiagnostics(
         file, "the file has encrypted values but no sops block",
         reason: "the file was probably truncated; the sops block at its end contains the data key",
         remedy: "restore the whole file from git or a backup")
     case .alreadyEncrypted(let file):
-      about(
+      fileDiagnostics(
         file, "the file is already encrypted", reason: "it has a sops block",
         remedy: "to change it, run: helix-infra secrets edit \(shellQuoted(file))")
     case .nothingSelected(let rule, let file):
-      about(
+      fileDiagnostics(
         file, "nothing in the file would be encrypted",
         reason: "\(rule.fieldName) \"\(rule.text)\" does not select any non-empty value",
         remedy: "correct the rule, or leave the file as plain text")
     case .noSuchPlace(let steps, let file):
-      about(
+      fileDiagnostics(
         file, "\(steps.sopsPath) does not exist in the file",
         reason: "a key or list index in the path was not found",
         remedy: "view the file: helix-infra secrets decrypt \(shellQuoted(file))")
     case .notOneValue(let steps, let file):
-      about(
+      fileDiagnostics(
         file, "\(steps.sopsPath) contains multiple values",
         reason: "only a single value can be set",
         remedy: "specify the path of a single value")
     case .roundTripFailed(let file):
-      about(
+      fileDiagnostics(
         file, "the edited file failed verification and was not written",
         reason: "the file uses formatting that cannot be edited in place"
       )

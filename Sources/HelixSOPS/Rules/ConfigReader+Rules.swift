@@ -9,17 +9,19 @@ extension SOPSConfigReader {
     ("azure_keyvault", "azure_kv"), ("hc_vault_transit_uri", "hc_vault"),
   ]
 
-  private static let known =
+  private static let knownFields =
     flatKeys.map(\.0) + SelectionRule.Kind.allCases.map(\.rawValue) + [
       "path_regex", "aws_profile", "key_groups", "shamir_threshold", "mac_only_encrypted",
     ]
 
   mutating func rule(_ node: YAMLNode, number: Int) -> CreationRule? {
     guard let fields = entries(node, of: "a rule") else { return nil }
-    for field in fields where !Self.known.contains(field.key) {
+    for field in fields where !Self.knownFields.contains(field.key) {
       warn(
         "\"\(field.key)\" has no effect", reason: "SOPS ignores unknown keys in a creation rule",
-        remedy: nearestName(to: field.key, among: Self.known).map { "did you mean \"\($0)\"?" }
+        remedy: nearestName(to: field.key, among: Self.knownFields).map {
+          "did you mean \"\($0)\"?"
+        }
           ?? "remove it, or move it to the top level of the file", at: field.place)
     }
     let keys = keyGroups(of: fields)
@@ -45,9 +47,9 @@ extension SOPSConfigReader {
     do {
       return try RE2Pattern(text)
     } catch {
-      refuse(
+      addError(
         error.diagnostic(
-          in: field.key, danger: "SOPS fails for every file that no earlier rule matches",
+          in: field.key, effect: "SOPS fails for every file that no earlier rule matches",
           at: field.value.location))
       return nil
     }
@@ -62,13 +64,13 @@ extension SOPSConfigReader {
       let rule = SelectionRule(kind, text)
       found.append((field, rule))
       do { _ = try ValueSelection(rule) } catch {
-        refuse(
+        addError(
           error.diagnostic(
-            in: field.key, danger: rule.dangerOfBadPattern, at: field.value.location))
+            in: field.key, effect: rule.invalidPatternEffect, at: field.value.location))
       }
     }
     for other in found.dropFirst() {
-      refuse(
+      addError(
         "\"\(other.field.key)\" cannot be used with \"\(found[0].field.key)\"",
         reason: "only one setting can select the values to encrypt", remedy: "remove one of them",
         at: other.field.place)
@@ -85,7 +87,7 @@ extension SOPSConfigReader {
       return number
     }
     if number < 2 || number > groups {
-      refuse(
+      addError(
         "invalid shamir_threshold \(number) for \(groups) key groups",
         reason:
           "the data key has one share per group, so the threshold must be between 2 and the number of groups",
@@ -122,7 +124,7 @@ extension SOPSConfigReader {
     let flat = fields.filter { field in Self.flatKeys.contains { $0.0 == field.key } }
     if let field = fields.first(where: { $0.key == "key_groups" }), field.value.value != .null {
       guard let groups = field.value.list else {
-        refuse(
+        addError(
           "key_groups must be a list of groups", remedy: "start each group with \"- \"",
           at: field.value)
         return keys
@@ -133,14 +135,14 @@ extension SOPSConfigReader {
         return keys
       }
     }
-    var own: [Located<MasterKey>] = []
+    var ruleKeys: [Located<MasterKey>] = []
     for (name, kind) in Self.flatKeys {
       for field in flat where field.key == name {
         let isList = name == "hckms"
-        own += names(field, onlyList: isList).compactMap { masterKey($0, kind: kind) }
+        ruleKeys += names(field, onlyList: isList).compactMap { masterKey($0, kind: kind) }
       }
     }
-    keys.add(own)
+    keys.add(ruleKeys)
     return keys
   }
 
@@ -155,7 +157,7 @@ extension SOPSConfigReader {
 
   private mutating func keyGroup(_ node: YAMLNode, depth: Int) -> [Located<MasterKey>] {
     guard depth < Self.maxGroupDepth else {
-      refuse(
+      addError(
         "key group merges are nested too deeply", remedy: "merge the groups without nesting",
         at: node)
       return []
@@ -178,7 +180,7 @@ extension SOPSConfigReader {
   private mutating func merged(_ field: Field, depth: Int) -> [Located<MasterKey>] {
     if field.value.value == .null { return [] }
     guard let groups = field.value.list else {
-      refuse(
+      addError(
         "\"merge\" must be a list of groups", remedy: "start each group with \"- \"",
         at: field.value)
       return []
@@ -203,7 +205,7 @@ extension SOPSConfigReader {
   ) -> [Located<MasterKey>] {
     if field.value.value == .null { return [] }
     guard let list = field.value.list else {
-      refuse(
+      addError(
         "in a key group, \"\(field.key)\" must be a list", remedy: "start each key with \"- \"",
         at: field.value)
       return []
@@ -214,7 +216,7 @@ extension SOPSConfigReader {
         fields.first { $0.key == part }?.value.scalarText
       }.filter { !$0.isEmpty }
       guard !names.isEmpty else {
-        refuse("this key has no \"\(parts[0])\"", remedy: "add the missing field", at: node)
+        addError("this key has no \"\(parts[0])\"", remedy: "add the missing field", at: node)
         return nil
       }
       let name = names.joined(separator: "/")
@@ -226,7 +228,7 @@ extension SOPSConfigReader {
     _ name: Located<String>, kind: String
   ) -> Located<MasterKey>? {
     if name.value.uppercased().hasPrefix("AGE-SECRET-KEY") {
-      refuse(
+      addError(
         "found an age secret key instead of a recipient",
         reason:
           "this file is not encrypted, so anyone who reads it can decrypt the files that use this key",
@@ -238,7 +240,7 @@ extension SOPSConfigReader {
     switch kind {
     case "age":
       guard ["age1", "ssh-"].contains(where: name.value.hasPrefix) else {
-        refuse(
+        addError(
           "invalid age recipient", reason: "a recipient must start with age1 or ssh-",
           remedy: "use the public key that age-keygen prints", at: name.location)
         return nil

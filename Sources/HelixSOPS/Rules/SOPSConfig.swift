@@ -25,9 +25,9 @@ package struct SOPSConfig: Sendable {
   /// absolute path for files outside it. Relative paths are resolved against `workingFolder`, which must be absolute.
   package func decision(for file: String, workingFolder: String) -> RuleDecision? {
     guard let rules else { return nil }
-    let whole = ConfigPath.absolute(file, in: workingFolder)
+    let fullPath = ConfigPath.absolute(file, in: workingFolder)
     let config = ConfigPath.absolute(self.file, in: workingFolder)
-    let path = ConfigPath.below(ConfigPath.folder(of: config), whole) ?? whole
+    let path = ConfigPath.relativePath(ConfigPath.folder(of: config), fullPath) ?? fullPath
     let index = rules.firstIndex { $0.pathPattern?.matches(path) ?? true }
     return RuleDecision(
       path: path, rule: index.map { rules[$0] }, passedOver: Array(rules[..<(index ?? rules.count)])
@@ -66,14 +66,14 @@ package struct RuleDecision: Sendable {
 
   /// One line for each rule that was evaluated.
   package var explanation: [String] {
-    let refused = passedOver.map { rule in
+    let mismatches = passedOver.map { rule in
       "\(rule.title) does not apply: \(rule.patternDescription) does not match \"\(path)\""
     }
-    guard let rule else { return refused + ["no rule applies to \"\(path)\""] }
+    guard let rule else { return mismatches + ["no rule applies to \"\(path)\""] }
     guard rule.pathPattern != nil else {
-      return refused + ["\(rule.title) applies: it has no path_regex, so it matches every file"]
+      return mismatches + ["\(rule.title) applies: it has no path_regex, so it matches every file"]
     }
-    return refused + ["\(rule.title) applies: \(rule.patternDescription) matches \"\(path)\""]
+    return mismatches + ["\(rule.title) applies: \(rule.patternDescription) matches \"\(path)\""]
   }
 }
 
@@ -95,7 +95,7 @@ extension SOPSConfig {
   /// The maximum number of directories to search, as in SOPS.
   private static let maxFolders = 100
   private static let name = ".sops.yaml"
-  private static let otherName = ".sops.yml"
+  private static let ignoredName = ".sops.yml"
 
   /// Loads the config from `path`, from `SOPS_CONFIG`, or from the nearest `.sops.yaml`, in that order.
   ///
@@ -132,15 +132,16 @@ extension SOPSConfig {
     for _ in 0..<maxFolders {
       if let config = try read(ConfigPath.joined(folder, name), reader) {
         return Search(
-          config: config, warnings: ignoring(ignored, for: config.file) + config.warnings)
+          config: config, warnings: ignoredFileWarnings(ignored, for: config.file) + config.warnings
+        )
       }
-      let other = ConfigPath.joined(folder, otherName)
+      let other = ConfigPath.joined(folder, ignoredName)
       // `.sops.yml` is never parsed; its existence only causes a warning.
       if ignored == nil, (try? reader.text(of: other)) != .some(nil) { ignored = other }
-      guard let above = ConfigPath.above(folder) else { break }
-      folder = above
+      guard let parent = ConfigPath.parent(folder) else { break }
+      folder = parent
     }
-    return Search(config: nil, warnings: ignoring(ignored, for: nil))
+    return Search(config: nil, warnings: ignoredFileWarnings(ignored, for: nil))
   }
 
   private static func read(
@@ -151,7 +152,7 @@ extension SOPSConfig {
     return try text.map { text throws(Diagnostics) in try read(text, file: path) }
   }
 
-  private static func ignoring(_ path: String?, for config: String?) -> [Diagnostic] {
+  private static func ignoredFileWarnings(_ path: String?, for config: String?) -> [Diagnostic] {
     guard let path else { return [] }
     return [
       Diagnostic(
@@ -173,7 +174,7 @@ enum ConfigPath {
   }
 
   /// Returns the parent directory, or nil for the root.
-  static func above(_ folder: String) -> String? {
+  static func parent(_ folder: String) -> String? {
     let parts = folder.split(separator: "/")
     switch parts.last {
     case nil where folder.hasPrefix("/"): return nil
@@ -192,16 +193,16 @@ enum ConfigPath {
 
   /// Returns the absolute path with "." and ".." resolved.
   static func absolute(_ path: String, in folder: String) -> String {
-    let whole = path.hasPrefix("/") ? path : folder + "/" + path
+    let fullPath = path.hasPrefix("/") ? path : folder + "/" + path
     var parts: [Substring] = []
-    for part in whole.split(separator: "/") where part != "." {
+    for part in fullPath.split(separator: "/") where part != "." {
       if part == ".." { parts = parts.dropLast() } else { parts.append(part) }
     }
     return "/" + parts.joined(separator: "/")
   }
 
   /// Returns `path` relative to `folder`, or nil if it is outside that directory.
-  static func below(_ folder: String, _ path: String) -> String? {
+  static func relativePath(_ folder: String, _ path: String) -> String? {
     let start = folder == "/" ? "/" : folder + "/"
     return path.hasPrefix(start) ? String(path.dropFirst(start.count)) : nil
   }

@@ -29,7 +29,7 @@ struct SOPSConfigReader {
       return nil
     }
     guard let list = field.value.list else {
-      refuse(
+      addError(
         "creation_rules must be a list of rules", remedy: "start each rule with \"- \"",
         at: field.value)
       return nil
@@ -63,19 +63,19 @@ struct SOPSConfigReader {
     node.location.length == (node.scalarText?.count ?? 0)
   }
 
-  mutating func refuse(
+  mutating func addError(
     _ summary: String, reason: String? = nil, remedy: String? = nil, at place: SourceLocation
   ) {
     problems.append(Diagnostic(summary, reason: reason, remedy: remedy, at: place))
   }
 
-  mutating func refuse(
+  mutating func addError(
     _ summary: String, reason: String? = nil, remedy: String? = nil, at node: YAMLNode
   ) {
-    refuse(summary, reason: reason, remedy: remedy, at: node.location)
+    addError(summary, reason: reason, remedy: remedy, at: node.location)
   }
 
-  mutating func refuse(_ problem: Diagnostic) { problems.append(problem) }
+  mutating func addError(_ problem: Diagnostic) { problems.append(problem) }
 
   mutating func warn(
     _ summary: String, reason: String, remedy: String, at place: SourceLocation
@@ -91,7 +91,7 @@ extension SOPSConfigReader {
   /// Returns the entries of a mapping, or records an error and returns nil for any other node.
   mutating func entries(_ node: YAMLNode, of what: String) -> [Field]? {
     guard let mapping = node.mapping else {
-      refuse("\(what) must be a mapping", remedy: "write it as \"key: value\" lines", at: node)
+      addError("\(what) must be a mapping", remedy: "write it as \"key: value\" lines", at: node)
       return nil
     }
     return mapping.entries.map { Field(key: $0.key, place: $0.keyLocation, value: $0.value) }
@@ -101,7 +101,7 @@ extension SOPSConfigReader {
   mutating func text(_ field: Field) -> String? {
     if field.value.value == .null { return nil }
     guard let text = field.value.scalarText else {
-      refuse(
+      addError(
         "\"\(field.key)\" must be a string", remedy: "set it to a single string", at: field.value)
       return nil
     }
@@ -115,7 +115,7 @@ extension SOPSConfigReader {
   mutating func number(_ field: Field) -> Int? {
     if field.value.value == .null { return nil }
     if case .integer(let number) = field.value.value, (0...255).contains(number) { return number }
-    refuse(
+    addError(
       "\"\(field.key)\" must be an integer", remedy: "set it to a number from 0 to 255",
       at: field.value)
     return nil
@@ -127,7 +127,7 @@ extension SOPSConfigReader {
     case "true", "True", "TRUE", "y", "Y", "yes", "on": return true
     case "false", "False", "FALSE", "n", "N", "no", "off": return false
     default:
-      refuse(
+      addError(
         "\"\(field.key)\" must be true or false", remedy: "set it to true or false", at: field.value
       )
       return nil
@@ -143,7 +143,7 @@ extension SOPSConfigReader {
       return list.flatMap { names(in: $0, of: field, allowsNumbers: onlyList) }
     }
     guard !onlyList else {
-      refuse(
+      addError(
         "in a key group, \"\(field.key)\" must be a list",
         remedy: "put each key on its own line, starting with \"- \"", at: field.value)
       return []
@@ -155,13 +155,13 @@ extension SOPSConfigReader {
     in node: YAMLNode, of field: Field, allowsNumbers: Bool
   ) -> [Located<String>] {
     guard let text = node.scalarText, node.value != .null else {
-      refuse(
+      addError(
         "\"\(field.key)\" must contain key identifiers", remedy: "specify each key as a string",
         at: node)
       return []
     }
     if !allowsNumbers, isPlain(node), Double(text) != nil {
-      refuse(
+      addError(
         "YAML reads this key as a number", reason: "it has only digits, or digits and an \"e\"",
         remedy: "quote the key", at: node)
       return []

@@ -38,7 +38,7 @@ package struct SelectionRule: Hashable, Sendable {
   }
 
   /// The consequence of an invalid pattern, which SOPS silently treats as never matching.
-  var dangerOfBadPattern: String {
+  var invalidPatternEffect: String {
     namesSecrets
       ? "SOPS would silently ignore it and leave every value in plain text"
       : "SOPS would silently ignore it and encrypt every value"
@@ -67,7 +67,7 @@ struct ValueSelection: Sendable {
   }
 
   /// Throws if the pattern is invalid, so that no file is written with a rule that SOPS ignores.
-  func checkReadable(file: String) throws(SOPSProblem) {
+  func validatePattern(file: String) throws(SOPSProblem) {
     if case .failure(let problem)? = pattern { throw .rule(problem, rule, file: file) }
   }
 
@@ -98,10 +98,10 @@ struct ValueSelection: Sendable {
 }
 
 extension RE2Problem {
-  /// Returns the diagnostic for an invalid pattern in `field`; `danger` describes how SOPS would behave.
-  func diagnostic(in field: String, danger: String, at location: SourceLocation) -> Diagnostic {
+  /// Returns the diagnostic for an invalid pattern in `field`; `effect` describes how SOPS would behave.
+  func diagnostic(in field: String, effect: String, at location: SourceLocation) -> Diagnostic {
     Diagnostic(
-      "invalid regular expression in \(field): \(summary)", reason: danger,
+      "invalid regular expression in \(field): \(summary)", reason: effect,
       remedy: "use RE2 syntax, which does not support lookaround or backreferences",
       at: location)
   }

@@ -34,16 +34,16 @@ struct CommentGroups {
   var indent: Int
   /// The column of the key or item that follows.
   var nextColumn: Int
-  var isBehindEmptyLine: Bool
+  var followsEmptyLine: Bool
   /// Whether the value before the comments is omitted, as in `key:`.
-  var isBehindNothing: Bool
+  var followsOmittedValue: Bool
 
   /// Returns the index of each comment's parent block, or nil for the enclosing block that continues.
   func holders(of comments: [Comment]) -> [Int?] {
     let groups = groups(of: comments)
-    let takers = takers(of: groups, comments)
+    let owners = owners(of: groups, comments)
     return comments.indices.map { index in
-      groups.lastIndex { $0.start <= index }.flatMap { takers[$0] }
+      groups.lastIndex { $0.start <= index }.flatMap { owners[$0] }
     }
   }
 
@@ -51,13 +51,13 @@ struct CommentGroups {
     var groups: [Group] = []
     var start: Int?
     var mark = -1
-    var seesFirstEmptyLine = !isBehindEmptyLine
+    var seesFirstEmptyLine = !followsEmptyLine
     /// Whether `column` is dedented from the preceding block and differs from the column of comment `first`.
-    func stepsBack(_ column: Int, from first: Int) -> Bool {
+    func isDedented(_ column: Int, from first: Int) -> Bool {
       column < indent && column != comments[first].column
     }
     for (index, comment) in comments.enumerated() {
-      if let first = start, stepsBack(comment.column, from: first) {
+      if let first = start, isDedented(comment.column, from: first) {
         groups.append(Group(start: first, isFoot: true, mark: mark))
         (start, mark) = (nil, index)
       }
@@ -65,22 +65,22 @@ struct CommentGroups {
       start = first
       guard comment.isBeforeEmptyLine else { continue }
       let isLeft = comments[first].column < indent
-      if seesFirstEmptyLine, isLeft || first <= 1 && !isBehindNothing {
+      if seesFirstEmptyLine, isLeft || first <= 1 && !followsOmittedValue {
         groups.append(Group(start: first, isFoot: true, mark: isLeft ? first : mark))
         (start, mark) = (nil, index + 1)
       }
       seesFirstEmptyLine = false
     }
     if let first = start {
-      let isFoot = stepsBack(nextColumn, from: first)
+      let isFoot = isDedented(nextColumn, from: first)
       groups.append(Group(start: first, isFoot: isFoot, mark: isFoot ? mark : first))
     }
     return groups
   }
 
   /// Returns the index of the block that owns each group.
-  private func takers(of groups: [Group], _ comments: [Comment]) -> [Int?] {
-    var takers: [Int?] = groups.map { _ in nil }
+  private func owners(of groups: [Group], _ comments: [Comment]) -> [Int?] {
+    var owners: [Int?] = groups.map { _ in nil }
     // A block ends before the first group at its column, or else where its nested block ends.
     var ends: [Int?] = []
     var end = -1
@@ -90,8 +90,8 @@ struct CommentGroups {
       ends.append(block.column == nil ? nil : end)
     }
     var (next, waiting) = (0, [Int]())
-    if !isBehindNothing, let first = groups.first, first.isFoot, first.mark < 0 {
-      (takers[0], next) = (0, 1)
+    if !followsOmittedValue, let first = groups.first, first.isFoot, first.mark < 0 {
+      (owners[0], next) = (0, 1)
     }
     for (index, block) in ending.enumerated() {
       let end = ends[index...].lazy.compactMap { $0 }.first
@@ -101,9 +101,9 @@ struct CommentGroups {
         next += 1
       }
       guard block.isMap else { continue }
-      for group in waiting { takers[group] = index }
+      for group in waiting { owners[group] = index }
       waiting = []
     }
-    return takers
+    return owners
   }
 }

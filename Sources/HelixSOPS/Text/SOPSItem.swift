@@ -124,7 +124,7 @@ package enum Replacement: Hashable, Sendable {
   /// A ciphertext that keeps the quotes of the value it replaces.
   case ciphertext(String)
   /// A ciphertext that was unquoted and stays unquoted.
-  case bareCiphertext(String)
+  case unquotedCiphertext(String)
   /// A plaintext value, encoded so that it parses back with the same type.
   case value(SOPSValue)
 }
@@ -133,7 +133,7 @@ extension Replacement {
   /// The value after replacement; a ciphertext is a string.
   var newValue: SOPSValue {
     switch self {
-    case .ciphertext(let text), .bareCiphertext(let text): .text(Array(text.utf8))
+    case .ciphertext(let text), .unquotedCiphertext(let text): .text(Array(text.utf8))
     case .value(let value): value
     }
   }

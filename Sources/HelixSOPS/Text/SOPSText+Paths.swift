@@ -46,30 +46,30 @@ extension SOPSText {
     _ value: SOPSTree, at path: [PathStep]
   ) throws(Diagnostic) -> [UInt8] {
     guard !path.isEmpty, path.first != .key("sops") else {
-      throw refusal(
+      throw makeError(
         "cannot set a value at this path",
         because: "the path must not be empty or start with \"sops\"")
     }
     switch body {
     case .whole:
-      throw refusal("cannot set a value at this path", because: "a binary file has no keys")
+      throw makeError("cannot set a value at this path", because: "a binary file has no keys")
     case .lines(let lines): return try LinesEdit.setting(self, lines, value, at: path)
     case .tree(let tree):
       guard format != .binary else {
-        throw refusal("cannot set a value at this path", because: "a binary file has no keys")
+        throw makeError("cannot set a value at this path", because: "a binary file has no keys")
       }
       return try TreeEdit.setting(self, tree, value, at: path)
     }
   }
 
   private func missing(_ path: [PathStep]) -> Diagnostic {
-    refusal(
+    makeError(
       "the path does not exist in the file",
       because: "a key or list index in the path was not found")
   }
 
   /// Returns an error located at an item, or at the start of the file.
-  func refusal(_ summary: String, because reason: String, at item: Int? = nil) -> Diagnostic {
+  func makeError(_ summary: String, because reason: String, at item: Int? = nil) -> Diagnostic {
     let place: SourceLocation = item.map { items[$0].location } ?? .start(of: file)
     return Diagnostic(summary, reason: reason, at: place)
   }

@@ -74,7 +74,7 @@ struct TreeBody: Sendable {
   var tree: TextTree
   /// The text, padded with trailing zero bytes.
   var text: [UInt8]
-  var spots: [TreeWalk.Spot]
+  var itemPositions: [TreeWalk.ItemPosition]
   /// The key of every document's `sops` block.
   var metadataKeys: [Int?]
   var isJSON: Bool
@@ -105,7 +105,7 @@ extension SOPSText {
     obstacles = walk.obstacles
     documents = tree.documents.count
     let body = TreeBody(
-      tree: tree, text: text, spots: walk.spots, metadataKeys: walk.metadataKeys,
+      tree: tree, text: text, itemPositions: walk.itemPositions, metadataKeys: walk.metadataKeys,
       isJSON: format != .yaml)
     self.body = .tree(body)
     let key = walk.metadataKeys.first ?? nil

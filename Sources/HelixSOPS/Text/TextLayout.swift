@@ -14,7 +14,7 @@ struct TextLayout {
   }
 
   /// Whether the trailing line break is missing.
-  var lacksLastBreak: Bool {
+  var lacksTrailingNewline: Bool {
     guard let last = bytes.last else { return false }
     return last != 0x0A && last != 0x0D
   }

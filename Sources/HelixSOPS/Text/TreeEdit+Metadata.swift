@@ -15,7 +15,7 @@ extension TreeEdit {
         let value = tree.nodes[key].next
         if hasShape(of: metadata, value) {
           try update(value, to: metadata)
-        } else if isInBrackets(document) {
+        } else if isFlowStyle(document) {
           let start = tree.nodes[key].start
           splices.replace(
             start..<tree.nodes[value].end,
@@ -34,7 +34,7 @@ extension TreeEdit {
     SOPSTree.Field("sops", metadata.sorted.tree)
   }
 
-  func isInBrackets(_ document: TextTree.Document) -> Bool {
+  func isFlowStyle(_ document: TextTree.Document) -> Bool {
     tree.nodes[document.root].style == .flow
   }
 
@@ -108,10 +108,10 @@ extension TreeEdit {
         remedy: "leave the document empty, or make it a mapping",
         at: .start(of: source.file))
     }
-    if isInBrackets(document) { return insertInBrackets(metadata, document) }
+    if isFlowStyle(document) { return insertInBrackets(metadata, document) }
     let text = block(metadata, document)
     let end = document.end
-    if end == layout.bytes.count, layout.lacksLastBreak {
+    if end == layout.bytes.count, layout.lacksTrailingNewline {
       stripChomping(document)
       splices.insert(
         layout.lineBreak + text.dropLast(layout.lineBreak.count), at: end)
@@ -148,10 +148,10 @@ extension TreeEdit {
 
   private mutating func remove(_ key: Int, _ document: TextTree.Document) {
     let value = tree.nodes[tree.nodes[key].next]
-    if isInBrackets(document) { return removeFromBrackets(key, document) }
+    if isFlowStyle(document) { return removeFromBrackets(key, document) }
     let start = layout.lineStart(tree.nodes[key].start)
     let end = layout.nextLine(value.end)
-    guard end == layout.bytes.count, layout.lacksLastBreak else {
+    guard end == layout.bytes.count, layout.lacksTrailingNewline else {
       return splices.replace(start..<end, with: [])
     }
     // Restore the original lack of a trailing line break, unless a block scalar's value includes it.

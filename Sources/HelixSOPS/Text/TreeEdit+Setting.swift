@@ -8,7 +8,7 @@ extension TreeEdit {
   ) throws(Diagnostic) -> [UInt8] {
     var edit = TreeEdit(source, body)
     guard var node = body.tree.documents.first?.root else {
-      throw source.refusal("cannot set a value at this path", because: "the file is empty")
+      throw source.makeError("cannot set a value at this path", because: "the file is empty")
     }
     for (index, step) in path.enumerated() {
       let rest = path[(index + 1)...]
@@ -20,11 +20,11 @@ extension TreeEdit {
         }
         node = child
       case (.map, _), (.list, _):
-        throw source.refusal(
+        throw source.makeError(
           "cannot set a value at this path",
           because: "the path uses an index on a mapping, or a key on a list")
       case (.alias, _):
-        throw source.refusal(
+        throw source.makeError(
           "cannot set a value at this path",
           because: "an alias refers to a value that contains the alias")
       case (.scalar, _):
@@ -47,14 +47,14 @@ extension TreeEdit {
     }
     guard source.format == .yaml, !node.isInFlow, node.style != .flow || isScalar else {
       let start = tree.extras[index]?.tag?.lowerBound ?? node.start
-      let unit = brackets(index).unit
+      let unit = flowWriter(index).unit
       let level = source.format == .json ? depth(of: index) : 0
       let writer = JSONWriter(
         unit: source.format == .json ? unit : nil, lineBreak: layout.lineBreak)
       return splices.replace(start..<node.end, with: writer.text(value, level: level))
     }
     guard tree.extras[index]?.tag == nil else {
-      throw source.refusal(
+      throw source.makeError(
         "cannot set a value at this path", because: "the existing value has a custom tag")
     }
     if isScalar { putBlock(value, inScalar: index) } else { putBlock(value, inBlock: index) }
@@ -65,11 +65,11 @@ extension TreeEdit {
     let document = tree.documents[0]
     let root = tree.nodes[document.root]
     guard case .map(let fields) = value, root.start == root.end else {
-      throw source.refusal(
+      throw source.makeError(
         "cannot set a value at this path", because: "the document is not a mapping")
     }
     let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, base: 0, step: indentation)
-    let lacksBreak = document.end == layout.bytes.count && layout.lacksLastBreak
+    let lacksBreak = document.end == layout.bytes.count && layout.lacksTrailingNewline
     splices.insert((lacksBreak ? layout.lineBreak : []) + writer.lines(fields), at: document.end)
   }
 
@@ -126,7 +126,7 @@ extension TreeEdit {
       children.removeAll { $0 == key || $0 == tree.nodes[key].next }
     }
     if node.style == .flow {
-      return addInBrackets(value, name, to: container, behind: children.last)
+      return addInBrackets(value, name, to: container, after: children.last)
     }
     let writer = YAMLBlockWriter(
       lineBreak: layout.lineBreak, base: node.column, step: indentation)
@@ -142,7 +142,7 @@ extension TreeEdit {
     if keepsEmptyLines(leaf) {
       while line < layout.bytes.count, layout.lineEnd(line) == line { line = layout.nextLine(line) }
     }
-    guard line < layout.bytes.count || !layout.lacksLastBreak else {
+    guard line < layout.bytes.count || !layout.lacksTrailingNewline else {
       if let document = tree.documents.first { stripChomping(document) }
       return splices.insert(layout.lineBreak + text, at: layout.bytes.count)
     }
@@ -156,11 +156,11 @@ extension TreeEdit {
   }
 
   private mutating func addInBrackets(
-    _ value: SOPSTree, _ name: String?, to container: Int, behind last: Int?
+    _ value: SOPSTree, _ name: String?, to container: Int, after last: Int?
   ) {
     let node = tree.nodes[container]
     let level = source.format == .json ? depth(of: container) + 1 : 1
-    let writer = brackets(container)
+    let writer = flowWriter(container)
     let text =
       name.map { writer.member(SOPSTree.Field($0, value), level: level) }
       ?? writer.text(value, level: level)
@@ -189,7 +189,7 @@ extension TreeEdit {
   }
 
   /// Returns a flow-style writer that matches the file's indentation.
-  private func brackets(_ node: Int) -> JSONWriter {
+  private func flowWriter(_ node: Int) -> JSONWriter {
     guard source.format == .json, let document = tree.documents.first else {
       return JSONWriter(unit: nil, lineBreak: layout.lineBreak)
     }

@@ -11,7 +11,7 @@ struct TreeEdit {
   private var edits: [Int: Replacement] = [:]
   /// The parent of each node; -1 for a root.
   private(set) lazy var parents: [Int] = TreeEdit.findParents(in: body.tree)
-  private lazy var commentsToBe: Set<Int> = nodesTurningIntoComments()
+  private lazy var commentNodes: Set<Int> = nodesTurningIntoComments()
   private(set) lazy var indentation = YAMLIndentation.find(
     in: body.tree, metadataKeys: body.metadataKeys)
 
@@ -28,7 +28,7 @@ struct TreeEdit {
     _ source: SOPSText, _ body: TreeBody, _ edits: [Int: Replacement], metadata: MetadataValue?
   ) throws(Diagnostic) -> [UInt8] {
     var edit = TreeEdit(source, body)
-    try edit.gather(edits)
+    try edit.collectEdits(edits)
     for (index, replacement) in edit.edits.sorted(by: { $0.key < $1.key }) {
       try edit.replace(index, replacement)
     }
@@ -40,13 +40,13 @@ struct TreeEdit {
 
   // MARK: Collecting edits
 
-  private mutating func gather(_ wanted: [Int: Replacement]) throws(Diagnostic) {
+  private mutating func collectEdits(_ wanted: [Int: Replacement]) throws(Diagnostic) {
     edits = wanted.filter { index, replacement in
       guard source.items.indices.contains(index) else { return false }
       switch (replacement, source.items[index].value) {
       case (.value(let value), let current): return value != current
       case (.ciphertext(let text), .text(let current)),
-        (.bareCiphertext(let text), .text(let current)),
+        (.unquotedCiphertext(let text), .text(let current)),
         (.ciphertext(let text), .comment(let current)):
         return Array(text.utf8) != current
       default: return true
@@ -64,11 +64,11 @@ struct TreeEdit {
     let anchored = tree.extras.compactMap { $1.target }
     guard !anchored.isEmpty else { return }
     let changed = edits.keys.compactMap { index -> Int? in
-      if case .node(let node) = body.spots[index] { node } else { nil }
+      if case .node(let node) = body.itemPositions[index] { node } else { nil }
     }
     let isChanged = Set(changed)
-    for (index, spot) in body.spots.enumerated() {
-      guard edits[index] == nil, case .node(let node) = spot,
+    for (index, itemPosition) in body.itemPositions.enumerated() {
+      guard edits[index] == nil, case .node(let node) = itemPosition,
         let target = tree.extras[node]?.target, isChanged.contains(target)
       else { continue }
       edits[index] = .value(source.items[index].value)
@@ -76,8 +76,8 @@ struct TreeEdit {
     for target in Set(anchored) where tree.nodes[target].kind != .scalar {
       guard let inside = (target + 1..<tree.nodes[target].next).first(where: isChanged.contains)
       else { continue }
-      let item = body.spots.firstIndex(of: .node(inside)) ?? 0
-      throw source.refusal(
+      let item = body.itemPositions.firstIndex(of: .node(inside)) ?? 0
+      throw source.makeError(
         "cannot change this value",
         because: "it is part of a mapping or list that an alias refers to",
         at: item)
@@ -85,10 +85,10 @@ struct TreeEdit {
   }
 
   private mutating func replace(_ index: Int, _ replacement: Replacement) throws(Diagnostic) {
-    switch body.spots[index] {
+    switch body.itemPositions[index] {
     case .comment(let comment): replaceComment(comment, replacement)
     case .alias:
-      throw source.refusal(
+      throw source.makeError(
         "cannot change a value through an alias",
         because:
           "the value is defined at the anchor; replace the alias with a copy of the mapping or list",
@@ -109,12 +109,12 @@ struct TreeEdit {
     of node: Int, for replacement: Replacement, item: Int
   ) -> TextNode.Style? {
     let place = tree.nodes[node]
-    let isSealed = source.items[item].value.textBytes.map(CipherText.begins) ?? false
+    let isEncrypted = source.items[item].value.textBytes.map(CipherText.begins) ?? false
     switch (replacement, place.style) {
-    case (.bareCiphertext, _): return .plain
-    case (.ciphertext, .plain) where place.isInFlow && !isSealed: return .single
-    case (.ciphertext, .single) where place.isInFlow && !isSealed: return .double
-    case (.value, .single) where place.isInFlow && isSealed: return .plain
+    case (.unquotedCiphertext, _): return .plain
+    case (.ciphertext, .plain) where place.isInFlow && !isEncrypted: return .single
+    case (.ciphertext, .single) where place.isInFlow && !isEncrypted: return .double
+    case (.value, .single) where place.isInFlow && isEncrypted: return .plain
     default: return nil
     }
   }
@@ -139,7 +139,7 @@ struct TreeEdit {
     _ node: Int, _ value: SOPSValue, item: Int
   ) throws(Diagnostic) {
     guard let text = JSONScalarEncoder.encode(value) else {
-      throw source.refusal(
+      throw source.makeError(
         "cannot store the value in a JSON file",
         because: "JSON cannot represent this number, string or comment",
         at: item)
@@ -156,10 +156,10 @@ struct TreeEdit {
     let node = tree.nodes[index]
     var place = position(of: index)
     place.style = style ?? place.style
-    let spelled = YAMLScalarEncoder.encode(value, at: place)
+    let encoded = YAMLScalarEncoder.encode(value, at: place)
     let start = dropTag(index, for: value)
     let isBlock = node.style == .literal || node.style == .folded
-    switch spelled {
+    switch encoded {
     case .inline(let text): replace(node: index, from: start, inline: text)
     case .block(let header, let lines):
       let head = isBlock ? headerEnd(node.start) : node.end
@@ -190,7 +190,7 @@ struct TreeEdit {
       style: node.kind == .alias ? .plain : node.style, isInFlow: node.isInFlow,
       contentIndent: nil, parentIndent: node.parentIndent)
     // Disallow block scalars if the file has no trailing line break, because the value could lose its final newline.
-    guard !layout.lacksLastBreak else { return position }
+    guard !layout.lacksTrailingNewline else { return position }
     let wanted = max(node.parentIndent, 0) + indentation
     let isBlock = node.style == .literal || node.style == .folded
     let present = tree.extras[index]?.contentIndent ?? 0
@@ -234,7 +234,7 @@ struct TreeEdit {
 
   /// Whether a node is given a new value.
   func isEdited(_ node: Int) -> Bool {
-    edits.keys.contains { body.spots[$0] == .node(node) }
+    edits.keys.contains { body.itemPositions[$0] == .node(node) }
   }
 
   // MARK: Comments stored as list items
@@ -250,7 +250,7 @@ struct TreeEdit {
       let dash, layout.bytes[lineStart..<dash].allSatisfy({ $0 == UInt8(ascii: " ") }),
       layout.bytes[(dash + 1)..<place.start].allSatisfy({ $0 == UInt8(ascii: " ") })
     else {
-      throw source.refusal(
+      throw source.makeError(
         "cannot write a comment here", because: "it must be on its own line", at: item)
     }
     var written = commentLines(text, column: dash - lineStart)
@@ -272,14 +272,15 @@ struct TreeEdit {
 
   /// Whether every item of a list turns into a comment.
   private mutating func becomesEmpty(_ list: Int) -> Bool {
-    let comments = commentsToBe
+    let comments = commentNodes
     return tree.children(of: list).allSatisfy(comments.contains)
   }
 
   private func nodesTurningIntoComments() -> Set<Int> {
     Set(
       edits.compactMap { index, replacement in
-        guard case .node(let node) = body.spots[index], case .value(.comment) = replacement else {
+        guard case .node(let node) = body.itemPositions[index], case .value(.comment) = replacement
+        else {
           return nil
         }
         return node

@@ -14,12 +14,12 @@ extension TreeWalk {
     while end < tree.comments.count, tree.comments[end].start < offset { end += 1 }
     let found = (nextComment..<end).filter { $0 != walkedComment }
     nextComment = end
-    let isOnItsOwn = found.map { !tree.comments[$0].isInline && brackets(around: $0) == nil }
-    let alone = zip(found, isOnItsOwn).filter(\.1).map(\.0)
-    var holders = holders(of: alone, next: next)[...]
-    for (index, isOnItsOwn) in zip(found, isOnItsOwn) {
+    let isFullLine = found.map { !tree.comments[$0].isInline && flowFrame(around: $0) == nil }
+    let fullLineComments = zip(found, isFullLine).filter(\.1).map(\.0)
+    var holders = holders(of: fullLineComments, next: next)[...]
+    for (index, isFullLine) in zip(found, isFullLine) {
       let holder =
-        isOnItsOwn ? holders.removeFirst() : brackets(around: index) ?? frames.indices.last
+        isFullLine ? holders.removeFirst() : flowFrame(around: index) ?? frames.indices.last
       add(comment: index, to: holder)
     }
   }
@@ -28,7 +28,7 @@ extension TreeWalk {
   ///
   /// go-yaml attaches the comment to the whole collection. SOPS moves it to the start of the collection if the parent
   /// is a map, and before the collection if the parent is a list.
-  mutating func commentBehindBrackets(_ node: Int) -> Int? {
+  mutating func commentAfterFlowCollection(_ node: Int) -> Int? {
     let place = tree.nodes[node]
     guard place.style == .flow, !place.isInFlow else { return nil }
     var low = nextComment
@@ -72,14 +72,14 @@ extension TreeWalk {
       SOPSItem(
         document: document, holders: holders, comment: bytes, activeComment: active,
         location: location(comment.start)))
-    spots.append(.comment(index))
+    itemPositions.append(.comment(index))
     previousComments.append(active)
     commentTexts.append(bytes)
     if let holder { frames[holder].activeComment = commentTexts.count - 1 }
   }
 
   /// Returns the frame of the flow collection that contains a comment.
-  private func brackets(around index: Int) -> Int? {
+  private func flowFrame(around index: Int) -> Int? {
     let comment = tree.comments[index]
     return frames.lastIndex {
       let node = tree.nodes[$0.node]
@@ -93,12 +93,12 @@ extension TreeWalk {
       return comments.map { _ in nil }
     }
     // In a plaintext file the root map continues, because encryption appends the `sops` block.
-    let goesOn = next ?? (metadataKeys[document] == nil ? 0 : -1)
+    let continuingFrame = next ?? (metadataKeys[document] == nil ? 0 : -1)
     let ending = frames.indices.reversed().filter {
-      $0 > goesOn && tree.nodes[frames[$0].node].style == .block
+      $0 > continuingFrame && tree.nodes[frames[$0].node].style == .block
     }
     guard last.cursor > last.node + 1, !ending.isEmpty else {
-      return comments.map { _ in max(goesOn, 0) }
+      return comments.map { _ in max(continuingFrame, 0) }
     }
     let before = tree.nodes[last.cursor - 1]
     let blocks = ending.map { index in
@@ -109,14 +109,14 @@ extension TreeWalk {
     let groups = CommentGroups(
       ending: blocks,
       indent: blocks.lazy.compactMap(\.column).first ?? tree.nodes[frames[ending[0]].node].column,
-      nextColumn: goesOn < 0 ? -1 : tree.nodes[frames[goesOn].node].column,
-      isBehindEmptyLine: !followsContent(first),
-      isBehindNothing: before.kind == .scalar && before.start == before.end && !before.isInFlow)
+      nextColumn: continuingFrame < 0 ? -1 : tree.nodes[frames[continuingFrame].node].column,
+      followsEmptyLine: !followsContent(first),
+      followsOmittedValue: before.kind == .scalar && before.start == before.end && !before.isInFlow)
     let places = comments.map { index in
       CommentGroups.Comment(
         column: tree.comments[index].column, isBeforeEmptyLine: isBeforeEmptyLine(index))
     }
-    return groups.holders(of: places).map { $0.map { ending[$0] } ?? max(goesOn, 0) }
+    return groups.holders(of: places).map { $0.map { ending[$0] } ?? max(continuingFrame, 0) }
   }
 
   // MARK: Adjacent lines

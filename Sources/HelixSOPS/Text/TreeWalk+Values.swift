@@ -20,42 +20,44 @@ extension TreeWalk {
 
   private mutating func note(key: Int, _ source: Int, _ bytes: [UInt8]) {
     if key != source {
-      obstacle("an alias is used as a key", at: key, because: "SOPS writes keys as plain strings")
+      reportUnsupported(
+        "an alias is used as a key", at: key, because: "SOPS writes keys as plain strings")
     }
     let tag = tree.extras[source]?.meaning ?? "!"
     if tree.nodes[source].style == .plain, bytes == Array("<<".utf8), tag == "!" {
-      obstacle(
+      reportUnsupported(
         "a merge key cannot be encrypted", at: key,
         because: "SOPS would write it as an ordinary key, and the merge would be lost")
     } else if case .text = values.value(of: source) {
       note(tagOf: source)
     } else {
-      obstacle("a key is not a string", at: key, because: "SOPS supports only string keys")
+      reportUnsupported("a key is not a string", at: key, because: "SOPS supports only string keys")
     }
   }
 
   /// Reports tags that SOPS drops, and values that do not match their tag.
   mutating func note(tagOf node: Int) {
-    if holdsLongInteger(node) {
-      return obstacle(
+    if isOversizedInteger(node) {
+      return reportUnsupported(
         "an integer is too large for SOPS", at: node,
         because: "above 9223372036854775807, SOPS converts it to a float and loses precision")
     }
     if format == .json { return note(json: node) }
     if tree.nodes[node].kind == .scalar, values.isUnknown(node) {
-      return obstacle(
+      return reportUnsupported(
         "a value has a type that SOPS does not support", at: node,
         because: "integers must not exceed 9223372036854775807, and a value must match its YAML tag"
       )
     }
     guard let meaning = tree.extras[node]?.meaning, meaning != "!" else { return }
     if !meaning.hasPrefix(Self.core) {
-      obstacle("a custom tag cannot be encrypted", at: node, because: "SOPS drops such tags")
+      reportUnsupported(
+        "a custom tag cannot be encrypted", at: node, because: "SOPS drops such tags")
     }
   }
 
   /// Whether an integer literal is so large that it parses as a float.
-  private func holdsLongInteger(_ node: Int) -> Bool {
+  private func isOversizedInteger(_ node: Int) -> Bool {
     let place = tree.nodes[node]
     guard place.kind == .scalar, place.style == .plain, case .number = values.value(of: node) else {
       return false
@@ -70,13 +72,13 @@ extension TreeWalk {
     let place = tree.nodes[node]
     guard place.kind == .scalar else { return }
     if place.style == .plain, values.isUnknown(node) {
-      obstacle(
+      reportUnsupported(
         "a number is too large for SOPS", at: node,
         because: "SOPS reads numbers as 64-bit integers or floating-point numbers")
     } else if place.style == .double,
       !JSONString.decode(text, (place.start + 1)..<(place.end - 1)).isLossless
     {
-      obstacle(
+      reportUnsupported(
         "a string contains an unpaired UTF-16 surrogate", at: node,
         because: "SOPS replaces it, so the decrypted file would differ from the original")
     }

@@ -4,7 +4,7 @@ import HelixYAML
 /// Traverses a node tree in SOPS order, collecting items, metadata and any content that prevents encryption.
 struct TreeWalk {
   /// The position of an item in the parse tree.
-  enum Spot: Hashable, Sendable {
+  enum ItemPosition: Hashable, Sendable {
     case node(Int)
     case comment(Int)
     /// An item reached through an alias of a map or list; its text is at the anchor.
@@ -33,7 +33,7 @@ struct TreeWalk {
   let values: TreeValue
 
   var items: [SOPSItem] = []
-  var spots: [Spot] = []
+  var itemPositions: [ItemPosition] = []
   var obstacles: [Diagnostic] = []
   /// The key of every document's `sops` block.
   var metadataKeys: [Int?] = []
@@ -59,12 +59,12 @@ struct TreeWalk {
     cursor = LocationCursor(file: file, bytes: bytes)
     limit = TextLimit.memory(for: bytes.count) - tree.memory
     items.reserveCapacity(tree.nodes.count / 2)
-    spots.reserveCapacity(tree.nodes.count / 2)
+    itemPositions.reserveCapacity(tree.nodes.count / 2)
   }
 
   mutating func walk() throws(ParseError) {
     if let place = tree.newerVersion {
-      obstacle(
+      reportUnsupported(
         "the file declares YAML 1.2", from: place, because: "SOPS supports only YAML 1.1")
     }
     for (number, place) in tree.documents.enumerated() {
@@ -164,7 +164,7 @@ struct TreeWalk {
     if frame.alias == nil {
       noteInlineComment(of: key, before: tree.nodes[child].start)
       if !keys[keys.count - 1].insert(ExactText(name)).inserted {
-        obstacle(
+        reportUnsupported(
           "duplicate key in a mapping", at: key,
           because: format == .json
             ? "JSON parsers keep only one of the two values"
@@ -182,10 +182,10 @@ struct TreeWalk {
         throw ParseError(TextLimit.tooDeep, at: tree.nodes[node].start)
       }
       if frame.alias == nil { note(tagOf: node) }
-      let behind = frame.alias == nil ? commentBehindBrackets(node) : nil
-      if let behind, !frame.isMap { add(comment: behind, to: frames.count - 1) }
+      let trailingComment = frame.alias == nil ? commentAfterFlowCollection(node) : nil
+      if let trailingComment, !frame.isMap { add(comment: trailingComment, to: frames.count - 1) }
       open(node, path: PathChain(frame.path, step), alias: frame.alias)
-      if let behind, frame.isMap { add(comment: behind, to: frames.count - 1) }
+      if let trailingComment, frame.isMap { add(comment: trailingComment, to: frames.count - 1) }
     case .scalar:
       leaf(node, node, step)
       finishChild()
@@ -223,22 +223,24 @@ struct TreeWalk {
   }
 
   private mutating func append(
-    _ source: Int, _ step: PathStep, at spot: Spot, location: SourceLocation
+    _ source: Int, _ step: PathStep, at itemPosition: ItemPosition, location: SourceLocation
   ) {
     let frame = frames[frames.count - 1]
     items.append(
       SOPSItem(
         document: document, holder: frame.path, step: step, value: values.value(of: source),
         activeComment: frame.activeComment, location: location))
-    spots.append(spot)
+    itemPositions.append(itemPosition)
   }
 
   /// Records content that prevents encryption.
-  mutating func obstacle(_ summary: String, at node: Int, because reason: String) {
-    obstacle(summary, from: tree.nodes[node].start, because: reason)
+  mutating func reportUnsupported(_ summary: String, at node: Int, because reason: String) {
+    reportUnsupported(summary, from: tree.nodes[node].start, because: reason)
   }
 
-  private mutating func obstacle(_ summary: String, from offset: Int, because reason: String) {
+  private mutating func reportUnsupported(
+    _ summary: String, from offset: Int, because reason: String
+  ) {
     guard obstacles.count < TextLimit.obstacles else { return }
     obstacles.append(Diagnostic(summary, reason: reason, at: location(offset)))
   }

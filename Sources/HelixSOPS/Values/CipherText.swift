@@ -23,9 +23,9 @@ package struct CipherText: Hashable, Sendable {
     rest = rest[..<end]
     var fields: [ArraySlice<UInt8>] = []
     for mark in [",iv:", ",tag:", ",type:"] {
-      guard let place = rest.firstPlace(of: Array(mark.utf8)) else { return nil }
-      fields.append(rest[..<place])
-      rest = rest[(place + mark.utf8.count)...]
+      guard let index = rest.firstOffset(of: Array(mark.utf8)) else { return nil }
+      fields.append(rest[..<index])
+      rest = rest[(index + mark.utf8.count)...]
     }
     fields.append(rest)
     guard fields.allSatisfy({ !$0.isEmpty }), let data = Self.decoded(fields[0]),
@@ -51,12 +51,12 @@ package struct CipherText: Hashable, Sendable {
 
 extension ArraySlice<UInt8> {
   /// Returns the index of the first occurrence of a byte sequence.
-  func firstPlace(of mark: [UInt8]) -> Int? {
+  func firstOffset(of mark: [UInt8]) -> Int? {
     guard let first = mark.first else { return startIndex }
-    var place = startIndex
-    while let next = self[place...].firstIndex(of: first) {
+    var index = startIndex
+    while let next = self[index...].firstIndex(of: first) {
       if self[next...].starts(with: mark) { return next }
-      place = next + 1
+      index = next + 1
     }
     return nil
   }

@@ -3,7 +3,7 @@ import HelixModel
 /// An RFC 3339 timestamp that preserves its UTC offset.
 package struct Timestamp: Hashable, Sendable {
   /// `2001-02-03T04:05:06`.
-  private let clock: String
+  private let dateTime: String
   /// The fractional seconds, without trailing zeros.
   private let fraction: String
   /// `Z` or `+02:00`.
@@ -13,7 +13,7 @@ package struct Timestamp: Hashable, Sendable {
   package init?(_ text: String) {
     let bytes = Array(text.utf8)
     guard bytes.count >= 20, Self.matches(bytes[..<19], "0000-00-00T00:00:00") else { return nil }
-    clock = String(decoding: bytes[..<19], as: UTF8.self)
+    dateTime = String(decoding: bytes[..<19], as: UTF8.self)
     var rest = bytes[19...]
     var digits: [UInt8] = []
     if let mark = rest.first, mark == UInt8(ascii: ".") || mark == UInt8(ascii: ",") {
@@ -29,7 +29,7 @@ package struct Timestamp: Hashable, Sendable {
       return nil
     }
     offset = zone.hasSuffix("00:00") ? "Z" : zone
-    guard hasLikelyNumbers else { return nil }
+    guard hasValidRanges else { return nil }
   }
 
   /// Creates a UTC timestamp from Unix time.
@@ -37,22 +37,24 @@ package struct Timestamp: Hashable, Sendable {
     let day = (Double(seconds) / 86_400).rounded(.down)
     let rest = seconds - Int(day) * 86_400
     let date = CalendarDate(daysSince1970: Int(day))
-    let numbers = [date.month, date.day, rest / 3600, rest / 60 % 60, rest % 60].map(Self.two)
+    let numbers = [date.month, date.day, rest / 3600, rest / 60 % 60, rest % 60].map(Self.twoDigits)
     let year = String(date.year)
     let padded = String(repeating: "0", count: max(0, 4 - year.count)) + year
-    clock = "\(padded)-\(numbers[0])-\(numbers[1])T\(numbers[2]):\(numbers[3]):\(numbers[4])"
+    dateTime = "\(padded)-\(numbers[0])-\(numbers[1])T\(numbers[2]):\(numbers[3]):\(numbers[4])"
     fraction = ""
     offset = "Z"
   }
 
   /// The timestamp in whole seconds, which is the form that the MAC is bound to.
-  package var secondText: String { clock + offset }
+  package var secondText: String { dateTime + offset }
 
   /// The timestamp with nanoseconds, which is the form used to encrypt time values.
-  package var nanosecondText: String { clock + (fraction.isEmpty ? "" : "." + fraction) + offset }
+  package var nanosecondText: String {
+    dateTime + (fraction.isEmpty ? "" : "." + fraction) + offset
+  }
 
-  private var hasLikelyNumbers: Bool {
-    let numbers = clock.split { !$0.isNumber }.compactMap { Int($0) }
+  private var hasValidRanges: Bool {
+    let numbers = dateTime.split { !$0.isNumber }.compactMap { Int($0) }
     guard numbers.count == 6 else { return false }
     return (1...12).contains(numbers[1]) && (1...31).contains(numbers[2]) && numbers[3] < 24
       && numbers[4] < 60 && numbers[5] < 60
@@ -61,12 +63,14 @@ package struct Timestamp: Hashable, Sendable {
   private static func isDigit(_ byte: UInt8) -> Bool { (48...57).contains(byte) }
 
   /// Whether the bytes match a template in which `0` represents any digit.
-  private static func matches(_ bytes: ArraySlice<UInt8>, _ model: String) -> Bool {
-    bytes.count == model.utf8.count
-      && zip(bytes, model.utf8).allSatisfy { byte, model in
-        model == UInt8(ascii: "0") ? isDigit(byte) : byte == model
+  private static func matches(_ bytes: ArraySlice<UInt8>, _ template: String) -> Bool {
+    bytes.count == template.utf8.count
+      && zip(bytes, template.utf8).allSatisfy { byte, template in
+        template == UInt8(ascii: "0") ? isDigit(byte) : byte == template
       }
   }
 
-  private static func two(_ number: Int) -> String { (number < 10 ? "0" : "") + String(number) }
+  private static func twoDigits(_ number: Int) -> String {
+    (number < 10 ? "0" : "") + String(number)
+  }
 }

@@ -19,7 +19,7 @@ struct ValueCipher {
   static let ivLength = 32
   private static let tagLength = 16
   /// The minimum IV length that swift-crypto accepts; all known implementations use 32 or 12 bytes.
-  private static let shortestIV = 12
+  private static let minIVLength = 12
 
   let key: DataKey
 
@@ -51,7 +51,7 @@ struct ValueCipher {
   }
 
   private func open(_ cipher: CipherText, at place: [UInt8]) throws(ValueProblem) -> [UInt8] {
-    guard cipher.tag.count == Self.tagLength, cipher.iv.count >= Self.shortestIV,
+    guard cipher.tag.count == Self.tagLength, cipher.iv.count >= Self.minIVLength,
       let nonce = try? AES.GCM.Nonce(data: cipher.iv),
       let box = try? AES.GCM.SealedBox(nonce: nonce, ciphertext: cipher.data, tag: cipher.tag),
       let plain = try? AES.GCM.open(box, using: key.key, authenticating: place)
@@ -100,16 +100,16 @@ struct DocumentMAC {
   private static let seed = Array(SHA256.hash(data: Array("sops".utf8)))
 
   private var hash = SHA512()
-  let countsOnlyEncrypted: Bool
+  let coversOnlyEncrypted: Bool
 
-  init(countsOnlyEncrypted: Bool) {
-    self.countsOnlyEncrypted = countsOnlyEncrypted
-    if countsOnlyEncrypted { hash.update(data: Self.seed) }
+  init(coversOnlyEncrypted: Bool) {
+    self.coversOnlyEncrypted = coversOnlyEncrypted
+    if coversOnlyEncrypted { hash.update(data: Self.seed) }
   }
 
   /// Adds a value to the digest, skipping comments and nulls.
   mutating func add(_ value: SOPSValue, isEncrypted: Bool) {
-    guard isEncrypted || !countsOnlyEncrypted, !value.isComment else { return }
+    guard isEncrypted || !coversOnlyEncrypted, !value.isComment else { return }
     if let bytes = value.canonicalBytes { hash.update(data: bytes) }
   }
 

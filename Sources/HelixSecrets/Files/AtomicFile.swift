@@ -48,18 +48,18 @@ package struct AtomicFile: Sendable {
   ///
   /// - Throws: a `Diagnostic` if any file changed after it was read or cannot be written. All files are left unchanged.
   package static func replaceAll(_ files: [(file: AtomicFile, bytes: [UInt8])]) throws(Diagnostic) {
-    var drafts: [Draft] = []
-    defer { for draft in drafts { draft.discard() } }
+    var stagedFiles: [StagedFile] = []
+    defer { for staged in stagedFiles { staged.discard() } }
     for (file, bytes) in files {
-      drafts.append(
-        try Draft(of: file.target, bytes, mode: file.mode, keepingOld: files.count > 1))
+      stagedFiles.append(
+        try StagedFile(of: file.target, bytes, mode: file.mode, keepingOld: files.count > 1))
     }
-    for (file, _) in files { try file.refuseForeignChange() }
-    for (number, draft) in drafts.enumerated() {
+    for (file, _) in files { try file.checkUnmodified() }
+    for (number, staged) in stagedFiles.enumerated() {
       do throws(Diagnostic) {
-        try draft.install()
+        try staged.install()
       } catch {
-        for done in drafts[..<number].reversed() { done.rollBack() }
+        for done in stagedFiles[..<number].reversed() { done.rollBack() }
         throw error
       }
     }
@@ -75,7 +75,7 @@ package struct AtomicFile: Sendable {
     return false
   }
 
-  private func refuseForeignChange() throws(Diagnostic) {
+  private func checkUnmodified() throws(Diagnostic) {
     let now = try AtomicFile(reading: path)
     guard now.target == target, now.bytes == bytes else {
       throw Diagnostic(
@@ -95,7 +95,7 @@ package struct AtomicFile: Sendable {
 }
 
 /// A temporary file with new contents, staged next to its target.
-private struct Draft {
+private struct StagedFile {
   private let target: String
   private let path: String
   /// The path of the backup used for rollback; nil if only one file is replaced.

@@ -5,7 +5,7 @@ package import HelixModel
 package struct EditorTempFile: Sendable {
   private let folder: String
   private let path: String
-  private let interruptions: Interruptions
+  private let signalGuard: SignalGuard
 
   /// The directory lock, which the editor inherits so that it stays held if this process is killed.
   private let lock: Int32
@@ -13,11 +13,11 @@ package struct EditorTempFile: Sendable {
   private static let prefix = "helix-edit-"
 
   /// Removes this user's unlocked directories, which killed edit sessions left behind.
-  private static func sweep(_ place: String) {
-    for name in (try? FileManager.default.contentsOfDirectory(atPath: place)) ?? []
+  private static func removeStaleFolders(_ parent: String) {
+    for name in (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? []
     where name.hasPrefix(prefix) {
-      guard let lock = locked("\(place)/\(name)", O_CLOEXEC) else { continue }
-      wipe("\(place)/\(name)")
+      guard let lock = locked("\(parent)/\(name)", O_CLOEXEC) else { continue }
+      wipe("\(parent)/\(name)")
       close(lock)
     }
   }
@@ -39,28 +39,29 @@ package struct EditorTempFile: Sendable {
   }
 
   /// The candidate in-memory directories, with the per-user directory first.
-  private static var places: [String] {
-    let own = ProcessInfo.processInfo.environment["XDG_RUNTIME_DIR"] ?? ""
-    return (own.hasPrefix("/") ? [own] : []) + ["/dev/shm"]
+  private static var candidateFolders: [String] {
+    let runtimeFolder = ProcessInfo.processInfo.environment["XDG_RUNTIME_DIR"] ?? ""
+    return (runtimeFolder.hasPrefix("/") ? [runtimeFolder] : []) + ["/dev/shm"]
   }
 
   /// - Throws: a `Diagnostic` if no writable in-memory file system is available.
   package init(name: String, _ text: [UInt8]) throws(Diagnostic) {
-    for place in Self.places where Self.isInMemory(place) {
-      Self.sweep(place)
-      var template = Array("\(place)/\(Self.prefix)XXXXXX".utf8CString)
+    for parent in Self.candidateFolders where Self.isInMemory(parent) {
+      Self.removeStaleFolders(parent)
+      var template = Array("\(parent)/\(Self.prefix)XXXXXX".utf8CString)
       // mkdtemp creates the directory with mode 700.
       guard mkdtemp(&template) != nil else { continue }
-      let made = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-      guard let lock = Self.locked(made) else { continue }
-      folder = made
+      let created = String(
+        decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+      guard let lock = Self.locked(created) else { continue }
+      folder = created
       self.lock = lock
       path = "\(folder)/\(name)"
-      interruptions = Interruptions()
+      signalGuard = SignalGuard()
       do throws(Diagnostic) {
         try NewFile.write(text, to: path)
       } catch {
-        interruptions.end()
+        signalGuard.end()
         rmdir(folder)
         close(lock)
         throw error
@@ -117,7 +118,7 @@ package struct EditorTempFile: Sendable {
   package func wipe() {
     Self.wipe(folder)
     close(lock)
-    interruptions.end()
+    signalGuard.end()
   }
 
   private static func wipe(_ folder: String) {
@@ -147,11 +148,11 @@ package struct EditorTempFile: Sendable {
 /// Prevents SIGINT, SIGHUP and SIGTERM from terminating the process before the plaintext is wiped.
 ///
 /// The signals interrupt the current blocking call instead.
-private struct Interruptions: Sendable {
-  private let former: [(number: Int32, action: sigaction)]
+private struct SignalGuard: Sendable {
+  private let previousActions: [(number: Int32, action: sigaction)]
 
   init() {
-    former = [SIGINT, SIGHUP, SIGTERM].map { number in
+    previousActions = [SIGINT, SIGHUP, SIGTERM].map { number in
       var action = sigaction()
       // Omit SA_RESTART so that the signal cancels a pending prompt.
       action.__sigaction_handler.sa_handler = { _ in }
@@ -162,7 +163,7 @@ private struct Interruptions: Sendable {
   }
 
   func end() {
-    for (number, action) in former {
+    for (number, action) in previousActions {
       var action = action
       sigaction(number, &action, nil)
     }

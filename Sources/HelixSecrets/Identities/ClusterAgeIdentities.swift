@@ -46,7 +46,7 @@ package struct ClusterAgeIdentities: Sendable {
     if let first = findings.first, let problem = first.problem, !first.isFromEnvironment {
       throw problem
     }
-    guard !identities.isEmpty else { throw none }
+    guard !identities.isEmpty else { throw noIdentityError }
     var bytes: [UInt8] = []
     for identity in identities {
       guard let text = identity.keyText else { continue }
@@ -56,19 +56,19 @@ package struct ClusterAgeIdentities: Sendable {
     return SecretValue(bytes)
   }
 
-  private var none: Diagnostic {
+  private var noIdentityError: Diagnostic {
     if let configured = findings.first(where: \.isConfigured) {
       return Diagnostic(
         "no age identity found for the cluster",
         reason: "the key from \(configured.source) is an SSH key or has a passphrase",
         remedy: "set secrets.identity to a file with an AGE-SECRET-KEY line")
     }
-    let places = findings.map(\.source).joined(separator: ", ")
+    let sources = findings.map(\.source).joined(separator: ", ")
     return Diagnostic(
       "no age identity found for the cluster",
-      reason: places.isEmpty
+      reason: sources.isEmpty
         ? "no identity is configured, and none was found in the default locations"
-        : "no AGE-SECRET-KEY in \(places) is named by a creation rule or an encrypted file",
+        : "no AGE-SECRET-KEY in \(sources) is named by a creation rule or an encrypted file",
       remedy: "set secrets.identity in cluster.yaml to the key file, or add your public key to"
         + " .sops.yaml; to " + AccessAdvice.generation)
   }

@@ -68,13 +68,13 @@ package struct IdentitySources: Sendable {
         file($0, as: "SOPS_AGE_KEY_FILE (\($0))", isFromEnvironment: true)
       },
       program("SOPS_AGE_KEY_CMD"),
-      present(usualFile).map { file($0, as: $0) },
+      existingPath(usualFile).map { file($0, as: $0) },
       variable("SOPS_AGE_SSH_PRIVATE_KEY_FILE").map {
         file($0, as: "SOPS_AGE_SSH_PRIVATE_KEY_FILE (\($0))", isFromEnvironment: true)
       },
       program("SOPS_AGE_SSH_PRIVATE_KEY_CMD"),
-      present("\(home)/.ssh/id_ed25519").map { file($0, as: $0) },
-      present("\(home)/.ssh/id_rsa").map { file($0, as: $0) },
+      existingPath("\(home)/.ssh/id_ed25519").map { file($0, as: $0) },
+      existingPath("\(home)/.ssh/id_rsa").map { file($0, as: $0) },
     ].compactMap { $0 }
   }
 
@@ -95,7 +95,7 @@ package struct IdentitySources: Sendable {
   private func configured(_ path: String) -> IdentityFinding {
     var finding = file(path, as: "cluster.yaml (\(path))")
     finding.isConfigured = true
-    finding.isAbsent = present(path) == nil
+    finding.isAbsent = existingPath(path) == nil
     return finding
   }
 
@@ -103,7 +103,7 @@ package struct IdentitySources: Sendable {
     environment[name].flatMap { $0.isEmpty ? nil : $0 }
   }
 
-  private func present(_ path: String) -> String? {
+  private func existingPath(_ path: String) -> String? {
     // If the check fails, keep the path so that reading it reports the error.
     (try? AtomicFile.exists(path)) == false ? nil : path
   }
@@ -129,9 +129,9 @@ package struct IdentitySources: Sendable {
   private func program(_ name: String, for recipient: String? = nil) -> IdentityFinding? {
     guard let line = variable(name) else { return nil }
     return finding(as: name, isFromEnvironment: true) { () throws(Diagnostic) in
-      let printed = try run(
+      let output = try run(
         Program(variable: name, words: words(ofCommand: line), recipient: recipient))
-      return try keys.identities(in: SecretValue(printed), path: name)
+      return try keys.identities(in: SecretValue(output), path: name)
     }
   }
 
@@ -170,22 +170,22 @@ func words(ofCommand line: String) -> [String] {
   var word: String?
   var quote: Unicode.Scalar?
   var isEscaped = false
-  for letter in line.unicodeScalars {
+  for scalar in line.unicodeScalars {
     if isEscaped {
-      word = (word ?? "") + String(letter)
+      word = (word ?? "") + String(scalar)
       isEscaped = false
-    } else if letter == "\\", quote != "'" {
+    } else if scalar == "\\", quote != "'" {
       isEscaped = true
     } else if let mark = quote {
-      if letter == mark { quote = nil } else { word = (word ?? "") + String(letter) }
-    } else if letter == "'" || letter == "\"" {
-      quote = letter
+      if scalar == mark { quote = nil } else { word = (word ?? "") + String(scalar) }
+    } else if scalar == "'" || scalar == "\"" {
+      quote = scalar
       word = word ?? ""
-    } else if letter.isWhitespace {
+    } else if scalar.isWhitespace {
       if let whole = word { words.append(whole) }
       word = nil
     } else {
-      word = (word ?? "") + String(letter)
+      word = (word ?? "") + String(scalar)
     }
   }
   return words + [word].compactMap { $0 }

@@ -49,55 +49,61 @@ package struct IdentityVerification {
   package func proof() throws(Diagnostic) -> IdentityCheck {
     _ = try text.text()
     var proof = IdentityCheck(recipients: text.identities.flatMap(\.recipients))
-    let own = Set(proof.recipients)
-    proof.problems += rulesWithoutThem(own)
-    var proven: Set<Int> = []
+    let clusterRecipients = Set(proof.recipients)
+    proof.problems += missingRuleErrors(clusterRecipients)
+    var verifiedRules: Set<Int> = []
     proof.closedFiles = scan.sealed.filter { _, document in
       let keys = document.recipients.flatMap(\.keys)
-      return keys.contains { $0.kind == "age" } && !isFor(document, own)
+      return keys.contains { $0.kind == "age" } && !isEncryptedForAny(document, clusterRecipients)
     }.map(\.file.path)
-    for (file, document) in scan.sealed where concerns(file, document, own) {
-      guard isFor(document, own) else {
-        proof.problems.append(notForThem(file, own))
+    for (file, document) in scan.sealed where isMeantForCluster(file, document, clusterRecipients) {
+      guard isEncryptedForAny(document, clusterRecipients) else {
+        proof.problems.append(missingRecipientError(file, clusterRecipients))
         continue
       }
       proof.files += 1
       let rule = file.decision?.rule?.number ?? 0
-      guard !proven.contains(rule) else { continue }
+      guard !verifiedRules.contains(rule) else { continue }
       if let problem = problem(decrypting: document) {
         proof.problems.append(problem)
       } else {
-        proven.insert(rule)
+        verifiedRules.insert(rule)
         proof.decrypted.append(file.path)
       }
     }
-    if proof.files == 0, proof.problems.isEmpty { proof.problems.append(nothingOpened(own)) }
+    if proof.files == 0, proof.problems.isEmpty {
+      proof.problems.append(noMatchingFileError(clusterRecipients))
+    }
     return proof
   }
 
   /// Whether the cluster should be able to decrypt a file.
   ///
   /// The recipients of the file's rule decide, or the file's own recipients if no rule matches.
-  private func concerns(
-    _ file: RepositoryScan.File, _ document: EncryptedDocument, _ own: Set<String>
+  private func isMeantForCluster(
+    _ file: RepositoryScan.File, _ document: EncryptedDocument, _ clusterRecipients: Set<String>
   ) -> Bool {
-    file.decision?.rule.map { names($0, own) } ?? isFor(document, own)
+    file.decision?.rule.map { listsAny($0, clusterRecipients) }
+      ?? isEncryptedForAny(document, clusterRecipients)
   }
 
-  private func names(_ rule: CreationRule, _ own: Set<String>) -> Bool {
-    rule.keyGroups.contains { $0.keys.contains { own.contains($0.name) } }
+  private func listsAny(_ rule: CreationRule, _ clusterRecipients: Set<String>) -> Bool {
+    rule.keyGroups.contains { $0.keys.contains { clusterRecipients.contains($0.name) } }
   }
 
-  private func isFor(_ document: EncryptedDocument, _ own: Set<String>) -> Bool {
-    own.contains { document.isWrapped(for: .age($0)) }
+  private func isEncryptedForAny(_ document: EncryptedDocument, _ clusterRecipients: Set<String>)
+    -> Bool
+  {
+    clusterRecipients.contains { document.isWrapped(for: .age($0)) }
   }
 
-  private func rulesWithoutThem(_ own: Set<String>) -> [Diagnostic] {
-    guard let rules = config?.rules, !rules.contains(where: { names($0, own) }) else { return [] }
+  private func missingRuleErrors(_ clusterRecipients: Set<String>) -> [Diagnostic] {
+    guard let rules = config?.rules, !rules.contains(where: { listsAny($0, clusterRecipients) })
+    else { return [] }
     return [
       Diagnostic(
         "no creation rule in \(config?.file ?? ".sops.yaml") lists the recipient "
-          + own.sorted().joined(separator: " or "),
+          + clusterRecipients.sorted().joined(separator: " or "),
         reason: "the cluster would be unable to decrypt files encrypted with these rules",
         remedy:
           "add the public key to the rules and run helix-infra secrets check, which prints the"
@@ -106,22 +112,24 @@ package struct IdentityVerification {
     ]
   }
 
-  private func nothingOpened(_ own: Set<String>) -> Diagnostic {
+  private func noMatchingFileError(_ clusterRecipients: Set<String>) -> Diagnostic {
     Diagnostic(
       "cannot verify the cluster's age identities: no file here is encrypted for them",
       reason: "none of the \(scan.count) files is encrypted for"
-        + " \(own.sorted().joined(separator: ", "))"
+        + " \(clusterRecipients.sorted().joined(separator: ", "))"
         + " (from \(text.source ?? "an unknown source"))",
       remedy: "run the command in the repository that Flux reads, or first encrypt a file for"
         + " these identities")
   }
 
-  private func notForThem(_ file: RepositoryScan.File, _ own: Set<String>) -> Diagnostic {
+  private func missingRecipientError(_ file: RepositoryScan.File, _ clusterRecipients: Set<String>)
+    -> Diagnostic
+  {
     Diagnostic(
       "\(file.path) is not encrypted for the cluster's identities, although its creation rule"
         + " lists them",
       reason: "the cluster would be unable to decrypt the file with"
-        + " \(own.sorted().joined(separator: ", "))",
+        + " \(clusterRecipients.sorted().joined(separator: ", "))",
       remedy: "helix-infra secrets updatekeys \(shellQuoted(file.path))",
       at: SourceLocation(file: file.path, line: 1, column: 1))
   }

@@ -60,7 +60,8 @@ package struct ClusterKeys: Sendable {
 extension DoctorInput {
   /// Returns all problems with their fixes: first keys, then files, then the cluster.
   package func problems() -> [Diagnostic] {
-    identityProblems + shadowing + ruleProblems + RepositoryCheck.findings(scan) + clusterProblems
+    identityProblems + unusedIdentityWarnings + ruleProblems + RepositoryCheck.findings(scan)
+      + clusterProblems
   }
 
   private var recipients: Set<String> { Set(findings.flatMap(\.recipients)) }
@@ -99,7 +100,7 @@ extension DoctorInput {
   }
 
   /// Warnings for identities from the environment that decrypt no file, and probably belong to another repository.
-  private var shadowing: [Diagnostic] {
+  private var unusedIdentityWarnings: [Diagnostic] {
     let set = findings.filter { $0.isFromEnvironment && !$0.identities.isEmpty }
     return set.compactMap { finding in
       let isUsed = finding.recipients.contains { recipient in
@@ -120,13 +121,13 @@ extension DoctorInput {
     guard let rules = config?.rules, !recipients.isEmpty else { return [] }
     return rules.compactMap { rule in
       let keys = rule.keyGroups.flatMap(\.keys)
-      let ages = keys.filter { $0.kind == "age" }
-      guard !ages.isEmpty, !ages.contains(where: { recipients.contains($0.name) }) else {
+      let ageKeys = keys.filter { $0.kind == "age" }
+      guard !ageKeys.isEmpty, !ageKeys.contains(where: { recipients.contains($0.name) }) else {
         return nil
       }
       return Diagnostic(
         "this creation rule matches no age identity on this machine",
-        reason: "the rule's recipients are \(ages.map(\.name).joined(separator: ", "))",
+        reason: "the rule's recipients are \(ageKeys.map(\.name).joined(separator: ", "))",
         remedy: AccessAdvice.remedy(findings),
         at: rule.location, severity: .warning)
     }
@@ -137,9 +138,9 @@ extension DoctorInput {
   private var clusterProblems: [Diagnostic] {
     guard let cluster else { return [] }
     let address = "\(cluster.namespace)/\(cluster.name)"
-    let here = cluster.entries.filter { $0.namespace == cluster.namespace }
+    let inNamespace = cluster.entries.filter { $0.namespace == cluster.namespace }
     let elsewhere = Set(cluster.entries.map(\.namespace)).subtracting([cluster.namespace])
-    guard !here.isEmpty else {
+    guard !inNamespace.isEmpty else {
       let found =
         elsewhere.isEmpty
         ? "" : "; a Secret with this name exists in \(elsewhere.sorted().joined(separator: ", "))"
@@ -150,27 +151,28 @@ extension DoctorInput {
           remedy: "helix-infra secrets bootstrap")
       ]
     }
-    let used = here.filter { $0.key.hasSuffix(".agekey") }
+    let used = inNamespace.filter { $0.key.hasSuffix(".agekey") }
     guard !used.isEmpty else {
       return [
         Diagnostic(
           "Secret \(address) contains no age key for Flux",
-          reason: "no data key ends in .agekey: \(here.map(\.key).joined(separator: ", "))",
+          reason: "no data key ends in .agekey: \(inNamespace.map(\.key).joined(separator: ", "))",
           remedy: "helix-infra secrets bootstrap")
       ]
     }
-    return filesClosedToCluster(Set(used.flatMap(\.recipients)), used.reduce(0) { $0 + $1.unknown })
+    return undecryptableFileErrors(
+      Set(used.flatMap(\.recipients)), used.reduce(0) { $0 + $1.unknown })
   }
 
   /// Reports files that this machine can decrypt but the cluster cannot.
-  private func filesClosedToCluster(_ cluster: Set<String>, _ unknown: Int) -> [Diagnostic] {
+  private func undecryptableFileErrors(_ cluster: Set<String>, _ unknown: Int) -> [Diagnostic] {
     guard unknown == 0 else { return [] }
-    let closed = scan.sealed.filter { _, document in
+    let undecryptable = scan.sealed.filter { _, document in
       recipients.contains { document.isWrapped(for: .age($0)) }
         && !cluster.contains { document.isWrapped(for: .age($0)) }
     }
-    guard let first = closed.first else { return [] }
-    let others = closed.count > 1 ? " and \(closed.count - 1) more" : ""
+    guard let first = undecryptable.first else { return [] }
+    let others = undecryptable.count > 1 ? " and \(undecryptable.count - 1) more" : ""
     return [
       Diagnostic(
         "the cluster cannot decrypt \(first.file.path)\(others)",
@@ -179,7 +181,7 @@ extension DoctorInput {
           + " recipients",
         remedy: "run helix-infra secrets bootstrap with the correct identity, or add the cluster's"
           + " recipient to the creation rules and run: helix-infra secrets updatekeys "
-          + closed.map { shellQuoted($0.file.path) }.joined(separator: " "))
+          + undecryptable.map { shellQuoted($0.file.path) }.joined(separator: " "))
     ]
   }
 }

@@ -45,10 +45,10 @@ package struct GitWorkingTree: Sendable {
     let both = Set(staged.split(separator: "\0")).intersection(changed.split(separator: "\0"))
       .union(deleted.split(separator: "\0"))
     return both.sorted().compactMap { path in
-      guard let ran = Self.run(["cat-file", "blob", ":./\(path)"]), ran.status == 0 else {
+      guard let result = Self.run(["cat-file", "blob", ":./\(path)"]), result.status == 0 else {
         return nil
       }
-      return (String(path), ran.output)
+      return (String(path), result.output)
     }
   }
 
@@ -70,8 +70,8 @@ package struct GitWorkingTree: Sendable {
   }
 
   private static func git(_ arguments: String...) -> String? {
-    guard let ran = run(arguments), ran.status == 0 else { return nil }
-    return String(decoding: ran.output, as: UTF8.self)
+    guard let result = run(arguments), result.status == 0 else { return nil }
+    return String(decoding: result.output, as: UTF8.self)
   }
 
   private static func run(_ arguments: [String]) -> Program.Result? {

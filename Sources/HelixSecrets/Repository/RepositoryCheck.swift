@@ -35,12 +35,12 @@ package enum RepositoryCheck {
   private static func findings(
     _ file: RepositoryScan.File, _ document: EncryptedDocument
   ) -> [Diagnostic] {
-    var findings = document.unencryptedValues.map(addedInPlain)
+    var findings = document.unencryptedValues.map(plaintextValueError)
     guard let rule = file.decision?.rule else { return findings }
     let change = document.keyChange(to: rule.keyGroups, threshold: rule.shamirThreshold)
-    if !change.isEmpty { findings.append(otherRecipients(file.path, change, rule)) }
+    if !change.isEmpty { findings.append(recipientMismatch(file.path, change, rule)) }
     if document.format != .binary, document.metadata.rule != rule.selectionRule {
-      findings.append(otherSelection(file.path, rule))
+      findings.append(selectionMismatch(file.path, rule))
     }
     return findings
   }
@@ -57,7 +57,7 @@ package enum RepositoryCheck {
   private static func secretFile(_ path: String) -> Diagnostic {
     Diagnostic(
       "git would commit this plaintext secret", reason: "every clone would contain its value",
-      remedy: "\(untracking(path)); if it was ever pushed, rotate the secret",
+      remedy: "\(untrackCommand(path)); if it was ever pushed, rotate the secret",
       at: SourceLocation(file: path))
   }
 
@@ -66,12 +66,12 @@ package enum RepositoryCheck {
       "git would commit this fingerprint key",
       reason: "with the key and a saved plan, anyone can brute-force secret values offline",
       remedy:
-        "\(untracking(path)); if it was ever pushed, delete it, which invalidates saved plans",
+        "\(untrackCommand(path)); if it was ever pushed, delete it, which invalidates saved plans",
       at: SourceLocation(file: path))
   }
 
   /// Returns commands that ignore and untrack a file without deleting it; they also work for an untracked file.
-  private static func untracking(_ path: String) -> String {
+  private static func untrackCommand(_ path: String) -> String {
     let word = shellQuoted(path)
     return "(echo \(word) >> .gitignore; git rm --cached --force --ignore-unmatch \(word))"
   }
@@ -83,7 +83,7 @@ package enum RepositoryCheck {
     return Diagnostic(
       "this file is not encrypted, but its SOPS creation rule requires encryption",
       reason: "the rule encrypts \(place.steps.sopsPath)\(others)",
-      remedy: encrypting(file), at: place.location)
+      remedy: encryptRemedy(file), at: place.location)
   }
 
   private static func secretManifest(_ file: RepositoryScan.File, _ place: ValueLocation)
@@ -91,17 +91,17 @@ package enum RepositoryCheck {
   {
     Diagnostic(
       "git would commit this plaintext Secret", reason: "every clone would contain its values",
-      remedy: encrypting(file), at: place.location)
+      remedy: encryptRemedy(file), at: place.location)
   }
 
-  private static func encrypting(_ file: RepositoryScan.File) -> String {
+  private static func encryptRemedy(_ file: RepositoryScan.File) -> String {
     let path = shellQuoted(file.path)
     return file.isStaged
       ? "the staged version is plaintext; once the file is encrypted, stage it again: git add \(path)"
       : "helix-infra secrets encrypt -i \(path)"
   }
 
-  private static func addedInPlain(_ place: ValueLocation) -> Diagnostic {
+  private static func plaintextValueError(_ place: ValueLocation) -> Diagnostic {
     Diagnostic(
       "\(place.steps.sopsPath) is a plaintext value in an encrypted file",
       reason: "the value was added without SOPS, so the file can no longer be decrypted",
@@ -110,7 +110,7 @@ package enum RepositoryCheck {
       at: place.location)
   }
 
-  private static func otherRecipients(
+  private static func recipientMismatch(
     _ path: String, _ change: KeyChange, _ rule: CreationRule
   ) -> Diagnostic {
     let missing = change.added.map { "is not encrypted for \($0.name)" }
@@ -127,7 +127,7 @@ package enum RepositoryCheck {
       at: SourceLocation(file: path, line: 1, column: 1))
   }
 
-  private static func otherSelection(_ path: String, _ rule: CreationRule) -> Diagnostic {
+  private static func selectionMismatch(_ path: String, _ rule: CreationRule) -> Diagnostic {
     Diagnostic(
       "the file and its SOPS creation rule select different values to encrypt",
       reason: "rule \(rule.number) changed after the file was encrypted, and a file keeps its"

@@ -52,7 +52,7 @@ package struct RepositoryScan: Sendable {
     count = paths.count
     let scanned = Mutex<[Int: File]>([:])
     let scanner = FileScanner(
-      config: config, workingFolder: folder, seeksIdentities: isRepository,
+      config: config, workingFolder: folder, detectsIdentities: isRepository,
       unencrypted: isRepository ? unencrypted : nil)
     DispatchQueue.concurrentPerform(iterations: paths.count) { number in
       guard let file = scanner.file(at: paths[number]) else { return }
@@ -93,13 +93,13 @@ package struct RepositoryScan: Sendable {
 private struct FileScanner: Sendable {
   let config: SOPSConfig?
   let workingFolder: String
-  let seeksIdentities: Bool
+  let detectsIdentities: Bool
   let unencrypted: UnencryptedFiles?
 
   /// The size above which a file is scanned only if a rule requires its encryption.
-  private static let largest = 16 * 1024 * 1024
+  private static let maxSize = 16 * 1024 * 1024
   /// Files that never contain secrets, even if a rule matches their whole directory.
-  private static let plainNames: Set = [".gitignore", ".gitkeep", ".gitattributes", ".sops.yaml"]
+  private static let exemptNames: Set = [".gitignore", ".gitkeep", ".gitattributes", ".sops.yaml"]
 
   func file(at path: String) -> RepositoryScan.File? {
     do throws(Diagnostic) {
@@ -133,7 +133,7 @@ private struct FileScanner: Sendable {
       throw AtomicFile.unreadable(path, code: errno)
     }
     guard status.st_mode & S_IFMT == S_IFREG,
-      status.st_size <= Self.largest || isSecret(path, by: decision(for: path)?.rule)
+      status.st_size <= Self.maxSize || isSecret(path, by: decision(for: path)?.rule)
     else { return nil }
     return try AtomicFile(reading: path).bytes
   }
@@ -142,17 +142,17 @@ private struct FileScanner: Sendable {
   private func isSecret(_ path: String, by rule: CreationRule?) -> Bool {
     guard let rule, rule.pathPattern != nil || path.contains(".sops.") else { return false }
     let name = (path as NSString).lastPathComponent
-    return !Self.plainNames.contains(name) && !name.hasSuffix(".md") && !name.hasSuffix(".j2")
+    return !Self.exemptNames.contains(name) && !name.hasSuffix(".md") && !name.hasSuffix(".j2")
   }
 
   private func content(
     of bytes: [UInt8], _ path: String, _ rule: CreationRule?
   ) -> RepositoryScan.Content? {
-    let identities = seeksIdentities ? linesOfIdentities(in: bytes) : []
+    let identities = detectsIdentities ? linesOfIdentities(in: bytes) : []
     guard identities.isEmpty else { return .identities(lines: identities) }
     if unencrypted?.isFingerprintKey(path) == true { return .fingerprintKey }
     let format = SOPSFormat(path: path)
-    if holds(bytes, "ENC[AES256_GCM,data:") {
+    if containsText(bytes, "ENC[AES256_GCM,data:") {
       do throws(SOPSProblem) {
         return .sealed(try EncryptedDocument(bytes, format: format, file: path))
       } catch {
@@ -169,14 +169,14 @@ private struct FileScanner: Sendable {
     } catch {
       // SOPS cannot encrypt a top-level list, such as a playbook, so a rule that selects keys does not apply.
       if rule.selectionRule.namesSecrets, error.reason == SOPSText.noMap { return nil }
-      if holds(bytes, "{{"), isInHelmTemplates(path) { return secret }
+      if containsText(bytes, "{{"), isInHelmTemplates(path) { return secret }
       // An unparsable file may contain values that the rule would encrypt.
       return .broken(.text(error))
     }
   }
 
   private func secretManifest(_ bytes: [UInt8], _ path: String) -> RepositoryScan.Content? {
-    guard unencrypted?.isManifest(path) == true, holds(bytes, "Secret") else { return nil }
+    guard unencrypted?.isManifest(path) == true, containsText(bytes, "Secret") else { return nil }
     let text = try? SOPSText.parse(bytes, format: SOPSFormat(path: path), file: path)
     return text?.plaintextSecretValues.first.map { .secretManifest($0) }
   }
@@ -207,7 +207,7 @@ private struct FileScanner: Sendable {
 
   /// Removes Jinja expressions, which only refer to values and are not secrets themselves.
   private func withoutExpressions(_ bytes: [UInt8]) -> [UInt8] {
-    guard holds(bytes, "{{"), let text = String(validating: bytes, as: UTF8.self) else {
+    guard containsText(bytes, "{{"), let text = String(validating: bytes, as: UTF8.self) else {
       return bytes
     }
     var result = ""
@@ -223,7 +223,7 @@ private struct FileScanner: Sendable {
     return Array((result + rest).utf8)
   }
 
-  private func holds(_ bytes: [UInt8], _ text: String) -> Bool {
+  private func containsText(_ bytes: [UInt8], _ text: String) -> Bool {
     let wanted = Array(text.utf8)
     return bytes.withUnsafeBytes { bytes in
       var rest = bytes[...]
@@ -241,14 +241,14 @@ private struct FileScanner: Sendable {
   }
 
   private func linesOfIdentities(in bytes: [UInt8]) -> [Int] {
-    guard holds(bytes, "AGE-SECRET-KEY-") else { return [] }
+    guard containsText(bytes, "AGE-SECRET-KEY-") else { return [] }
     let lines = String(decoding: bytes, as: UTF8.self)
       .split(separator: "\n", omittingEmptySubsequences: false)
-    return lines.indices.filter { holdsIdentity(lines[$0]) }.map { $0 + 1 }
+    return lines.indices.filter { containsIdentity(lines[$0]) }.map { $0 + 1 }
   }
 
   /// Whether a line contains an identity; the checksum rules out text that only mentions the prefix.
-  private func holdsIdentity(_ line: Substring) -> Bool {
+  private func containsIdentity(_ line: Substring) -> Bool {
     line.ranges(of: "AGE-SECRET-KEY-").contains { range in
       let letters = line[range.lowerBound...].prefix {
         $0.isASCII && ($0.isUppercase || $0.isNumber || $0 == "-")

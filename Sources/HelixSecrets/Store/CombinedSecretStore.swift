@@ -36,11 +36,11 @@ package final class CombinedSecretStore: SecretStore {
       }
     }
     if let place = SOPSSecrets.Place(name) { return try sopsSecrets.value(at: place) }
-    return try named(name)
+    return try lookUp(name)
   }
 
   /// Looks up a name among the top-level keys of the encrypted files and in the secrets directory.
-  private func named(_ name: SecretName) throws(Diagnostic) -> SecretValue {
+  private func lookUp(_ name: SecretName) throws(Diagnostic) -> SecretValue {
     var found: [(file: String, value: SecretValue)] = []
     for file in files {
       let place = place(of: name, in: file)
@@ -48,9 +48,9 @@ package final class CombinedSecretStore: SecretStore {
     }
     let isInFolder = try folder.names().contains(name)
     let places = found.map(\.file) + (isInFolder ? ["\(folder.folder)/\(name.rawValue)"] : [])
-    guard places.count < 2 else { throw twice(name, places) }
+    guard places.count < 2 else { throw duplicateError(name, places) }
     if let value = found.first?.value { return value }
-    guard isInFolder || files.isEmpty else { throw unknown(name) }
+    guard isInFolder || files.isEmpty else { throw notFoundError(name) }
     return try folder.value(of: name)
   }
 
@@ -75,14 +75,14 @@ package final class CombinedSecretStore: SecretStore {
     SOPSSecrets.Place(file: file, document: 0, steps: [.key(name.rawValue)])
   }
 
-  private func twice(_ name: SecretName, _ places: [String]) -> Diagnostic {
+  private func duplicateError(_ name: SecretName, _ places: [String]) -> Diagnostic {
     Diagnostic(
       "the secret \"\(name.rawValue)\" is defined in two places",
       reason: "it is in \(places.joined(separator: " and ")), so its value is ambiguous",
       remedy: "remove one of the definitions")
   }
 
-  private func unknown(_ name: SecretName) -> Diagnostic {
+  private func notFoundError(_ name: SecretName) -> Diagnostic {
     let file = files.first ?? ""
     let known =
       ((try? folder.names()) ?? []).map(\.rawValue) + files.flatMap(sopsSecrets.topLevelKeys)

@@ -38,11 +38,11 @@ package final class FolderSecretStore: SecretStore {
   }
 
   private func read(_ name: SecretName) throws(Diagnostic) -> SecretValue {
-    guard isFileName(name.rawValue) else { throw wrongName(name) }
+    guard isFileName(name.rawValue) else { throw invalidNameError(name) }
     let path = "\(folder)/\(name.rawValue)"
-    guard let target = resolved(path) else { throw unknown(name) }
-    guard let home = resolved(folder), target.hasPrefix(home + "/") else {
-      throw leadsAway(path)
+    guard let target = resolved(path) else { throw notFoundError(name) }
+    guard let root = resolved(folder), target.hasPrefix(root + "/") else {
+      throw outsideSymlinkError(path)
     }
     let bytes: [UInt8]
     do {
@@ -50,8 +50,8 @@ package final class FolderSecretStore: SecretStore {
     } catch {
       throw PrivateFile.diagnostic(for: error, at: path)
     }
-    for file in Set(["\(home)/\(name.rawValue)", target]) where GitIndex.names(file) {
-      throw tracked(path)
+    for file in Set(["\(root)/\(name.rawValue)", target]) where GitIndex.names(file) {
+      throw trackedError(path)
     }
     return SecretValue(try checked(bytes, path: path))
   }
@@ -64,11 +64,11 @@ package final class FolderSecretStore: SecretStore {
   /// Validates a secret file and returns its contents without the trailing newline.
   private func checked(_ file: [UInt8], path: String) throws(Diagnostic) -> [UInt8] {
     let bytes = file.last == 0x0A ? Array(file.dropLast()) : file
-    guard bytes.contains(where: { $0 > 0x20 }) else { throw empty(path) }
+    guard bytes.contains(where: { $0 > 0x20 }) else { throw emptyError(path) }
     guard !bytes.contains(where: { [0x00, 0x0A, 0x0D].contains($0) }) else {
-      throw manyLines(path)
+      throw multilineError(path)
     }
-    guard String(validating: bytes, as: UTF8.self) != nil else { throw notText(path) }
+    guard String(validating: bytes, as: UTF8.self) != nil else { throw invalidUTF8Error(path) }
     return bytes
   }
 }
@@ -81,13 +81,13 @@ private func resolved(_ path: String) -> String? {
 }
 
 extension FolderSecretStore {
-  private func unknown(_ name: SecretName) -> Diagnostic {
+  private func notFoundError(_ name: SecretName) -> Diagnostic {
     let path = "\(folder)/\(name.rawValue)"
     let nearest = nearestName(to: name.rawValue, among: ((try? names()) ?? []).map(\.rawValue))
     let guess = nearest.map { "did you mean \"\($0)\"? otherwise, " } ?? ""
     return Diagnostic(
       "no secret named \"\(name.rawValue)\"", reason: "\(path) does not exist",
-      remedy: guess + recipe(for: path))
+      remedy: guess + storeRemedy(for: path))
   }
 
   /// Advice for a secret without a value.
@@ -98,44 +98,44 @@ extension FolderSecretStore {
     + " value, run: "
 
   /// The advice, with a command that reads the value from standard input into a private file.
-  private func recipe(for path: String) -> String {
+  private func storeRemedy(for path: String) -> String {
     let create = access(folder, F_OK) == 0 ? "" : "mkdir -p \(shellQuoted(folder)); "
     return Self.recoveryAdvice + "(umask 077; \(create)cat > \(shellQuoted(path)))"
   }
 
-  private func wrongName(_ name: SecretName) -> Diagnostic {
+  private func invalidNameError(_ name: SecretName) -> Diagnostic {
     Diagnostic(
       "invalid secret name \"\(name.rawValue)\"",
       reason: "a secret's name is the name of its file in \(folder)/",
       remedy: "use a plain file name, which does not contain \"/\" or start with \".\"")
   }
 
-  private func leadsAway(_ path: String) -> Diagnostic {
+  private func outsideSymlinkError(_ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) is a symlink that points outside \(folder)",
       reason: "files outside that directory are not protected as secrets",
       remedy: "replace the symlink in \(folder) with the file itself")
   }
 
-  private func tracked(_ path: String) -> Diagnostic {
+  private func trackedError(_ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) is tracked by git", reason: "every clone would contain the secret",
       remedy: "rotate the secret if it was ever pushed; add the file to .gitignore, and untrack it:"
         + " git rm --cached \(shellQuoted(path))")
   }
 
-  private func empty(_ path: String) -> Diagnostic {
-    Diagnostic("\(path) is empty", remedy: recipe(for: path))
+  private func emptyError(_ path: String) -> Diagnostic {
+    Diagnostic("\(path) is empty", remedy: storeRemedy(for: path))
   }
 
-  private func manyLines(_ path: String) -> Diagnostic {
+  private func multilineError(_ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) contains multiple lines, a NUL byte or a carriage return",
       reason: "a secret must be a single line of text",
       remedy: "remove everything except the value from the file")
   }
 
-  private func notText(_ path: String) -> Diagnostic {
+  private func invalidUTF8Error(_ path: String) -> Diagnostic {
     Diagnostic(
       "\(path) is not UTF-8 text",
       reason: "secret values are written into YAML files, so they must be text",

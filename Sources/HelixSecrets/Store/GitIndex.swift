@@ -10,7 +10,7 @@ enum GitIndex {
       let data = try? Data(contentsOf: URL(fileURLWithPath: index), options: .mappedIfSafe)
     else { return false }
     let name = Array(path.utf8.dropFirst(root == "/" ? 1 : root.utf8.count + 1))
-    return data.withUnsafeBytes { holds(entry: name, in: $0) }
+    return data.withUnsafeBytes { contains(entry: name, in: $0) }
   }
 
   /// Returns the nearest ancestor directory that contains `.git`, and the path of its index.
@@ -41,13 +41,13 @@ enum GitIndex {
   }
 
   /// Whether the index contains an entry, stored as a length or flags byte, the name, and a NUL.
-  private static func holds(entry name: [UInt8], in index: UnsafeRawBufferPointer) -> Bool {
+  private static func contains(entry name: [UInt8], in index: UnsafeRawBufferPointer) -> Bool {
     let wanted = name + [0]
     guard let base = index.baseAddress, let first = wanted.first else { return false }
     var start = 1
     while start + wanted.count <= index.count {
-      let reach = index.count - start - wanted.count + 1
-      guard let found = memchr(base + start, Int32(first), reach) else { return false }
+      let searchLength = index.count - start - wanted.count + 1
+      guard let found = memchr(base + start, Int32(first), searchLength) else { return false }
       let offset = base.distance(to: UnsafeRawPointer(found))
       // Any other preceding byte means that the match is only the suffix of a longer path.
       let before = index[offset - 1]

@@ -78,7 +78,7 @@ package struct FingerprintKeyFile: Sendable {
     if let key = try stored() { return key }
     try create()
     guard let key = try stored() else {
-      throw cannotKeep("the file disappeared after it was created", code: ENOENT)
+      throw saveError("the file disappeared after it was created", code: ENOENT)
     }
     return key
   }
@@ -93,7 +93,7 @@ package struct FingerprintKeyFile: Sendable {
       throw PrivateFile.diagnostic(for: error, at: path)
     }
     let key = bytes.last == 0x0A ? Array(bytes.dropLast()) : bytes
-    guard key.count == 64, key.allSatisfy(hexDigits.contains) else { throw notAKey() }
+    guard key.count == 64, key.allSatisfy(hexDigits.contains) else { throw invalidKeyError() }
     return SecretValue(key)
   }
 
@@ -101,17 +101,17 @@ package struct FingerprintKeyFile: Sendable {
   private func create() throws(Diagnostic) {
     let folder = (path as NSString).deletingLastPathComponent
     if !folder.isEmpty, mkdir(folder, 0o700) != 0, errno != EEXIST {
-      throw cannotKeep("cannot create the directory", code: errno)
+      throw saveError("cannot create the directory", code: errno)
     }
-    let draft = LocalFile.sibling(of: path, "new")
+    let temporaryPath = LocalFile.sibling(of: path, "new")
     do {
-      try LocalFile.create(draft, newKey())
+      try LocalFile.create(temporaryPath, newKey())
     } catch {
-      throw cannotKeep("cannot write the file", code: error.code)
+      throw saveError("cannot write the file", code: error.code)
     }
-    defer { unlink(draft) }
-    guard link(draft, path) == 0 || errno == EEXIST else {
-      throw cannotKeep("cannot move the file into place", code: errno)
+    defer { unlink(temporaryPath) }
+    guard link(temporaryPath, path) == 0 || errno == EEXIST else {
+      throw saveError("cannot move the file into place", code: errno)
     }
   }
 
@@ -123,7 +123,7 @@ package struct FingerprintKeyFile: Sendable {
 }
 
 extension FingerprintKeyFile {
-  private func notAKey() -> Diagnostic {
+  private func invalidKeyError() -> Diagnostic {
     Diagnostic(
       "\(path) is not a valid fingerprint key",
       reason: "the key must be one line of 64 lower-case hex digits",
@@ -131,7 +131,7 @@ extension FingerprintKeyFile {
         + " existing saved plans")
   }
 
-  private func cannotKeep(_ what: String, code: Int32) -> Diagnostic {
+  private func saveError(_ what: String, code: Int32) -> Diagnostic {
     Diagnostic(
       "cannot save the fingerprint key \(path)",
       reason: "\(what): \(String(cString: strerror(code)))",

@@ -14,11 +14,11 @@ package final class SOPSSecrets: Sendable {
 
   private typealias Values = [Place: SecretValue]
 
-  private let opener: SOPSFileDecryptor
+  private let decryptor: SOPSFileDecryptor
   private let files = Mutex<[String: Result<Values, Diagnostic>]>([:])
 
-  package init(_ opener: SOPSFileDecryptor) {
-    self.opener = opener
+  package init(_ decryptor: SOPSFileDecryptor) {
+    self.decryptor = decryptor
   }
 
   /// - Throws: a `Diagnostic` if the file cannot be decrypted or has no such value.
@@ -57,10 +57,10 @@ package final class SOPSSecrets: Sendable {
   }
 
   private func allValues(in file: String) throws(Diagnostic) -> Values {
-    let document = try opener.open(file)
+    let document = try decryptor.open(file)
     var values: Values = [:]
     for (place, value) in document.values {
-      guard let bytes = value.written else { continue }
+      guard let bytes = value.plaintextBytes else { continue }
       values[Place(file: file, document: place.document, steps: place.steps)] = SecretValue(bytes)
     }
     return values
@@ -111,21 +111,21 @@ package struct SOPSFileDecryptor: Sendable {
   package func open(
     _ file: AtomicFile, format: SOPSFormat? = nil
   ) throws(SOPSProblem) -> SOPSDocument {
-    let sealed = try EncryptedDocument(
+    let encrypted = try EncryptedDocument(
       file.bytes, format: format ?? SOPSFormat(path: file.path), file: file.path)
-    return try SOPSDocument.open(sealed, with: keyring)
+    return try SOPSDocument.open(encrypted, with: keyring)
   }
 
   /// Returns the diagnostics for a problem, adding the identity sources searched if no key matched.
   package func diagnostics(for problem: SOPSProblem) -> [Diagnostic] {
     var diagnostics = problem.diagnostics
     guard case .noDataKey(let keys, _) = problem, !diagnostics.isEmpty else { return diagnostics }
-    let places = findings.map { finding in
+    let sources = findings.map { finding in
       finding.problem.map { "\(finding.source): \($0.summary)" }
         ?? "\(finding.source): \(finding.recipients.joined(separator: ", "))"
     }
-    let told = places.isEmpty ? "no identity was found on this machine" : "identities checked: "
-    diagnostics[0].reason = [diagnostics[0].reason, told + places.joined(separator: "; ")]
+    let prefix = sources.isEmpty ? "no identity was found on this machine" : "identities checked: "
+    diagnostics[0].reason = [diagnostics[0].reason, prefix + sources.joined(separator: "; ")]
       .compactMap { $0 }.joined(separator: "; ")
     if keys.lacksAgeIdentity { diagnostics[0].remedy = AccessAdvice.remedy(findings) }
     return diagnostics
@@ -134,9 +134,9 @@ package struct SOPSFileDecryptor: Sendable {
 
 extension SOPSValue {
   /// The value as text for other programs; nil for null and comments.
-  fileprivate var written: [UInt8]? {
+  fileprivate var plaintextBytes: [UInt8]? {
     switch self {
-    case .boolean(let truth): Array((truth ? "true" : "false").utf8)
+    case .boolean(let flag): Array((flag ? "true" : "false").utf8)
     case .text, .integer, .number, .time: canonicalBytes
     case .null, .comment: nil
     }

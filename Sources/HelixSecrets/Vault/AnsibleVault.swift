@@ -40,16 +40,16 @@ package final class AnsibleVault: Sendable {
     }
     let passwords = loaded()
     guard let plaintext = decrypted(vaulted, with: passwords) else {
-      throw refusal(of: vaulted, passwords, at: place)
+      throw decryptionError(of: vaulted, passwords, at: place)
     }
     return plaintext
   }
 
   private func decrypted(_ vaulted: VaultText, with passwords: [Password]) -> [UInt8]? {
     let label = vaulted.label ?? settings.defaultLabel
-    let own = passwords.filter { $0.source.label == label }
+    let matching = passwords.filter { $0.source.label == label }
     let others = settings.matchesLabels ? [] : passwords.filter { $0.source.label != label }
-    return (own + others).lazy.compactMap { password in
+    return (matching + others).lazy.compactMap { password in
       (try? password.value.get()).flatMap(vaulted.decrypted)
     }.first
   }
@@ -123,7 +123,7 @@ extension AnsibleVault {
     if files.isEmpty {
       guard settings.isLocked else {
         throw Diagnostic(
-          "no vault password is available", reason: "tried \(tried(loaded()))",
+          "no vault password is available", reason: "tried \(describeAttempts(loaded()))",
           remedy: "correct --vault-id, --vault-password-file or ansible.cfg")
       }
       files["HELIX_VAULT_PASSWORD_0"] = SecretValue("none")
@@ -157,14 +157,14 @@ extension AnsibleVault {
       remedy: "restore \(place.file) from git", at: place)
   }
 
-  private func tried(_ passwords: [Password]) -> String {
+  private func describeAttempts(_ passwords: [Password]) -> String {
     passwords.map { password in
       let problem = if case .failure(let why) = password.value { ": \(why.summary)" } else { "" }
       return "\(password.source.description)\(problem)"
     }.joined(separator: "; ")
   }
 
-  private func refusal(
+  private func decryptionError(
     of vaulted: VaultText, _ passwords: [Password], at place: SourceLocation
   ) -> Diagnostic {
     let label = vaulted.label.map { " (vault id \"\($0)\")" } ?? ""
@@ -180,7 +180,7 @@ extension AnsibleVault {
     }
     return Diagnostic(
       "no vault password decrypts \(subject)\(label)",
-      reason: "tried \(tried(passwords))"
+      reason: "tried \(describeAttempts(passwords))"
         + (settings.matchesLabels
           ? "; vault_id_match allows only passwords with the same vault id" : ""),
       remedy: "provide the password that was used for encryption: "

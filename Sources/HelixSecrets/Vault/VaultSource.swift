@@ -57,15 +57,17 @@ struct VaultSource: CustomStringConvertible {
     let environment = ProcessInfo.processInfo.environment.map { "\($0.key)=\($0.value)" }
     let program = path.contains("/") ? path : "./\(path)"
     guard
-      let ran = try? Program(
+      let result = try? Program(
         [program] + arguments, environment: environment, input: .terminal, outputLimit: 1 << 20
       ).run()
     else {
       throw Diagnostic(
         "cannot execute the file; if it is not a script, remove its execute permission")
     }
-    guard ran.status == 0 else { throw Diagnostic("the script exited with status \(ran.status)") }
-    return ran.output.trimmingLineEnds
+    guard result.status == 0 else {
+      throw Diagnostic("the script exited with status \(result.status)")
+    }
+    return result.output.trimmingLineEnds
   }
 }
 
@@ -73,8 +75,8 @@ extension [UInt8] {
   /// The bytes without leading and trailing line breaks.
   var trimmingLineEnds: [UInt8] { trimming { $0 == 0x0A || $0 == 0x0D } }
 
-  fileprivate func trimming(_ isLeftOut: (UInt8) -> Bool) -> [UInt8] {
-    guard let last = lastIndex(where: { !isLeftOut($0) }) else { return [] }
-    return Array(self[...last].drop(while: isLeftOut))
+  fileprivate func trimming(_ shouldTrim: (UInt8) -> Bool) -> [UInt8] {
+    guard let last = lastIndex(where: { !shouldTrim($0) }) else { return [] }
+    return Array(self[...last].drop(while: shouldTrim))
   }
 }

@@ -18,7 +18,7 @@ struct VaultText {
   /// The vault ID, present in format 1.2.
   let label: String?
   private let salt: [UInt8]
-  private let authentication: [UInt8]
+  private let hmac: [UInt8]
   private let ciphertext: [UInt8]
 
   init(_ text: String) throws(Problem) {
@@ -33,7 +33,7 @@ struct VaultText {
       .split(separator: 0x0A, maxSplits: 2, omittingEmptySubsequences: false)
       .compactMap(Self.bytes)
     guard let parts, parts.count == 3 else { throw .damaged }
-    (salt, authentication, ciphertext) = (parts[0], parts[1], parts[2])
+    (salt, hmac, ciphertext) = (parts[0], parts[1], parts[2])
   }
 
   private static func bytes(ofHex digits: some Collection<UInt8>) -> [UInt8]? {
@@ -64,7 +64,7 @@ struct VaultText {
     return derived.withUnsafeBytes { derived in
       guard
         HMAC<SHA256>.isValidAuthenticationCode(
-          authentication, authenticating: ciphertext,
+          hmac, authenticating: ciphertext,
           using: SymmetricKey(data: derived[32..<64])),
         let nonce = try? AES._CTR.Nonce(nonceBytes: derived[64...]),
         let padded = try? AES._CTR.decrypt(

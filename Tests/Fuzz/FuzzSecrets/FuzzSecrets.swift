@@ -14,36 +14,38 @@ struct FuzzSecrets {
     if !words.isEmpty { words.removeFirst() }
     let targets = FuzzTarget.all.filter { words.isEmpty || words.contains($0.name) }
     guard !targets.isEmpty else { usage() }
-    guard MemoryMeter().sees else { fail("memory cannot be measured here") }
+    guard MemoryMeter().isSupported else { fail("memory cannot be measured here") }
     let share = (count + targets.count - 1) / targets.count
     for target in targets { try fuzz(target, share, seed: seed) }
     print("\(share * targets.count) inputs, seed \(seed): no crash, no hang, no memory to speak of")
   }
 
   private static func fuzz(_ target: FuzzTarget, _ count: Int, seed: UInt64) throws {
-    let dog = Watchdog()
+    let watchdog = Watchdog()
     let run = try FuzzRun(target, seed: seed)
-    watch(dog, target.name, seed)
-    Crash.announce("\(target.name) \(seed)")
+    watch(watchdog, target.name, seed)
+    Crash.installHandlers("\(target.name) \(seed)")
     let start = ContinuousClock.now
     do {
       try run.measure(0..<count) { number in
         Crash.number.store(number, ordering: .relaxed)
-        dog.started(number)
+        watchdog.started(number)
       }
     } catch {
       fail("\(error); seed \(seed)")
     }
-    dog.end()
+    watchdog.end()
     let seconds = start.duration(to: .now) / .seconds(1)
     print("\(target.name): \(count) inputs in \(String(format: "%.0f", seconds)) s")
   }
 
-  private static func watch(_ dog: Watchdog, _ name: String, _ seed: UInt64) {
+  private static func watch(_ watchdog: Watchdog, _ name: String, _ seed: UInt64) {
     Thread.detachNewThread {
-      while !dog.isOver {
+      while !watchdog.isFinished {
         Thread.sleep(forTimeInterval: 1)
-        if let number = dog.stuck { fail("\(name) input \(number), seed \(seed), takes for ever") }
+        if let number = watchdog.timedOutInput {
+          fail("\(name) input \(number), seed \(seed), takes for ever")
+        }
       }
     }
   }
@@ -75,28 +77,28 @@ private enum Crash {
   // Set once per target, before fuzzing starts. The signal handler only reads it.
   nonisolated(unsafe) private static var name: [UInt8] = []
 
-  static func announce(_ words: String) {
+  static func installHandlers(_ words: String) {
     name = Array("crash: fuzz-secrets --input \(words) ".utf8)
     for signal in [SIGILL, SIGTRAP, SIGSEGV, SIGBUS, SIGFPE, SIGABRT] {
       Foundation.signal(signal) { _ in
-        Crash.tell()
+        Crash.report()
         _exit(1)
       }
     }
   }
 
-  private static func tell() {
+  private static func report() {
     _ = name.withUnsafeBytes { write(2, $0.baseAddress, $0.count) }
     var rest = number.load(ordering: .relaxed)
     withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 21) { digits in
-      var place = 20
-      digits[place] = 0x0a
+      var index = 20
+      digits[index] = 0x0a
       repeat {
-        place -= 1
-        digits[place] = UInt8(0x30 + rest % 10)
+        index -= 1
+        digits[index] = UInt8(0x30 + rest % 10)
         rest /= 10
       } while rest > 0
-      _ = write(2, digits.baseAddress?.advanced(by: place), 21 - place)
+      _ = write(2, digits.baseAddress?.advanced(by: index), 21 - index)
     }
   }
 }

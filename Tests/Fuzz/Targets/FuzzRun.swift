@@ -9,7 +9,7 @@ package struct FuzzRun: Sendable {
   }
 
   /// The memory growth allowed per input, in addition to ten times the input's size.
-  static let freeMemory = 66 << 20
+  static let memoryAllowance = 66 << 20
   private static let batch = 64
 
   private let target: FuzzTarget
@@ -42,7 +42,7 @@ package struct FuzzRun: Sendable {
         }
       }
       // Measure inputs individually only if the batch exceeds the limit.
-      if growth > Self.freeMemory { try measureEach(part, inputs, meter) }
+      if growth > Self.memoryAllowance { try measureEach(part, inputs, meter) }
     }
   }
 
@@ -51,7 +51,7 @@ package struct FuzzRun: Sendable {
   ) throws(Finding) {
     for (number, input) in zip(part, inputs) {
       let growth = meter.growth { target.read(input) }
-      guard growth > Self.freeMemory + 10 * input.count else { continue }
+      guard growth > Self.memoryAllowance + 10 * input.count else { continue }
       throw Finding(
         description: "\(target.name) input \(number), \(input.count) bytes, takes"
           + " \(growth >> 20) MiB")
@@ -65,13 +65,13 @@ package struct FuzzRun: Sendable {
 /// Detects an input that makes a parser hang.
 package final class Watchdog: Sendable {
   /// Thousands of times the normal parse time, to avoid false positives on a busy machine.
-  package static let usualPatience = Duration.seconds(20)
+  package static let defaultTimeout = Duration.seconds(20)
 
-  private let patience: Duration
+  private let timeout: Duration
   private let progress = Mutex((number: 0, since: ContinuousClock.now))
   private let ended = Atomic(false)
 
-  package init(patience: Duration = usualPatience) { self.patience = patience }
+  package init(timeout: Duration = defaultTimeout) { self.timeout = timeout }
 
   package func started(_ number: Int) {
     progress.withLock { $0 = (number, .now) }
@@ -79,10 +79,10 @@ package final class Watchdog: Sendable {
 
   /// Marks the run as finished.
   package func end() { ended.store(true, ordering: .relaxed) }
-  package var isOver: Bool { ended.load(ordering: .relaxed) }
+  package var isFinished: Bool { ended.load(ordering: .relaxed) }
 
   /// The number of the input that exceeded the timeout, if any.
-  package var stuck: Int? {
-    progress.withLock { $0.since.duration(to: .now) > patience ? $0.number : nil }
+  package var timedOutInput: Int? {
+    progress.withLock { $0.since.duration(to: .now) > timeout ? $0.number : nil }
   }
 }

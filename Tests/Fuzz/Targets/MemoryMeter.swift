@@ -29,7 +29,7 @@ package struct MemoryMeter: GrowthMeter {
   }
 
   /// Whether memory growth is measurable on this system; otherwise excessive use would go undetected.
-  package var sees: Bool {
+  package var isSupported: Bool {
     let size = 64 << 20
     return growth {
       let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: size, alignment: 16)

@@ -2,7 +2,7 @@ import TestSupport
 
 /// Generates inputs from a corpus, deterministically for each input number.
 package struct Mutator: Sendable {
-  private static let mostBytes = 1 << 16
+  private static let maxBytes = 1 << 16
 
   private let corpus: [[UInt8]]
   private let words: [[UInt8]]
@@ -15,54 +15,56 @@ package struct Mutator: Sendable {
   }
 
   package func input(_ number: Int) -> [UInt8] {
-    var chance = SeededGenerator(
+    var generator = SeededGenerator(
       seed: seed ^ UInt64(truncatingIfNeeded: number) &* 0x2545_f491_4f6c_dd1d)
-    var input = corpus[Int.random(in: corpus.indices, using: &chance)]
-    for _ in 0..<(1 << Int.random(in: 0...4, using: &chance)) { mutate(&input, &chance) }
-    return Array(input.prefix(Self.mostBytes))
+    var input = corpus[Int.random(in: corpus.indices, using: &generator)]
+    for _ in 0..<(1 << Int.random(in: 0...4, using: &generator)) { mutate(&input, &generator) }
+    return Array(input.prefix(Self.maxBytes))
   }
 
-  private func mutate(_ input: inout [UInt8], _ chance: inout SeededGenerator) {
-    let place = Int.random(in: 0...input.count, using: &chance)
-    let some = part(of: input, &chance)
-    switch Int.random(in: 0..<11, using: &chance) {
-    case 0 where place < input.count:
-      input[place] ^= 1 << UInt8.random(in: 0..<8, using: &chance)
-    case 1 where place < input.count:
-      input[place] = [0, 9, 10, 13, 32, 34, 39, 127, 128, 255].randomElement(using: &chance) ?? 0
-    case 2: input.insert(UInt8.random(in: 0...255, using: &chance), at: place)
-    case 3: input.removeSubrange(some)
-    case 4: input.insert(contentsOf: input[some], at: place)
-    case 5: input.removeSubrange(place...)
-    case 6: insert(words.randomElement(using: &chance) ?? [], into: &input, at: place)
+  private func mutate(_ input: inout [UInt8], _ generator: inout SeededGenerator) {
+    let index = Int.random(in: 0...input.count, using: &generator)
+    let range = part(of: input, &generator)
+    switch Int.random(in: 0..<11, using: &generator) {
+    case 0 where index < input.count:
+      input[index] ^= 1 << UInt8.random(in: 0..<8, using: &generator)
+    case 1 where index < input.count:
+      input[index] =
+        [0, 9, 10, 13, 32, 34, 39, 127, 128, 255].randomElement(using: &generator) ?? 0
+    case 2: input.insert(UInt8.random(in: 0...255, using: &generator), at: index)
+    case 3: input.removeSubrange(range)
+    case 4: input.insert(contentsOf: input[range], at: index)
+    case 5: input.removeSubrange(index...)
+    case 6: insert(words.randomElement(using: &generator) ?? [], into: &input, at: index)
     case 7:
       // Long repetitions expose superlinear run time and excessive recursion.
-      let word = words.randomElement(using: &chance) ?? [0x20]
-      let count = 1 << Int.random(in: 1...10, using: &chance)
-      insert([[UInt8]](repeating: word, count: count).flatMap { $0 }, into: &input, at: place)
+      let word = words.randomElement(using: &generator) ?? [0x20]
+      let count = 1 << Int.random(in: 1...10, using: &generator)
+      insert([[UInt8]](repeating: word, count: count).flatMap { $0 }, into: &input, at: index)
     case 8:
-      let other = corpus.randomElement(using: &chance) ?? []
-      insert(Array(other[part(of: other, &chance)]), into: &input, at: place)
-    case 9: swapLines(&input, &chance)
-    default: input.replaceSubrange(some, with: input[some].reversed())
+      let other = corpus.randomElement(using: &generator) ?? []
+      insert(Array(other[part(of: other, &generator)]), into: &input, at: index)
+    case 9: swapLines(&input, &generator)
+    default: input.replaceSubrange(range, with: input[range].reversed())
     }
   }
 
-  private func insert(_ bytes: [UInt8], into input: inout [UInt8], at place: Int) {
-    guard input.count + bytes.count <= Self.mostBytes else { return }
-    input.insert(contentsOf: bytes, at: place)
+  private func insert(_ bytes: [UInt8], into input: inout [UInt8], at index: Int) {
+    guard input.count + bytes.count <= Self.maxBytes else { return }
+    input.insert(contentsOf: bytes, at: index)
   }
 
-  private func part(of input: [UInt8], _ chance: inout SeededGenerator) -> Range<Int> {
-    let start = Int.random(in: 0...input.count, using: &chance)
-    let most = min(input.count - start, 1 << Int.random(in: 0...8, using: &chance))
-    return start..<start + Int.random(in: 0...most, using: &chance)
+  private func part(of input: [UInt8], _ generator: inout SeededGenerator) -> Range<Int> {
+    let start = Int.random(in: 0...input.count, using: &generator)
+    let maxLength = min(input.count - start, 1 << Int.random(in: 0...8, using: &generator))
+    return start..<start + Int.random(in: 0...maxLength, using: &generator)
   }
 
-  private func swapLines(_ input: inout [UInt8], _ chance: inout SeededGenerator) {
+  private func swapLines(_ input: inout [UInt8], _ generator: inout SeededGenerator) {
     var lines = input.split(separator: 0x0a, omittingEmptySubsequences: false)
     lines.swapAt(
-      Int.random(in: lines.indices, using: &chance), Int.random(in: lines.indices, using: &chance))
+      Int.random(in: lines.indices, using: &generator),
+      Int.random(in: lines.indices, using: &generator))
     input = Array(lines.joined(separator: [0x0a]))
   }
 }

@@ -16,13 +16,13 @@ final class PGPHome {
     try FileManager.default.createDirectory(
       at: folder, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
     environment = ProcessInfo.processInfo.environment.merging(["GNUPGHOME": folder.path]) { $1 }
-    let made = try run(
+    let generated = try run(
       "gpg",
       [
         "--batch", "--quiet", "--pinentry-mode", "loopback", "--passphrase", "",
         "--quick-generate-key", "Test <test@example.org>", "future-default", "default", "never",
       ], environment: environment)
-    try #require(made.status == 0, "\(made.all)")
+    try #require(generated.status == 0, "\(generated.all)")
     let listed = try run(
       "gpg", ["--batch", "--with-colons", "--list-secret-keys"], environment: environment)
     let line = try #require(
@@ -69,7 +69,9 @@ struct GPGTests {
     #expect(throws: PGPProblem.self) { try program.decrypt("no message") }
   }
 
-  @Test("rejects key identifiers that are not fingerprints", arguments: ["", "--help", "me@example.org", "ABCD"])
+  @Test(
+    "rejects key identifiers that are not fingerprints",
+    arguments: ["", "--help", "me@example.org", "ABCD"])
   func names(name: String) {
     #expect(throws: PGPProblem.notFingerprint(name)) {
       try GPGProgram(environment: [:]).encrypt([1], for: name)
@@ -83,14 +85,14 @@ struct GPGTests {
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: folder) }
     let script = folder.appendingPathComponent("other").path
-    let words = "#!/bin/sh\necho \"$@\" >\"$0.words\"\ncat\necho warned >&2\n"
-    try writeProgram(words, to: script)
+    let source = "#!/bin/sh\necho \"$@\" >\"$0.words\"\ncat\necho warned >&2\n"
+    try writeProgram(source, to: script)
     let program = GPGProgram(environment: ["SOPS_GPG_EXEC": script, "PATH": "/usr/bin:/bin"])
     let fingerprint = String(repeating: "0", count: 40)
     #expect(try program.encrypt(Array("canary".utf8), for: fingerprint) == "canary")
-    let said = try String(contentsOfFile: script + ".words", encoding: .utf8)
-    #expect(said.contains(fingerprint))
-    #expect(!said.contains("canary"))
+    let arguments = try String(contentsOfFile: script + ".words", encoding: .utf8)
+    #expect(arguments.contains(fingerprint))
+    #expect(!arguments.contains("canary"))
     let long = String(repeating: "x", count: 60_000)
     #expect(try program.decrypt(long) == Array(long.utf8))
     #expect(throws: PGPProblem.tooLong) {

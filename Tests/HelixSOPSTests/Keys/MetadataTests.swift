@@ -88,7 +88,7 @@ struct MetadataTests {
   }
 
   @Test("preserves field order and unknown fields when keys change")
-  func keeping() throws {
+  func preservesFields() throws {
     var metadata = try SOPSMetadata(
       .block([
         Field("kms", .list([])), Field("zone", .text("kept")),

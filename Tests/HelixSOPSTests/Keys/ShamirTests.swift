@@ -12,14 +12,15 @@ struct ShamirTests {
   ]
 
   @Test(
-    "combines shares from an independent implementation", arguments: [[0, 1, 2], [4, 0, 3], [0, 1, 2, 3, 4]])
+    "combines shares from an independent implementation",
+    arguments: [[0, 1, 2], [4, 0, 3], [0, 1, 2, 3, 4]])
   func vector(places: [Int]) {
     #expect(Shamir.combine(places.map { Self.shares[$0] }) == Array("Shamir".utf8))
   }
 
   @Test("recovers the secret only if the threshold is met")
   func roundTrip() throws {
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     let secret = random.bytes(32)
     for (count, threshold) in [(2, 2), (3, 2), (5, 3), (255, 4)] {
       let shares = try #require(
@@ -34,14 +35,14 @@ struct ShamirTests {
 
   @Test("rejects invalid parameters and malformed shares")
   func numbers() {
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     for (count, threshold) in [(1, 1), (2, 1), (2, 3), (256, 2), (0, 0)] {
       #expect(Shamir.split([1], into: count, threshold: threshold, random: &random) == nil)
     }
     #expect(Shamir.combine([]) == nil)
     #expect(Shamir.combine([[1, 1]]) == nil)
     #expect(Shamir.combine([[1, 1], [2, 1]]) == nil, "the same share twice")
-    #expect(Shamir.combine([[1, 0], [2, 1]]) == nil, "nobody's share")
+    #expect(Shamir.combine([[1, 0], [2, 1]]) == nil, "a share at x = 0")
     #expect(Shamir.combine([[1, 2], [2, 1, 3]]) == nil)
     #expect(Shamir.combine([[1], [2]]) == nil)
   }

@@ -14,7 +14,7 @@ struct KeyChangeTests {
     let keys = try (1..<4).map { try TestKey(seed: $0) }
     let bytes = try keys[0].encrypt(text, .yaml)
     let document = try keys[0].open(bytes, .yaml)
-    var random = CountingGenerator(seed: 5)
+    var random = SplitMixGenerator(seed: 5)
     let added = try #require(
       try document.updatingKeys(
         to: [KeyGroup([keys[0], keys[1]].map { .age($0.recipient) })], tools: .test,
@@ -26,7 +26,7 @@ struct KeyChangeTests {
     let removed = try #require(
       try after.updatingKeys(to: [keys[1].group], tools: .test, random: &random))
     #expect(throws: SOPSProblem.self) { try keys[0].open(removed, .yaml) }
-    #expect(try keys[1].open(removed, .yaml).counted == document.counted)
+    #expect(try keys[1].open(removed, .yaml).canonicalValues == document.canonicalValues)
     #expect(
       try after.updatingKeys(
         to: [KeyGroup([.age(keys[1].recipient), .age(keys[0].recipient)])], tools: .test,
@@ -40,7 +40,7 @@ struct KeyChangeTests {
   func groups() throws {
     let keys = try (1..<4).map { try TestKey(seed: $0) }
     let document = try keys[0].open(try keys[0].encrypt(text, .yaml), .yaml)
-    var random = CountingGenerator(seed: 5)
+    var random = SplitMixGenerator(seed: 5)
     let grouped = try #require(
       try document.updatingKeys(
         to: keys.map(\.group), threshold: 2, tools: .test, random: &random))
@@ -58,7 +58,7 @@ struct KeyChangeTests {
     #expect(!encrypted.keyChange(to: keys.map(\.group)).isEmpty)
     let single = try #require(
       try opened.updatingKeys(to: [keys[1].group], tools: .test, random: &random))
-    #expect(try keys[1].open(single, .yaml).counted == document.counted)
+    #expect(try keys[1].open(single, .yaml).canonicalValues == document.canonicalValues)
     for threshold in [1, 4] {
       #expect(throws: SOPSProblem.wrap(.threshold(threshold, groups: 3), file: "test")) {
         try document.updatingKeys(
@@ -71,12 +71,12 @@ struct KeyChangeTests {
   func rotation() throws {
     let keys = try (1..<3).map { try TestKey(seed: $0) }
     let document = try keys[0].open(try keys[0].encrypt(text, .yaml), .yaml)
-    var random = CountingGenerator(seed: 5)
+    var random = SplitMixGenerator(seed: 5)
     let rotation = try document.rotated(to: [keys[1].group], tools: .test, random: &random)
     #expect(rotation.change.removed == [.age(keys[0].recipient)])
     #expect(rotation.places.map(\.steps.sopsPath) == ["[\"a\"]", "[\"b\"][0]", "[\"b\"][1]"])
     let after = try keys[1].open(rotation.bytes, .yaml)
-    #expect(after.counted == document.counted)
+    #expect(after.canonicalValues == document.canonicalValues)
     #expect(after.dataKey.withBytes { $0 } != document.dataKey.withBytes { $0 })
     let old = Set(document.leaves.compactMap(\.ciphertext))
     #expect(old.isDisjoint(with: after.leaves.compactMap(\.ciphertext)))
@@ -91,7 +91,7 @@ struct KeyChangeTests {
     let program = GPGProgram(environment: home.environment)
     let hybrid = try TestKey(seed: 1, .hybrid)
     let plain = try TestKey(seed: 2)
-    var random = CountingGenerator(seed: 5)
+    var random = SplitMixGenerator(seed: 5)
     let tools = EncryptionTools(pgp: program, now: Timestamp(secondsSince1970: 1_700_000_000))
     let bytes = try SOPSDocument.encrypt(
       Array(text.utf8), format: .yaml, file: "test",
@@ -107,17 +107,17 @@ struct KeyChangeTests {
       )
       .utf8)
     let encrypted = try EncryptedDocument(whole, format: .yaml, file: "test")
-    let counted = try hybrid.open(whole, .yaml).counted
-    #expect(try plain.open(whole, .yaml).counted == counted)
+    let canonicalValues = try hybrid.open(whole, .yaml).canonicalValues
+    #expect(try plain.open(whole, .yaml).canonicalValues == canonicalValues)
     let byPGP = try SOPSDocument.open(encrypted, with: Keyring(pgp: program))
-    #expect(byPGP.counted == counted)
+    #expect(byPGP.canonicalValues == canonicalValues)
     // Adding keys preserves the KMS entry. Rotation fails because a new data key cannot be wrapped for KMS.
     let more = try TestKey(seed: 3)
     let target = KeyGroup(encrypted.recipients[0].keys + [.age(more.recipient)])
     let added = try #require(
       try byPGP.updatingKeys(to: [target], tools: tools, random: &random))
     #expect(String(decoding: added, as: UTF8.self).contains("odd: kept"))
-    #expect(try more.open(added, .yaml).counted == counted)
+    #expect(try more.open(added, .yaml).canonicalValues == canonicalValues)
     #expect(
       throws: SOPSProblem.wrap(.remote(.remote(kind: "kms", name: "arn:aws:kms:1")), file: "test")
     ) { try byPGP.rotated(tools: tools, random: &random) }
@@ -141,8 +141,8 @@ struct KeyChangeTests {
   }
 
   @Test("rejects missing or invalid recipients")
-  func nobody() throws {
-    var random = CountingGenerator()
+  func rejectsInvalidRecipients() throws {
+    var random = SplitMixGenerator()
     for groups in [[], [KeyGroup([])], [KeyGroup([.age("age1x")])], [KeyGroup([.pgp("AB")])]] {
       let problem = #expect(throws: SOPSProblem.self) {
         try SOPSDocument.encrypt(
@@ -157,7 +157,7 @@ struct KeyChangeTests {
   }
 
   @Test("omits the data key from debug output")
-  func silence() throws {
+  func omitsDataKey() throws {
     var bytes = Array("canary-canary-canary-canary-cana".utf8)
     let key = try #require(DataKey(wiping: &bytes))
     #expect(bytes == Array(repeating: 0, count: 32))

@@ -40,13 +40,13 @@ struct OperationTests {
   ]
 
   @Test("adds a value at a new path without changing other values", arguments: samples.indices)
-  func newPlaces(sample: Int) throws {
+  func addsNewPaths(sample: Int) throws {
     let (format, text, places) = Self.samples[sample]
     let key = try TestKey(seed: 1)
     let bytes = try key.encrypt(text, format)
     let document = try key.open(bytes, format)
     for place in places {
-      var random = CountingGenerator(seed: 7)
+      var random = SplitMixGenerator(seed: 7)
       let changed = try #require(
         try document.setting(place, to: .text(Array("new".utf8)), tools: .test, random: &random))
       let after = try key.open(changed, format)
@@ -61,7 +61,7 @@ struct OperationTests {
   }
 
   @Test("refuses paths that it cannot create", arguments: samples.indices)
-  func noPlaces(sample: Int) throws {
+  func rejectsInvalidPaths(sample: Int) throws {
     let (format, text, _) = Self.samples[sample]
     let key = try TestKey(seed: 1)
     let document = try key.open(try key.encrypt(text, format), format)
@@ -69,7 +69,7 @@ struct OperationTests {
       [.index(0)], [.key("sops"), .key("x")], [.key("a"), .key("b"), .key("c")],
       [.key("nowhere"), .index(3)],
     ] {
-      var random = CountingGenerator(seed: 7)
+      var random = SplitMixGenerator(seed: 7)
       let problem = #expect(throws: SOPSProblem.self) {
         try document.setting(place, to: .integer(1), tools: .test, random: &random)
       }
@@ -85,7 +85,7 @@ struct OperationTests {
       let document = try key.open(bytes, format)
       let place = try #require(document.values.first).place.steps
       let later = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
-      var random = CountingGenerator(seed: 7)
+      var random = SplitMixGenerator(seed: 7)
       let set = try #require(
         try document.setting(place, to: .text([65]), tools: later, random: &random))
       let edited = try #require(
@@ -165,17 +165,17 @@ struct OperationTests {
     let whole = String(decoding: try key.encrypt("a: 1\n", .yaml), as: UTF8.self)
       .replacing("unencrypted_suffix: _unencrypted", with: "unencrypted_regex: '(?=x)'")
     let document = try key.open(Array(whole.utf8), .yaml)
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     #expect(throws: SOPSProblem.self) {
       try document.setting([.key("a")], to: .integer(2), tools: .test, random: &random)
     }
   }
 
   @Test("rejects an edit that would leave no value encrypted")
-  func editingAllAway() throws {
+  func rejectsFullyPlaintextEdit() throws {
     let key = try TestKey(seed: 1)
     let document = try key.open(try key.encrypt("a: 1\n", .yaml), .yaml)
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     let problem = #expect(throws: SOPSProblem.self) {
       try document.reencrypted(Array("a_unencrypted: 1\n".utf8), tools: .test, random: &random)
     }

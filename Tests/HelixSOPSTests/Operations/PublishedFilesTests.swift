@@ -67,24 +67,24 @@ struct PublishedFile: Decodable, Sendable, CustomTestStringConvertible {
 
 extension SOPSText {
   /// The values and their key paths, excluding comments.
-  var counted: [Counted] {
+  var canonicalValues: [CanonicalValue] {
     items.filter { !$0.value.isComment }.map {
-      Counted(document: $0.document, keys: $0.keys, bytes: $0.value.canonicalBytes)
+      CanonicalValue(document: $0.document, keys: $0.keys, bytes: $0.value.canonicalBytes)
     }
   }
 }
 
 extension SOPSDocument {
-  var counted: [Counted] {
+  var canonicalValues: [CanonicalValue] {
     values.map {
-      Counted(
+      CanonicalValue(
         document: $0.place.document, keys: $0.place.steps.keys, bytes: $0.value.canonicalBytes)
     }
   }
 }
 
 /// A value's keys and bytes.
-struct Counted: Equatable {
+struct CanonicalValue: Equatable {
   let document: Int
   let keys: [String]
   let bytes: [UInt8]?
@@ -92,7 +92,8 @@ struct Counted: Equatable {
 
 @Suite("published files", .needsPublicData(.sops))
 struct PublishedFilesTests {
-  @Test("decrypts or rejects each file as SOPS does", arguments: PublishedFile.good + PublishedFile.bad)
+  @Test(
+    "decrypts or rejects each file as SOPS does", arguments: PublishedFile.good + PublishedFile.bad)
   func outcome(file: PublishedFile) throws {
     do {
       _ = try file.open()
@@ -108,7 +109,7 @@ struct PublishedFilesTests {
     guard let plain = file.plain, file.plain_drift == nil, file.status == 0 else { return }
     let expected = try SOPSText.parse(
       try file.bytes(of: plain), format: try file.sopsFormat(), file: plain)
-    #expect(try file.open().counted == expected.counted)
+    #expect(try file.open().canonicalValues == expected.canonicalValues)
   }
 
   @Test("the decrypted text parses to the same values", arguments: PublishedFile.good)
@@ -118,7 +119,7 @@ struct PublishedFilesTests {
     let plain = try SOPSText.parse(
       try document.decrypted(), format: try file.sopsFormat(), file: file.file)
     #expect(plain.metadata == nil)
-    #expect(plain.counted == document.counted)
+    #expect(plain.canonicalValues == document.canonicalValues)
   }
 
   @Test("keeps all other ciphertexts when one value is edited", arguments: PublishedFile.good)
@@ -127,7 +128,7 @@ struct PublishedFilesTests {
       document.encrypted.text.obstacles.isEmpty
     else { return }
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     #expect(try document.reencrypted(document.decrypted(), tools: tools, random: &random) == nil)
     guard
       let leaf = document.leaves.first(where: {

@@ -27,9 +27,9 @@ private enum Reference {
     try Data(keys.map { $0.secret + "\n" }.joined().utf8).write(to: keyFile)
     let script = repository.appendingPathComponent(
       "Tests/HelixSOPSTests/Reference/sops_reference.py")
-    let ran = try run("python3", [script.path, format.rawValue, file.path, keyFile.path])
-    try #require(ran.status == 0, "\(ran.all)\n\(String(decoding: bytes, as: UTF8.self))")
-    return try ran.output.split(separator: "\n").map {
+    let result = try run("python3", [script.path, format.rawValue, file.path, keyFile.path])
+    try #require(result.status == 0, "\(result.all)\n\(String(decoding: bytes, as: UTF8.self))")
+    return try result.output.split(separator: "\n").map {
       try JSONDecoder().decode(Leaf.self, from: Data($0.utf8))
     }
   }
@@ -45,7 +45,7 @@ extension SOPSDocument {
     }
   }
 
-  fileprivate var sealedComments: [String] {
+  fileprivate var encryptedComments: [String] {
     leaves.filter { $0.value.isComment && $0.isEncrypted }
       .map { String(decoding: $0.value.canonicalBytes ?? [], as: UTF8.self) }
   }
@@ -106,9 +106,10 @@ struct ReferenceTests {
   ]
 
   @Test(
-    "the reference implementation decrypts each file and verifies its MAC", arguments: documents.indices,
+    "the reference implementation decrypts each file and verifies its MAC",
+    arguments: documents.indices,
     rules.indices)
-  func agrees(document: Int, rule: Int) throws {
+  func decryptsAndVerifiesMAC(document: Int, rule: Int) throws {
     let (format, text) = Self.documents[document]
     let key = try TestKey(seed: 3)
     let bytes = try key.encrypt(
@@ -116,14 +117,17 @@ struct ReferenceTests {
     let opened = try key.open(bytes, format)
     let found = try Reference.leaves(bytes, format, keys: [key])
     #expect(found.filter { $0.path != nil } == opened.referenceLeaves)
-    #expect(found.filter { $0.path == nil }.map(\.value).sorted() == opened.sealedComments.sorted())
+    #expect(
+      found.filter { $0.path == nil }.map(\.value).sorted() == opened.encryptedComments.sorted())
   }
 
-  @Test("the reference implementation decrypts files after edits, key changes and rotation", arguments: documents.indices)
+  @Test(
+    "the reference implementation decrypts files after edits, key changes and rotation",
+    arguments: documents.indices)
   func afterChanges(document: Int) throws {
     let (format, text) = Self.documents[document]
     let keys = try (10..<13).map { try TestKey(seed: $0) }
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     var opened = try keys[0].open(try keys[0].encrypt(text, format), format)
     func check(_ bytes: [UInt8], _ keys: [TestKey]) throws {
       opened = try keys[0].open(bytes, format)
@@ -145,11 +149,13 @@ struct ReferenceTests {
       try opened.rotated(to: [keys[1].group], tools: .test, random: &random).bytes, [keys[1]])
   }
 
-  @Test("the reference implementation combines the shares of several key groups", arguments: documents.indices)
+  @Test(
+    "the reference implementation combines the shares of several key groups",
+    arguments: documents.indices)
   func groups(document: Int) throws {
     let (format, text) = Self.documents[document]
     let keys = try (20..<23).map { try TestKey(seed: $0) }
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     let bytes = try SOPSDocument.encrypt(
       Array(text.utf8), format: format, file: "test",
       options: EncryptionOptions(groups: keys.map(\.group), threshold: 2), tools: .test,

@@ -7,11 +7,11 @@ import Testing
 
 /// Generates a realistic plaintext document from a seed.
 struct GeneratedText {
-  private var random: CountingGenerator
+  private var random: SplitMixGenerator
   private(set) var text = ""
 
   static func make(_ format: SOPSFormat, seed: UInt64) -> String {
-    var made = GeneratedText(random: CountingGenerator(seed: seed))
+    var made = GeneratedText(random: SplitMixGenerator(seed: seed))
     switch format {
     case .yaml: made.yaml()
     case .json: made.text = made.json(depth: 0) + "\n"
@@ -166,7 +166,7 @@ struct RoundTripTests {
       }
     let first = try key.encrypt(plain, format)
     let document = try key.open(first, format)
-    var random = CountingGenerator(seed: 99)
+    var random = SplitMixGenerator(seed: 99)
     #expect(
       try document.reencrypted(Array(plain.utf8), tools: .test, random: &random) == nil)
     let words = [

@@ -8,7 +8,9 @@ import Testing
 private let program = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map { "\($0)/bin/sops" }
 
 /// Encrypts generated files with both sops and helix-infra, and decrypts each result with both.
-@Suite("differential tests against sops", .enabled(if: program != nil, "sops is not in $HELIX_ORACLES/bin"))
+@Suite(
+  "differential tests against sops",
+  .enabled(if: program != nil, "sops is not in $HELIX_ORACLES/bin"))
 struct SOPSProgramTests {
   private let folder: ScratchFolder
   private let key: TestKey
@@ -38,7 +40,7 @@ struct SOPSProgramTests {
       guard theirs.status == 0, case .success(let encrypted) = ours else {
         #expect(
           theirs.status != 0 && (try? ours.get()) == nil,
-          "one refuses it:\n\(text)\n\(theirs.errors)\n\(ours)")
+          "only one implementation rejects the file:\n\(text)\n\(theirs.errors)\n\(ours)")
         continue
       }
       try folder.write(theirs.output, to: "theirs.yaml")

@@ -11,7 +11,7 @@ struct TestKey {
   let identity: any AgeIdentity
 
   init(seed: UInt64, _ sort: AgeKeyPair.Sort = .x25519) throws {
-    var random = CountingGenerator(seed: seed)
+    var random = SplitMixGenerator(seed: seed)
     let pair = try AgeKeyPair(sort, using: &random)
     recipient = pair.recipient
     secret = String(decoding: pair.identity.reveal(), as: UTF8.self)
@@ -32,7 +32,7 @@ struct TestKey {
     macOnlyEncrypted: Bool = false,
     seed: UInt64 = 1
   ) throws -> [UInt8] {
-    var random = CountingGenerator(seed: seed)
+    var random = SplitMixGenerator(seed: seed)
     return try SOPSDocument.encrypt(
       Array(text.utf8), format: format, file: "test",
       options: EncryptionOptions(

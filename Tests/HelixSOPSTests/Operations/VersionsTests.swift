@@ -23,7 +23,7 @@ private func document(_ name: String) throws -> SOPSDocument {
 
 extension SOPSDocument.Leaf {
   /// The decrypted value as a string.
-  fileprivate var words: String { String(decoding: value.canonicalBytes ?? [], as: UTF8.self) }
+  fileprivate var plaintext: String { String(decoding: value.canonicalBytes ?? [], as: UTF8.self) }
 }
 
 @Suite("file formats of different SOPS versions")
@@ -42,12 +42,12 @@ struct VersionsTests {
     }
     // Compare comments and values separately, because their relative order does not matter.
     for isComment in [false, true] {
-      let found = leaves.filter { $0.value.isComment == isComment }.map(\.words)
+      let found = leaves.filter { $0.value.isComment == isComment }.map(\.plaintext)
       #expect(found == expected.filter { ($0[0] == "comment") == isComment }.map(\.last))
     }
     let types = Set(expected.map { $0.joined(separator: " ") })
     for leaf in leaves where leaf.isEncrypted {
-      #expect(types.contains("\(leaf.value.typeName ?? "") \(leaf.words)"))
+      #expect(types.contains("\(leaf.value.typeName ?? "") \(leaf.plaintext)"))
     }
   }
 
@@ -57,20 +57,20 @@ struct VersionsTests {
     let plain = try SOPSText.parse(
       try document.decrypted(), format: SOPSFormat(path: name), file: name)
     #expect(plain.metadata == nil)
-    #expect(plain.counted == document.counted)
+    #expect(plain.canonicalValues == document.canonicalValues)
   }
 
   @Test("supports setting a value and rotating to other recipients", arguments: names)
   func writing(name: String) throws {
     let document = try document(name)
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     let other = try TestKey(seed: 5)
     // Replace all recipients, because some fixtures have keys that the test cannot encrypt for.
     let groups = document.encrypted.recipients.map { _ in KeyGroup([.age(other.recipient)]) }
     let rotation = try document.rotated(to: groups, tools: tools, random: &random)
     let rotated = try other.open(rotation.bytes, SOPSFormat(path: name))
-    #expect(rotated.counted == document.counted)
+    #expect(rotated.canonicalValues == document.canonicalValues)
     #expect(rotation.places == document.secretLocations)
     #expect(throws: SOPSProblem.self) {
       try TestKey(seed: 6).open(rotation.bytes, SOPSFormat(path: name))
@@ -90,7 +90,7 @@ struct VersionsTests {
   func listItems() throws {
     var document = try document("3.12.yaml")
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     for (index, text) in ["uno", "due"].enumerated() {
       let place: [PathStep] = [.key("list"), .index(index)]
       let bytes = try document.setting(
@@ -112,7 +112,7 @@ struct VersionsTests {
   func editing(name: String) throws {
     let document = try document(name)
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
-    var random = CountingGenerator()
+    var random = SplitMixGenerator()
     let edited = String(decoding: try document.decrypted(), as: UTF8.self)
       .replacing("one", with: "uno").replacing("hunter2", with: "hunter3")
       .replacing("<&>", with: ">&<")

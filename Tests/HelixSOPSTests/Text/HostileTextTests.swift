@@ -6,7 +6,7 @@ import Testing
 
 @Suite("malformed input")
 struct HostileTextTests {
-  private func survive(_ bytes: [UInt8], _ format: SOPSFormat) {
+  private func exercise(_ bytes: [UInt8], _ format: SOPSFormat) {
     guard let text = try? SOPSText.parse(bytes, format: format, file: "x") else { return }
     var edits: [Int: Replacement] = [:]
     for index in text.items.indices.prefix(50) {
@@ -29,12 +29,12 @@ struct HostileTextTests {
   }
 
   @Test("handles random bytes without crashing", arguments: SOPSFormat.allCases)
-  func noise(format: SOPSFormat) {
+  func randomBytes(format: SOPSFormat) {
     var random = SeededGenerator(seed: UInt64(format.rawValue.utf8.count))
     let alphabet = Array(" \n\n\t:-#'\"[]{},&*!|>?%@`~ab1\\.\r=;sop_".utf8)
     for _ in 0..<tries(800) {
       let count = Int.random(in: 0..<80, using: &random)
-      survive(
+      exercise(
         (0..<count).map { _ in
           Int.random(in: 0..<40, using: &random) == 0
             ? UInt8.random(in: 0...255, using: &random)
@@ -61,7 +61,7 @@ struct HostileTextTests {
         default: bytes.removeSubrange(place..<min(place + 20, bytes.count))
         }
       }
-      survive(bytes, format)
+      exercise(bytes, format)
     }
   }
 
@@ -82,7 +82,7 @@ struct HostileTextTests {
     let text =
       "a: " + String(repeating: "[", count: depth) + "1" + String(repeating: "]", count: depth)
     #expect(try SOPSText.parse(text).items.first?.place.count == depth + 1)
-    survive(Array(text.utf8), .yaml)
+    exercise(Array(text.utf8), .yaml)
   }
 
   @Test(
@@ -96,14 +96,14 @@ struct HostileTextTests {
   func repetition(_ part: String) {
     let bytes = Array(String(repeating: part, count: tries(20_000) / part.utf8.count).utf8)
     for format in SOPSFormat.allCases {
-      survive(bytes, format)
-      survive(Array("k:\n  - ".utf8) + bytes, format)
-      survive(Array("{\"k\": [".utf8) + bytes + Array("1]}".utf8), format)
+      exercise(bytes, format)
+      exercise(Array("k:\n  - ".utf8) + bytes, format)
+      exercise(Array("{\"k\": [".utf8) + bytes + Array("1]}".utf8), format)
     }
   }
 
   @Test("nested aliases do not expand without limit")
-  func laughs() {
+  func billionLaughs() {
     var text = "a0: &a0 [x, x]\n"
     for number in 1..<60 {
       text += "a\(number): &a\(number) [*a\(number - 1), *a\(number - 1)]\n"

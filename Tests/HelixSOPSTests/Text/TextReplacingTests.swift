@@ -90,10 +90,10 @@ struct TextReplacingTests {
     let result = try SOPSText.parse(decrypted, format: .yaml, file: name)
     #expect(result.metadata == nil)
     #expect(
-      result.typed == plain.typedAsKept,
+      result.typedValues == plain.typedValuesAfterRoundTrip,
       "\(name)\n\(text)\n-- became\n\(String(decoding: decrypted, as: UTF8.self))\n-- from\n\(String(decoding: bytes, as: UTF8.self))"
     )
-    #expect(result.items.map(\.value) == plain.items.map(\.value.asKept), "\(name)")
+    #expect(result.items.map(\.value) == plain.items.map(\.value.afterRoundTrip), "\(name)")
   }
 }
 
@@ -104,7 +104,7 @@ extension SOPSText {
     let layout = TextLayout(bytes)
     var ranges: [Range<Int>] = []
     for index in edits.keys {
-      switch body.spots[index] {
+      switch body.itemPositions[index] {
       case .comment(let comment):
         ranges.append(body.tree.comments[comment].start..<body.tree.comments[comment].end)
       case .alias: break

@@ -36,12 +36,12 @@ extension SOPSText {
   }
 
   /// The paths and values without comments, for comparing two texts.
-  var typed: [String] { typed(\.self) }
+  var typedValues: [String] { typedValues(\.self) }
 
   /// The paths and values expected after encryption and decryption.
-  var typedAsKept: [String] { typed(\.asKept) }
+  var typedValuesAfterRoundTrip: [String] { typedValues(\.afterRoundTrip) }
 
-  private func typed(_ value: (SOPSValue) -> SOPSValue) -> [String] {
+  private func typedValues(_ value: (SOPSValue) -> SOPSValue) -> [String] {
     items.compactMap { item in
       if case .comment = item.value { return nil }
       return "\(item.document) \(item.place) \(value(item.value))"
@@ -51,7 +51,7 @@ extension SOPSText {
 
 extension SOPSValue {
   /// The value after a round trip through SOPS, which turns `1.0` into `1`.
-  var asKept: SOPSValue {
+  var afterRoundTrip: SOPSValue {
     guard case .number(let number) = self, let whole = Int64(exactly: number),
       whole != 0 || number.sign == .plus
     else { return self }

@@ -32,7 +32,7 @@ struct YAMLCommentTests {
       ("a:\n  b: 1\n  # foot\n\n  # head\n  c: 1\n", ["a| foot", "a| head"]),
       ("# only\n", []), ("---\n# only\n", ["| only"]),
     ])
-  func places(text: String, expected: [String]) throws {
+  func parentAssignment(text: String, expected: [String]) throws {
     #expect(try comments(text) == expected)
   }
 
@@ -67,12 +67,12 @@ struct YAMLCommentTests {
         f: 6
       g: 7
       """
-    let spoken = try SOPSText.parse(text).items.map { item in
+    let activeComments = try SOPSText.parse(text).items.map { item in
       "\(item.value): "
         + item.comments.map { String(decoding: $0, as: UTF8.self) }.joined(separator: ",")
     }
     #expect(
-      spoken.filter { $0.hasPrefix("integer") } == [
+      activeComments.filter { $0.hasPrefix("integer") } == [
         "integer(1):  one, two", "integer(2): ", "integer(3):  three",
         "integer(4):  three, four, five", "integer(5):  three, four", "integer(6):  three",
         "integer(7): ",

@@ -26,7 +26,7 @@ struct YAMLScalarTests {
       ("false", .boolean(false)), ("False", .boolean(false)), ("FALSE", .boolean(false)),
       ("~", .null), ("null", .null), ("Null", .null), ("NULL", .null), ("", .null),
     ])
-  func words(scalar: String, value: SOPSValue) {
+  func booleansAndNulls(scalar: String, value: SOPSValue) {
     #expect(YAMLResolver.resolve(Array(scalar.utf8)) == value)
   }
 
@@ -59,7 +59,7 @@ struct YAMLScalarTests {
   @Test("resolves NaN", arguments: [".nan", ".NaN", ".NAN"])
   func notANumber(_ scalar: String) {
     guard case .number(let number)? = YAMLResolver.resolve(Array(scalar.utf8)) else {
-      Issue.record("\(scalar) is no number")
+      Issue.record("\(scalar) is not parsed as a float")
       return
     }
     #expect(number.isNaN)
@@ -108,7 +108,7 @@ struct YAMLScalarTests {
   }
 
   @Test("encoded scalars parse back to the same value")
-  func spelling() {
+  func encodingRoundTrip() {
     var random = SeededGenerator(seed: 11)
     let alphabet = Array("ab1 :#-?,[]{}&*!|>'\"%@`.\n\t\\_=~<0xeéyn".unicodeScalars)
     var values: [SOPSValue] = [

@@ -34,7 +34,7 @@ struct YAMLSpliceTests {
       ("# c\na: x\n", "#ENC[x,data:y]\na: x\n", 0),
       ("a: x # c\n", "a: x #ENC[x,data:y]\n", 0),
     ])
-  func sealing(before: String, after: String, item: Int) throws {
+  func insertsCiphertext(before: String, after: String, item: Int) throws {
     #expect(try edit(before, [item: sealed]) == after)
   }
 
@@ -60,7 +60,7 @@ struct YAMLSpliceTests {
   }
 
   @Test("values are written so that they keep their type")
-  func opening() throws {
+  func preservesTypes() throws {
     let text = "a: ENC[1]\nb: 'ENC[2]'\nc: \"ENC[3]\"\nd: [\"ENC[4]\"]\n"
     let edits: [Int: Replacement] = [
       0: self.text("true"), 1: self.text("it's"), 2: self.text("a\nb"), 3: .value(.integer(5)),
@@ -195,7 +195,7 @@ struct YAMLSpliceTests {
   }
 
   @Test("refuses to add metadata to a null document")
-  func nothing() {
+  func rejectsNullDocument() {
     #expect(throws: Diagnostic.self) { try edit("--- null\n", [:], Self.block) }
   }
 }

@@ -3,7 +3,7 @@ import Testing
 @testable import HelixSOPS
 
 /// A deterministic generator for reproducible tests, whose outputs do not repeat.
-struct CountingGenerator: RandomNumberGenerator {
+struct SplitMixGenerator: RandomNumberGenerator {
   private var state: UInt64
 
   init(seed: UInt64 = 1) { state = seed }
@@ -20,7 +20,7 @@ struct CountingGenerator: RandomNumberGenerator {
 
 extension DataKey {
   /// The key of the test vectors: the bytes 0 through 31.
-  static var counted: DataKey {
+  static var vectorKey: DataKey {
     get throws {
       var bytes = [UInt8](0..<32)
       return try #require(DataKey(wiping: &bytes))
@@ -70,7 +70,7 @@ struct ValueTests {
   @Test("decrypts ciphertexts from an independent implementation", arguments: vectors.indices)
   func vector(index: Int) throws {
     let (fields, place, value) = Self.vectors[index]
-    let cipher = ValueCipher(key: try .counted)
+    let cipher = ValueCipher(key: try .vectorKey)
     let text = Array("ENC[AES256_GCM,\(fields)]".utf8)
     #expect(try cipher.open(text, at: Array(place.utf8)) == value)
     #expect(try cipher.open(text + Array(" and more".utf8), at: Array(place.utf8)) == value)
@@ -87,8 +87,8 @@ struct ValueTests {
       .time("2001-02-03T04:05:06.789+02:00"), .comment([32]),
     ])
   func roundTrip(value: SOPSValue) throws {
-    let cipher = ValueCipher(key: try .counted)
-    var random = CountingGenerator()
+    let cipher = ValueCipher(key: try .vectorKey)
+    var random = SplitMixGenerator()
     let place = ValueCipher.place(["a", "b"])
     let text = try #require(cipher.seal(value, at: place, random: &random))
     let opened = try cipher.open(Array(text.utf8), at: place)
@@ -99,9 +99,9 @@ struct ValueTests {
 
   @Test("does not encrypt empty values", arguments: [SOPSValue.null, .text([]), .comment([])])
   func empty(value: SOPSValue) throws {
-    var random = CountingGenerator()
-    #expect(ValueCipher(key: try .counted).seal(value, at: [58], random: &random) == nil)
-    #expect(try ValueCipher(key: try .counted).open([], at: [58]) == .text([]))
+    var random = SplitMixGenerator()
+    #expect(ValueCipher(key: try .vectorKey).seal(value, at: [58], random: &random) == nil)
+    #expect(try ValueCipher(key: try .vectorKey).open([], at: [58]) == .text([]))
   }
 
   @Test(
@@ -113,14 +113,14 @@ struct ValueTests {
       "ENC[AES256_GCM,data:AA==,iv:AA==,tag:\nAA==,type:str]",
     ])
   func malformed(text: String) throws {
-    let cipher = ValueCipher(key: try .counted)
+    let cipher = ValueCipher(key: try .vectorKey)
     #expect(throws: ValueProblem.notEncrypted) { try cipher.open(Array(text.utf8), at: []) }
   }
 
   @Test("reports an unknown type or a plaintext of the wrong type")
   func wrongContent() throws {
-    let cipher = ValueCipher(key: try .counted)
-    var random = CountingGenerator()
+    let cipher = ValueCipher(key: try .vectorKey)
+    var random = SplitMixGenerator()
     for (type, problem) in [
       ("int", ValueProblem.wrongContent(type: "int")), ("bool", .wrongContent(type: "bool")),
       ("float", .wrongContent(type: "float")), ("time", .wrongContent(type: "time")),
@@ -151,7 +151,7 @@ struct CanonicalTests {
 
   @Test("formatted numbers parse back to the same value", arguments: 0..<200)
   func numbersReadBack(seed: Int) throws {
-    var random = CountingGenerator(seed: UInt64(seed))
+    var random = SplitMixGenerator(seed: UInt64(seed))
     let number = Double(bitPattern: random.next())
     guard number.isFinite else { return }
     #expect(Double(number.plainDecimal) == number)
@@ -160,14 +160,14 @@ struct CanonicalTests {
 
   @Test("computes the same MAC as other implementations")
   func mac() {
-    var mac = DocumentMAC(countsOnlyEncrypted: false)
+    var mac = DocumentMAC(coversOnlyEncrypted: false)
     mac.add(.text([97]), isEncrypted: true)
     mac.add(.boolean(true), isEncrypted: false)
     mac.add(.null, isEncrypted: false)
     mac.add(.comment([98]), isEncrypted: true)
     mac.add(.number(1.5), isEncrypted: false)
     #expect(mac.text.hasPrefix("0C3C89222E3A6745815F811B48F37F0521F57B025D06A1D1611CE2386018"))
-    var only = DocumentMAC(countsOnlyEncrypted: true)
+    var only = DocumentMAC(coversOnlyEncrypted: true)
     only.add(.text([97]), isEncrypted: true)
     only.add(.text([98]), isEncrypted: false)
     #expect(only.text.hasPrefix("09ECDC39C54764FD2748D4F7D2CE9097A590287EF6B07FDBDA41CEB7C2FA"))
@@ -197,7 +197,7 @@ struct TimestampTests {
       "2023-12-25T10:31:01.Z", "2023-12-25T24:31:01Z", "2023-12-25T10:31:01z",
       "é023-12-25T10:31:01",
     ])
-  func others(text: String) {
+  func rejectsInvalid(text: String) {
     #expect(Timestamp(text) == nil)
   }
 

@@ -4,15 +4,15 @@ import HelixYAML
 enum DotenvParser {
   static let prefix = Array("sops_".utf8)
   static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
-  static let markText = "the file starts with a byte-order mark"
-  private static let markReason =
+  static let byteOrderMarkSummary = "the file starts with a byte-order mark"
+  private static let byteOrderMarkReason =
     "SOPS reads it as part of the first line; save the file as UTF-8 without it"
 
   static func parse(_ bytes: [UInt8], file: String) throws(ParseError) -> SOPSText {
     guard UTF8Step.isValid(bytes) else { throw ParseError("the file is not valid UTF-8", at: 0) }
     var lines = LineItems(bytes, file: file)
     if bytes.starts(with: byteOrderMark) {
-      lines.obstacle(markText, because: markReason, at: 0)
+      lines.reportUnsupported(byteOrderMarkSummary, because: byteOrderMarkReason, at: 0)
     }
     var start = 0
     while start < bytes.count {
@@ -33,14 +33,15 @@ enum DotenvParser {
     guard let equals = bytes[line].firstIndex(of: UInt8(ascii: "=")) else {
       let isMarked = line.lowerBound == 0 && bytes.starts(with: byteOrderMark)
       throw ParseError(
-        isMarked ? "\(markText), and \(markReason)" : "a line has no \"=\"", at: line.lowerBound)
+        isMarked ? "\(byteOrderMarkSummary), and \(byteOrderMarkReason)" : "a line has no \"=\"",
+        at: line.lowerBound)
     }
     let value = (equals + 1)..<line.upperBound
     let name = String(decoding: bytes[line.lowerBound..<equals], as: UTF8.self)
-    let spot = LinesBody.Spot(range: value)
+    let itemPosition = LinesBody.ItemPosition(range: value)
     guard bytes[line].starts(with: prefix) else {
       let text = FlatMetadata.unescaped(String(decoding: bytes[value], as: UTF8.self))
-      return try lines.add(Array(text.utf8), key: name, in: nil, at: spot)
+      return try lines.add(Array(text.utf8), key: name, in: nil, at: itemPosition)
     }
     var text = bytes[value]
     // A Windows editor may have converted the line endings to CRLF.
@@ -49,7 +50,7 @@ enum DotenvParser {
       LinesBody.Entry(
         name: String(name.dropFirst(prefix.count)),
         line: line.lowerBound..<min(line.upperBound + 1, bytes.count),
-        value: LinesBody.Spot(range: text.startIndex..<text.endIndex),
+        value: LinesBody.ItemPosition(range: text.startIndex..<text.endIndex),
         text: FlatMetadata.unescaped(String(decoding: text, as: UTF8.self))))
   }
 }

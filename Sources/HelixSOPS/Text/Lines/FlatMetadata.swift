@@ -15,16 +15,16 @@ enum FlatMetadata {
   }
 
   /// A mutable tree node, built up as names are parsed.
-  private final class Growing {
+  private final class MutableNode {
     var text: String?
-    var keys: [(name: String, value: Growing)] = []
-    var indices: [(index: Int, value: Growing)] = []
-    private var known: [Token: Growing] = [:]
+    var keys: [(name: String, value: MutableNode)] = []
+    var indices: [(index: Int, value: MutableNode)] = []
+    private var children: [Token: MutableNode] = [:]
 
-    func child(_ token: Token) -> Growing {
-      if let child = known[token] { return child }
-      let child = Growing()
-      known[token] = child
+    func child(_ token: Token) -> MutableNode {
+      if let child = children[token] { return child }
+      let child = MutableNode()
+      children[token] = child
       switch token {
       case .key(let name): keys.append((name, child))
       case .index(let index): indices.append((index, child))
@@ -59,16 +59,16 @@ enum FlatMetadata {
     _ entries: [(name: String, text: String, offset: Int)]
   ) throws(ParseError) -> MetadataValue {
     guard !entries.isEmpty else { return .fields([]) }
-    let root = Growing()
+    let root = MutableNode()
     for entry in entries {
-      var place = root
+      var node = root
       let tokens = tokens(entry.name)
       guard tokens.count <= maxTokens else { throw ParseError(TextLimit.tooDeep, at: entry.offset) }
-      for token in tokens { place = place.child(token) }
-      guard place.text == nil else {
+      for token in tokens { node = node.child(token) }
+      guard node.text == nil else {
         throw ParseError("duplicate SOPS metadata field", at: entry.offset)
       }
-      place.text = entry.text
+      node.text = entry.text
     }
     guard let value = root.value else {
       throw ParseError(

@@ -13,7 +13,7 @@ struct INIParser {
   /// The comment lines since the last key or section.
   private var pending: [Range<Int>] = []
 
-  static let separatorText = "the INI parser that SOPS uses (go-ini) would drop it"
+  static let droppedReason = "the INI parser that SOPS uses (go-ini) would drop it"
 
   static func parse(_ bytes: [UInt8], file: String) throws(ParseError) -> SOPSText {
     guard UTF8Step.isValid(bytes) else { throw ParseError("the file is not valid UTF-8", at: 0) }
@@ -41,8 +41,8 @@ struct INIParser {
     }
     if lines.body.section != nil, isMetadata { endMetadata(at: bytes.count) }
     guard let last = pending.first, !isMetadata else { return }
-    lines.obstacle(
-      "a comment follows the last key", because: Self.separatorText, at: last.lowerBound)
+    lines.reportUnsupported(
+      "a comment follows the last key", because: Self.droppedReason, at: last.lowerBound)
     try addComment()
   }
 
@@ -90,8 +90,8 @@ struct INIParser {
       }
       lines.body.section = line
       if let first = pending.first {
-        lines.obstacle(
-          "a comment follows the last key", because: Self.separatorText,
+        lines.reportUnsupported(
+          "a comment follows the last key", because: Self.droppedReason,
           at: first.lowerBound)
         section = PathChain(nil, .key("DEFAULT"))
         try addComment()
@@ -101,8 +101,8 @@ struct INIParser {
       try addComment()
     }
     if close + 1 < text.upperBound {
-      lines.obstacle(
-        "unexpected text after a section header", because: Self.separatorText, at: close + 1)
+      lines.reportUnsupported(
+        "unexpected text after a section header", because: Self.droppedReason, at: close + 1)
     }
   }
 
@@ -139,14 +139,14 @@ struct INIParser {
       return
     }
     if name == "-" {
-      lines.obstacle(
+      lines.reportUnsupported(
         "\"-\" is not supported as a key",
         because: "the INI parser that SOPS uses (go-ini) replaces it with a number",
         at: text.lowerBound)
     }
     if !keys.insert(name).inserted {
-      lines.obstacle(
-        "duplicate key in a section", because: Self.separatorText, at: text.lowerBound)
+      lines.reportUnsupported(
+        "duplicate key in a section", because: Self.droppedReason, at: text.lowerBound)
     }
     try lines.add(content, key: name, in: section, at: value)
     if lines.body.sections.isEmpty { lines.body.sections.append(("DEFAULT", position)) }
@@ -179,14 +179,14 @@ struct INIParser {
   // MARK: Values
 
   /// The bytes of a value without its quotes.
-  private func inner(_ spot: LinesBody.Spot) -> Range<Int> {
-    let width = spot.quote.rawValue.utf8.count
-    return (spot.range.lowerBound + width)..<(spot.range.upperBound - width)
+  private func inner(_ itemPosition: LinesBody.ItemPosition) -> Range<Int> {
+    let width = itemPosition.quote.rawValue.utf8.count
+    return (itemPosition.range.lowerBound + width)..<(itemPosition.range.upperBound - width)
   }
 
   private mutating func readValue(
     _ text: Range<Int>, _ line: Range<Int>
-  ) throws(ParseError) -> LinesBody.Spot {
+  ) throws(ParseError) -> LinesBody.ItemPosition {
     for quote in [LinesBody.Quote.triple, .back] {
       let mark = Array(quote.rawValue.utf8)
       guard text.count > (quote == .triple ? 3 : 0), bytes[text].starts(with: mark) else {
@@ -198,13 +198,13 @@ struct INIParser {
     if let mark = bytes[text].firstIndex(where: {
       $0 == UInt8(ascii: "#") || $0 == UInt8(ascii: ";")
     }) {
-      lines.obstacle(
+      lines.reportUnsupported(
         "\"#\" and \";\" in a value start a comment",
         because: "the rest of the value would be lost; enclose the value in backticks", at: mark)
       end = trimmedEnd(text.lowerBound..<mark)
     }
     if end > text.lowerBound, bytes[text.upperBound - 1] == UInt8(ascii: "\\") {
-      lines.obstacle(
+      lines.reportUnsupported(
         "a line ends with a backslash",
         because: "the INI parser that SOPS uses (go-ini) joins it with the next line",
         at: text.upperBound - 1)
@@ -215,16 +215,16 @@ struct INIParser {
       if range.count >= 2, bytes[range.lowerBound] == mark,
         bytes[(range.lowerBound + 1)..<end].firstIndex(of: mark) == end - 1
       {
-        return LinesBody.Spot(range: range, quote: quote)
+        return LinesBody.ItemPosition(range: range, quote: quote)
       }
     }
-    return LinesBody.Spot(range: range)
+    return LinesBody.ItemPosition(range: range)
   }
 
   /// Parses a value in backticks or triple quotes, which may span lines.
   private mutating func readQuoted(
     _ text: Range<Int>, _ line: Range<Int>, _ quote: LinesBody.Quote, _ mark: [UInt8]
-  ) throws(ParseError) -> LinesBody.Spot {
+  ) throws(ParseError) -> LinesBody.ItemPosition {
     let start = text.lowerBound
     var close = lastIndex(of: mark, in: (start + mark.count)..<text.upperBound)
     var lineEnd = text.upperBound
@@ -238,10 +238,10 @@ struct INIParser {
     }
     let end = (close ?? start) + mark.count
     if end < lineEnd {
-      lines.obstacle(
-        "unexpected text after a quoted value", because: Self.separatorText, at: end)
+      lines.reportUnsupported(
+        "unexpected text after a quoted value", because: Self.droppedReason, at: end)
     }
-    return LinesBody.Spot(range: start..<end, quote: quote)
+    return LinesBody.ItemPosition(range: start..<end, quote: quote)
   }
 
   private func lastIndex(of mark: [UInt8], in range: Range<Int>) -> Int? {

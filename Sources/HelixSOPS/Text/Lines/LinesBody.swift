@@ -3,7 +3,7 @@ import HelixYAML
 
 /// The source positions of the items in a dotenv or INI file.
 struct LinesBody: Sendable {
-  var spots: [Spot] = []
+  var itemPositions: [ItemPosition] = []
   var metadata: [Entry] = []
   /// The lines of INI's `[sops]` section.
   var section: Range<Int>?
@@ -11,7 +11,7 @@ struct LinesBody: Sendable {
   var sections: [(name: String, end: Int)] = []
 
   /// The byte range of a value or comment.
-  struct Spot: Sendable {
+  struct ItemPosition: Sendable {
     var range: Range<Int>
     var quote = Quote.none
     var isComment = false
@@ -21,7 +21,7 @@ struct LinesBody: Sendable {
   struct Entry: Sendable {
     var name: String
     var line: Range<Int>
-    var value: Spot
+    var value: ItemPosition
     var text: String
   }
 
@@ -52,26 +52,26 @@ struct LineItems {
   }
 
   mutating func add(
-    _ value: [UInt8], key: String, in section: PathChain?, at spot: LinesBody.Spot
+    _ value: [UInt8], key: String, in section: PathChain?, at itemPosition: LinesBody.ItemPosition
   ) throws(ParseError) {
-    try check(spot.range.lowerBound)
+    try checkMemoryLimit(itemPosition.range.lowerBound)
     items.append(
       SOPSItem(
         document: 0, holder: section, step: .key(key), value: .text(value), activeComment: active,
-        location: cursor.location(of: spot.range.lowerBound)))
-    body.spots.append(spot)
+        location: cursor.location(of: itemPosition.range.lowerBound)))
+    body.itemPositions.append(itemPosition)
     active = -1
   }
 
   mutating func add(
     comment: [UInt8], in sections: [PathChain?], at range: Range<Int>
   ) throws(ParseError) {
-    try check(range.lowerBound)
+    try checkMemoryLimit(range.lowerBound)
     items.append(
       SOPSItem(
         document: 0, holders: sections, comment: comment, activeComment: active,
         location: cursor.location(of: range.lowerBound)))
-    body.spots.append(LinesBody.Spot(range: range, isComment: true))
+    body.itemPositions.append(LinesBody.ItemPosition(range: range, isComment: true))
     texts.append(comment)
     previous.append(active)
     active = texts.count - 1
@@ -80,32 +80,32 @@ struct LineItems {
   /// Starts a section, to which the previous section's comments do not apply.
   mutating func startSection() { active = -1 }
 
-  mutating func obstacle(_ summary: String, because reason: String, at offset: Int) {
+  mutating func reportUnsupported(_ summary: String, because reason: String, at offset: Int) {
     guard obstacles.count < TextLimit.obstacles else { return }
     obstacles.append(Diagnostic(summary, reason: reason, at: cursor.location(of: offset)))
   }
 
   /// Records a metadata field.
   mutating func add(_ entry: LinesBody.Entry) throws(ParseError) {
-    try check(entry.line.lowerBound)
+    try checkMemoryLimit(entry.line.lowerBound)
     body.metadata.append(entry)
   }
 
   /// Records an INI section.
   mutating func add(section: String, end: Int) throws(ParseError) {
-    try check(end)
+    try checkMemoryLimit(end)
     body.sections.append((section, end))
   }
 
-  private func check(_ offset: Int) throws(ParseError) {
-    let taken =
+  private func checkMemoryLimit(_ offset: Int) throws(ParseError) {
+    let memoryUsed =
       items.count * TextLimit.line
       + (body.metadata.count + body.sections.count) * TextLimit.section
-    guard taken <= limit else { throw ParseError(TextLimit.tooMany, at: offset) }
+    guard memoryUsed <= limit else { throw ParseError(TextLimit.tooMany, at: offset) }
   }
 
   /// Returns the items with the comment table attached.
-  func bound() -> [SOPSItem] {
+  func itemsWithComments() -> [SOPSItem] {
     var result = items
     SOPSItem.bind(&result, to: CommentTable(texts: texts, previous: previous))
     return result
@@ -117,7 +117,7 @@ extension SOPSText {
     self.format = format
     self.file = file
     self.bytes = bytes
-    items = lines.bound()
+    items = lines.itemsWithComments()
     obstacles = lines.obstacles
     documents = 1
     body = .lines(lines.body)

@@ -25,7 +25,7 @@ struct LinesEdit {
     _ source: SOPSText, _ body: LinesBody, _ value: SOPSTree, at path: [PathStep]
   ) throws(Diagnostic) -> [UInt8] {
     guard case .leaf(let leaf) = value else {
-      throw source.refusal(
+      throw source.makeError(
         "cannot set a mapping or list", because: "this file format does not support nested values")
     }
     if let index = source.items.firstIndex(where: { $0.place == path && !$0.isComment }) {
@@ -44,7 +44,7 @@ struct LinesEdit {
       names.allSatisfy({ !$0.isEmpty && !$0.utf8.contains(where: forbidden.contains) }),
       !key.hasPrefix("sops_"), names.first != "sops"
     else {
-      throw source.refusal(
+      throw source.makeError(
         "cannot set a value at this path",
         because: isDotenv
           ? "a dotenv path must be a single key" : "an INI path must be a section and a key")
@@ -55,11 +55,11 @@ struct LinesEdit {
         + Array(FlatMetadata.escaped(String(decoding: text, as: UTF8.self)).utf8)
       return insert(line, at: body.metadata.first?.line.lowerBound ?? layout.bytes.count)
     }
-    guard let spelled = INIScalarEncoder.encode(text, quote: .none) else {
-      throw source.refusal(
+    guard let encoded = INIScalarEncoder.encode(text, quote: .none) else {
+      throw source.makeError(
         "cannot store the value in an INI file", because: "no INI quoting style can represent it")
     }
-    let line = Array(key.utf8) + Array(" = ".utf8) + spelled
+    let line = Array(key.utf8) + Array(" = ".utf8) + encoded
     if let section = body.sections.first(where: { $0.name == names[0] }) {
       return insert(line, at: section.end)
     }
@@ -81,27 +81,29 @@ struct LinesEdit {
     let current = source.items[index].value
     let text = FlatText.text(of: value)
     guard value != current, .text(text) != current else { return }
-    let spot = body.spots[index]
+    let itemPosition = body.itemPositions[index]
     guard UTF8Step.isValid(text) else {
-      throw source.refusal(
+      throw source.makeError(
         "the value is not valid UTF-8", because: "this file format does not support binary data",
         at: index)
     }
-    if spot.isComment { return splices.replace(spot.range, with: commentLines(text)) }
+    if itemPosition.isComment {
+      return splices.replace(itemPosition.range, with: commentLines(text))
+    }
     if source.format == .dotenv {
       return splices.replace(
-        spot.range, with: FlatMetadata.escaped(String(decoding: text, as: UTF8.self)))
+        itemPosition.range, with: FlatMetadata.escaped(String(decoding: text, as: UTF8.self)))
     }
-    guard let spelled = INIScalarEncoder.encode(text, quote: spot.quote) else {
-      throw source.refusal(
+    guard let encoded = INIScalarEncoder.encode(text, quote: itemPosition.quote) else {
+      throw source.makeError(
         "cannot store the value in an INI file",
         because: "it contains triple quotes and also a line break or backtick", at: index)
     }
     // An empty value directly follows the "=", so insert a space.
-    let touches =
-      spot.range.isEmpty && spot.range.lowerBound > 0
-      && !Array(" \t".utf8).contains(layout.bytes[spot.range.lowerBound - 1])
-    splices.replace(spot.range, with: (touches ? [0x20] : []) + spelled)
+    let needsSpace =
+      itemPosition.range.isEmpty && itemPosition.range.lowerBound > 0
+      && !Array(" \t".utf8).contains(layout.bytes[itemPosition.range.lowerBound - 1])
+    splices.replace(itemPosition.range, with: (needsSpace ? [0x20] : []) + encoded)
   }
 
   /// Formats a comment, adding a comment marker to each line that needs one.
@@ -125,11 +127,11 @@ struct LinesEdit {
       let texts = Dictionary(fields.map { ($0.name, $0.text) }) { first, _ in first }
       for entry in body.metadata where texts[entry.name] != entry.text {
         splices.replace(
-          entry.value.range, with: spelled(texts[entry.name] ?? "", entry.value.quote))
+          entry.value.range, with: encoded(texts[entry.name] ?? "", entry.value.quote))
       }
       return
     }
-    let lines = metadata == nil ? [] : written(fields)
+    let lines = metadata == nil ? [] : metadataLines(fields)
     if source.format == .dotenv {
       setLines(lines)
     } else {
@@ -141,26 +143,26 @@ struct LinesEdit {
     names.count == body.metadata.count && Set(names) == Set(body.metadata.map(\.name))
   }
 
-  private func spelled(_ text: String, _ quote: LinesBody.Quote) -> [UInt8] {
+  private func encoded(_ text: String, _ quote: LinesBody.Quote) -> [UInt8] {
     let flat = Array(FlatMetadata.escaped(text).utf8)
     guard source.format == .ini else { return flat }
     return INIScalarEncoder.encode(flat, quote: quote == .triple ? .none : quote) ?? flat
   }
 
   /// Serializes the metadata, without a trailing line break.
-  private func written(_ fields: [(name: String, text: String)]) -> [UInt8] {
+  private func metadataLines(_ fields: [(name: String, text: String)]) -> [UInt8] {
     var lines: [[UInt8]]
     if source.format == .dotenv {
       lines = fields.map { field in
         DotenvParser.prefix + Array(field.name.utf8) + [UInt8(ascii: "=")]
-          + spelled(field.text, .none)
+          + encoded(field.text, .none)
       }
     } else {
       let width = fields.map(\.name.utf8.count).max() ?? 0
       lines = fields.map { field in
         Array(field.name.utf8)
           + Array(repeating: 0x20, count: width - field.name.utf8.count) + Array(" = ".utf8)
-          + spelled(field.text, .none)
+          + encoded(field.text, .none)
       }
       lines.insert(Array("[sops]".utf8), at: 0)
     }

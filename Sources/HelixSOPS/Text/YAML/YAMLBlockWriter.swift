@@ -30,7 +30,7 @@ struct YAMLBlockWriter {
   }
 
   /// Returns the next level's column; SOPS uses multiples of four from the margin, not from a list item's dash.
-  private func deeper(_ column: Int) -> Int { step.map { column + $0 } ?? (column / 4 + 1) * 4 }
+  private func nextColumn(_ column: Int) -> Int { step.map { column + $0 } ?? (column / 4 + 1) * 4 }
 
   private func indent(_ column: Int) -> [UInt8] {
     Array(repeating: UInt8(ascii: " "), count: base + column)
@@ -53,8 +53,10 @@ struct YAMLBlockWriter {
       }
       result += lineBreak
       switch field.value {
-      case .map(let fields): write(fields, column: deeper(column), to: &result, isIndented: false)
-      case .list(let items): write(items, column: deeper(column), to: &result, isIndented: false)
+      case .map(let fields):
+        write(fields, column: nextColumn(column), to: &result, isIndented: false)
+      case .list(let items):
+        write(items, column: nextColumn(column), to: &result, isIndented: false)
       case .leaf: break
       }
     }
@@ -82,7 +84,7 @@ struct YAMLBlockWriter {
     case .map: result += Array("{}".utf8)
     case .leaf(let value):
       let position = YAMLScalarEncoder.Position(
-        style: .plain, isInFlow: false, contentIndent: base + deeper(column),
+        style: .plain, isInFlow: false, contentIndent: base + nextColumn(column),
         parentIndent: base + column)
       switch YAMLScalarEncoder.encode(value, at: position) {
       case .inline(let text): result += text
@@ -90,7 +92,7 @@ struct YAMLBlockWriter {
         result += header
         for line in lines {
           result += lineBreak
-          if !line.isEmpty { result += indent(deeper(column)) + line }
+          if !line.isEmpty { result += indent(nextColumn(column)) + line }
         }
       }
     }

@@ -78,7 +78,7 @@ enum YAMLScalarEncoder {
   /// Whether the text parses as a string without quotes, including in YAML 1.1.
   static func isPlain(_ text: [UInt8], isInFlow: Bool) -> Bool {
     guard let first = text.first, let last = text.last else { return false }
-    guard case .text? = YAMLResolver.resolve(text), !isOldWord(text), isPrintable(text) else {
+    guard case .text? = YAMLResolver.resolve(text), !isYAML11Literal(text), isPrintable(text) else {
       return false
     }
     let blank = UInt8(ascii: " ")
@@ -110,7 +110,7 @@ enum YAMLScalarEncoder {
   }
 
   /// Whether the text is a YAML 1.1 Boolean or base-60 number, which go-yaml reads as a string but writes quoted.
-  private static func isOldWord(_ text: [UInt8]) -> Bool {
+  private static func isYAML11Literal(_ text: [UInt8]) -> Bool {
     guard text.count <= 40, let first = text.first else { return false }
     if let digit = Character(Unicode.Scalar(first)).wholeNumberValue ?? sign(first) {
       // Base 60, as in 12:30:45.

@@ -4,7 +4,7 @@ import Testing
 @testable import HelixSOPS
 
 @Suite("content that SOPS cannot represent")
-struct ObstacleTests {
+struct UnsupportedContentTests {
   @Test(
     "reports unsupported YAML content and continues parsing",
     arguments: [
