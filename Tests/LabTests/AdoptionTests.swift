@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite(
     "adoption of clusters that other tools installed", .long,
     .disabled(if: Lab.isOfficialK3s, "the layouts lack the lab's settings for the official k3s"))
@@ -31,8 +31,9 @@ extension OnRealMachines {
       }
     }
 
-    @Test("restores a snapshot before the migration, which a certificate rotation then performs")
-    func operations() throws {
+    @Test(
+      "restores a snapshot on unmigrated nodes, and migrates them during a certificate rotation")
+    func restoreBeforeMigration() throws {
       let adoption = try Adoption(
         "k3sup", servers: [.server("kube-server")], agent: .agent("kube-agent"))
       try adoption.adopt()
@@ -86,7 +87,7 @@ extension OnRealMachines {
   }
 }
 
-/// The procedure that the layouts share, and the state of the cluster before it.
+/// The test steps that all layouts share, with the cluster's state before adoption.
 private struct Adoption {
   let cluster: ForeignCluster
   private let workingCopy: WorkingCopy
@@ -97,13 +98,13 @@ private struct Adoption {
   /// Installs the layout, starts pods with data, and copies the user's repository.
   init(_ layout: String, servers: [ForeignCluster.Node], agent: ForeignCluster.Node) throws {
     let cluster = ForeignCluster(
-      lab: try Lab.take(), layout: layout, servers: servers, agent: agent)
+      lab: try Lab.acquire(), layout: layout, servers: servers, agent: agent)
     // This also marks the lab's cluster as not reusable.
     try cluster.install()
     try cluster.startPods()
     self.cluster = cluster
     podData = try cluster.podData()
-    preserved = try cluster.nodes.map(cluster.preserved(on:))
+    preserved = try cluster.nodes.map(cluster.preservedState(on:))
     let token = try cluster.nodeToken()
     let password = try #require(token.split(separator: ":").last)
     credentials = [
@@ -112,7 +113,7 @@ private struct Adoption {
     workingCopy = try WorkingCopy(
       cluster.lab, copying: cluster.directory.appending(path: "repository"))
     workingCopy.size = (servers.count, 1)
-    try inRepository(
+    try runInRepository(
       """
       find . -name dot-gitignore -execdir mv {} .gitignore ';'
       ln -s '\(cluster.lab.folder.path)' .lab
@@ -120,25 +121,25 @@ private struct Adoption {
       """)
   }
 
-  /// Runs `init`, `plan` and `apply`, which must not restart k3s or change what it reads.
+  /// Runs `init`, `plan` and `apply`, which must not restart k3s or change its configuration.
   func adopt() throws {
-    let invocations = try cluster.nodes.map(cluster.invocation(of:))
-    let launches = try cluster.nodes.map(cluster.launch(of:))
+    let invocations = try cluster.nodes.map(cluster.invocationID(of:))
+    let launches = try cluster.nodes.map(cluster.launchConfiguration(of:))
     try helix("init")
     try addLabSettings()
     try expectNoCredentialStaged()
     try expectPlanWithoutInterruptions()
     try helix("apply", "--auto-approve")
-    #expect(try cluster.nodes.map(cluster.invocation(of:)) == invocations)
-    #expect(try cluster.nodes.map(cluster.launch(of:)) == launches)
+    #expect(try cluster.nodes.map(cluster.invocationID(of:)) == invocations)
+    #expect(try cluster.nodes.map(cluster.launchConfiguration(of:)) == launches)
     try expectConverged(on: Lab.release)
   }
 
-  /// Applies a setting with which k3s exits; the rollback must restore the installer's command line.
+  /// Applies a setting that crashes k3s; the rollback must restore the installer's command line.
   func failFirstRestartOfAgent() throws {
     let text = try workingCopy.clusterText()
-    let invocations = try cluster.nodes.map(cluster.invocation(of:))
-    let launches = try cluster.nodes.map(cluster.launch(of:))
+    let invocations = try cluster.nodes.map(cluster.invocationID(of:))
+    let launches = try cluster.nodes.map(cluster.launchConfiguration(of:))
     let settings = try cluster.settings(of: cluster.agent)
     try workingCopy.set(
       "kube-proxy-arg: [conntrack-tcp-timeout-established=long]", of: "agent", in: text)
@@ -147,10 +148,10 @@ private struct Adoption {
     try #require(applied.status != 0 && isRolledBack, "\(applied.all)")
     try cluster.waitUntilRegistered(cluster.agent)
     let restarted = try zip(cluster.nodes, invocations).filter { node, invocation in
-      try cluster.invocation(of: node) != invocation
+      try cluster.invocationID(of: node) != invocation
     }
     #expect(restarted.map(\.0.name) == [cluster.agent.name])
-    #expect(try cluster.nodes.map(cluster.launch(of:)) == launches)
+    #expect(try cluster.nodes.map(cluster.launchConfiguration(of:)) == launches)
     #expect(try cluster.settings(of: cluster.agent) == settings)
     try workingCopy.editClusterFile { $0 = text }
     try expectConverged(on: Lab.release)
@@ -182,9 +183,9 @@ private struct Adoption {
     try helix("etcd", "restore", "--auto-approve", String(name.output))
     try helix("apply", "--auto-approve")
     for server in cluster.servers {
-      let left = try cluster.shell(
+      let remaining = try cluster.shell(
         on: server, "k3s kubectl get configmap before after --ignore-not-found -o name")
-      #expect(left == "configmap/before", "\(server.name)")
+      #expect(remaining == "configmap/before", "\(server.name)")
     }
     try expectConverged(on: Lab.release)
   }
@@ -192,7 +193,8 @@ private struct Adoption {
   func rotateCertificates() throws {
     try helix("certificate", "rotate", "--auto-approve")
     for node in cluster.nodes {
-      #expect(try cluster.launch(of: node).contains("zz-helix-infra.conf"), "\(node.name)")
+      #expect(
+        try cluster.launchConfiguration(of: node).contains("zz-helix-infra.conf"), "\(node.name)")
     }
     try expectConverged(on: Lab.release)
   }
@@ -204,35 +206,35 @@ private struct Adoption {
   }
 
   func expectUninstalled(_ node: ForeignCluster.Node) throws {
-    let left = try cluster.shell(
+    let remaining = try cluster.shell(
       on: node,
       """
       ls -d /etc/systemd/system/\(node.unit) /usr/local/bin/k3s /var/lib/rancher/k3s
       systemctl show -p LoadState -p ActiveState \(node.unit) | sort
       """)
-    #expect(left == "ActiveState=inactive\nLoadState=not-found", "\(node.name)")
+    #expect(remaining == "ActiveState=inactive\nLoadState=not-found", "\(node.name)")
   }
 
-  /// The k3s version of each Node.
+  /// Returns the k3s version of each Node.
   func versions() throws -> [String: String] { try workingCopy.releases(from: "master-1") }
 
   /// Runs a command that must succeed.
   @discardableResult
   func helix(_ arguments: String...) throws -> ProcessResult {
-    let ran = try attempt(arguments)
-    try #require(ran.status == 0, "\(arguments): \(ran.all)")
-    return ran
+    let result = try attempt(arguments)
+    try #require(result.status == 0, "\(arguments): \(result.all)")
+    return result
   }
 
   private func attempt(_ arguments: [String]) throws -> ProcessResult {
-    let ran = try workingCopy.begin(arguments).finish()
-    #expect(!credentials.contains { ran.all.contains($0) }, "\(arguments): \(ran.all)")
-    return ran
+    let result = try workingCopy.start(arguments).finish()
+    #expect(!credentials.contains { result.all.contains($0) }, "\(arguments): \(result.all)")
+    return result
   }
 
-  /// The lab cannot reach GitHub, and the default watch of each canary would take a minute.
+  /// Sets a mirror, because the lab cannot reach GitHub, and shortens the one-minute canary watch.
   private func addLabSettings() throws {
-    workingCopy.clusterPath = try inRepository("find . -name cluster.yaml")
+    workingCopy.clusterPath = try runInRepository("find . -name cluster.yaml")
     try workingCopy.editClusterFile { text in
       text.replace("\nk3s:\n", with: "\nk3s:\n  artifacts: { mirror: http://10.77.0.1:8000 }\n")
       text += "rollout: { watch: 5s }\n"
@@ -255,7 +257,7 @@ private struct Adoption {
     try workingCopy.expectAllNodesReady()
     let expected = Dictionary(uniqueKeysWithValues: cluster.nodes.map { ($0.name, version) })
     #expect(try versions() == expected)
-    let now = try cluster.nodes.map(cluster.preserved(on:))
+    let now = try cluster.nodes.map(cluster.preservedState(on:))
     #expect(now == preserved)
     #expect(try cluster.podData() == podData)
     for node in cluster.nodes {
@@ -266,7 +268,7 @@ private struct Adoption {
   }
 
   private func expectNoCredentialStaged() throws {
-    let staged = try inRepository("git -c core.excludesFile= add -A && git diff --cached --text")
+    let staged = try runInRepository("git -c core.excludesFile= add -A && git diff --cached --text")
     #expect(staged.contains("old-installer-ran"), "the repository was not staged")
     // Some repositories ignore the inventory directory, and cluster.yaml with it.
     let text = try staged + workingCopy.clusterText()
@@ -274,9 +276,9 @@ private struct Adoption {
   }
 
   @discardableResult
-  private func inRepository(_ command: String) throws -> String {
-    let ran = try run("/bin/sh", ["-ec", command], in: workingCopy.folder)
-    try #require(ran.status == 0, "\(ran.all)")
-    return ran.output.trimmingCharacters(in: .newlines)
+  private func runInRepository(_ command: String) throws -> String {
+    let result = try run("/bin/sh", ["-ec", command], in: workingCopy.folder)
+    try #require(result.status == 0, "\(result.all)")
+    return result.output.trimmingCharacters(in: .newlines)
   }
 }

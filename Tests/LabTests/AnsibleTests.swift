@@ -2,38 +2,38 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("a cluster that was not described yet", .long)
+extension EndToEndTests {
+  @Suite("init on an existing cluster", .long)
   struct InitTests {
-    @Test("init describes a running cluster, and the next plan changes nothing")
-    func takenOver() throws {
-      let lab = try Lab.take()
+    @Test("init generates the configuration of a running cluster, and the next plan is empty")
+    func existingCluster() throws {
+      let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
       let files = FileManager.default
       for path in ["inventory/cluster.yaml", "playbooks"] {
         try files.removeItem(at: workingCopy.folder.appending(path: path))
       }
-      let begun = try workingCopy.helix("init", "helix")
-      try #require(begun.status == 0, "\(begun.all)")
-      #expect(begun.output.contains("Wrote playbooks/helix-helix.yaml"), "\(begun.all)")
-      #expect(begun.output.hasSuffix("Next: helix-infra plan\n"), "\(begun.all)")
-      // There is no way out of the lab to k3s's releases.
+      let initialized = try workingCopy.helix("init", "helix")
+      try #require(initialized.status == 0, "\(initialized.all)")
+      #expect(initialized.output.contains("Wrote playbooks/helix-helix.yaml"), "\(initialized.all)")
+      #expect(initialized.output.hasSuffix("Next: helix-infra plan\n"), "\(initialized.all)")
+      // The lab has no internet access, so k3s is downloaded from its mirror.
       try workingCopy.editClusterFile { $0 += "  artifacts: { mirror: http://10.77.0.1:8000 }\n" }
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
       let again = try workingCopy.helix("init")
       #expect(again.status != 0 && again.errors.contains("already exists"), "\(again.all)")
     }
   }
 
-  @Suite("plays that Ansible runs on servers", .long)
+  @Suite("plays delegated to Ansible on servers", .long)
   struct AnsibleTests {
-    @Test("a play that reboots all servers takes one at a time, and no acknowledged write is lost")
+    @Test("reboots servers one at a time and loses no acknowledged write")
     func reboot() throws {
-      let lab = try Lab.take()
+      let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
       try workingCopy.write(
         """
@@ -45,15 +45,15 @@ extension OnRealMachines {
           # Whatever it says of itself.
           tasks: [{ reboot: { reboot_timeout: 120 }, changed_when: false }]
         """, to: "playbooks/reboot.yaml")
-      _ = try lab.inside("master-3", "systemctl stop k3s")
+      _ = try lab.shell("master-3", "systemctl stop k3s")
       let refused = try workingCopy.helix("plan", "--limit", "master-1", "playbooks/reboot.yaml")
       #expect(refused.status == 4, "etcd would lose its quorum: \(refused.all)")
-      _ = try lab.inside("master-3", "systemctl start k3s")
+      _ = try lab.shell("master-3", "systemctl start k3s")
       let writer = try APIWriter(workingCopy)
       let planned = try workingCopy.helix("plan", "playbooks/reboot.yaml")
       #expect(planned.output.contains("one at a time"), "\(planned.all)")
       try expectReboots(of: workingCopy.hosts, by: "playbooks/reboot.yaml", in: workingCopy)
-      // A restart that nobody waits for keeps the others waiting all the same.
+      // An asynchronous reboot must also finish before the next server reboots.
       try workingCopy.write(
         """
         - hosts: master
@@ -67,18 +67,19 @@ extension OnRealMachines {
       try expectReboots(
         of: ["master-1", "master-2", "master-3"], by: "playbooks/later.yaml", in: workingCopy)
       try workingCopy.expectAllNodesReady()
-      try writer.expectNothingLost()
+      try writer.expectNoLostWrites()
     }
 
-    /// Applies, and requires that the hosts are back from a reboot by the end.
+    /// Applies a playbook, and expects every host to have finished a reboot when the run exits.
     private func expectReboots(of hosts: [String], by playbook: String, in workingCopy: WorkingCopy)
       throws
     {
-      let boot = { try workingCopy.lab.inside($0, "cat /proc/sys/kernel/random/boot_id").output }
+      let boot = { try workingCopy.lab.shell($0, "cat /proc/sys/kernel/random/boot_id").output }
       let before = try hosts.map(boot)
       let applied = try workingCopy.apply(playbook)
       for (host, old) in zip(hosts, before) {
-        #expect(try ![old, ""].contains(boot(host)), "\(host) is not back: \(applied.all)")
+        #expect(
+          try ![old, ""].contains(boot(host)), "\(host) did not finish a reboot: \(applied.all)")
       }
     }
   }

@@ -15,19 +15,19 @@ struct Applications {
     self.workingCopy = workingCopy
     try workingCopy.enableCoreDNS()
     try workingCopy.formCluster()
-    let installed = try workingCopy.reach(Self.program, ["install"])
+    let installed = try workingCopy.runInLab(Self.program, ["install"])
     try #require(installed.status == 0, "\(installed.all)")
   }
 
   /// Adds rows through the web app during a scenario, then expects a working cluster and an empty plan.
   func expectToSurvive(playbooks: [String] = [], _ scenario: () throws -> Void) throws {
-    let writer = try workingCopy.begin(Self.program, ["write"])
+    let writer = try workingCopy.start(Self.program, ["write"])
     let result = Result<Void, any Error> { try scenario() }
     writer.signal(SIGTERM)
     let written = writer.finish()
     try result.get()
     #expect(written.status == 0, "\(written.all)")
-    let checked = try workingCopy.reach(Self.program, ["check", helixInfra] + playbooks)
+    let checked = try workingCopy.runInLab(Self.program, ["check", helixInfra] + playbooks)
     #expect(checked.status == 0, "\(checked.all)")
   }
 }

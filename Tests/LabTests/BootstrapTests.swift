@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("secrets come from the repository to the cluster", .long)
+extension EndToEndTests {
+  @Suite("secrets bootstrap", .long)
   struct BootstrapTests {
     private static let manifest = """
       apiVersion: v1
@@ -19,14 +19,14 @@ extension OnRealMachines {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.cluster()
+      try workingCopy.reuseOrCreateCluster()
     }
 
-    @Test("only proven identities are created, and Secrets are kept as they are written")
+    @Test("installs only verified age identities, and keeps Secrets in sync with their manifests")
     func bootstrap() throws {
-      _ = try lab.inside("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
+      _ = try lab.shell("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
       let recipient = try prepare()
       let watch = ProcessWatch(for: ["canary-c0ffee-of-github"])
       let applied = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
@@ -34,7 +34,7 @@ extension OnRealMachines {
       try #require(applied.status == 0, "\(applied.all)")
       #expect(watch.looks > 0)
       #expect(watch.seen.isEmpty)
-      // A long line of the plan goes on in the next.
+      // Join the plan's wrapped lines.
       let shown = applied.output.replacing(/\n */, with: " ")
       #expect(shown.contains("‹secret age identities›: \(recipient), opens 1 file"), "\(shown)")
       #expect(try secret("github", "{.data.token}|base64 -d") == "canary-c0ffee-of-github")
@@ -51,34 +51,34 @@ extension OnRealMachines {
       let doctor = try workingCopy.helix("secrets", "doctor")
       #expect(doctor.status == 0, "\(doctor.all)")
       #expect(doctor.output.contains("flux-system/sops-age age.agekey: \(recipient)\n"))
-      try revertManualChanges()
-      try refuseUnprovenIdentity()
+      try expectManualChangesReverted()
+      try expectUnverifiedIdentityRefused()
     }
 
     @Test("an unrelated key in the operator's key file does not reach the cluster")
     func unrelatedKey() throws {
-      _ = try lab.inside("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
+      _ = try lab.shell("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
       _ = try prepare()
-      let own = try identity()
+      let projectKey = try identity()
       try FileManager.default.removeItem(at: file(".age.key"))
       try #require(try workingCopy.helix("secrets", "keygen").status == 0)
       let unrelated = try identity()
       try FileManager.default.removeItem(at: file(".age.key"))
       try workingCopy.editClusterFile { $0 = $0.replacing("  identity: .age.key\n", with: "") }
-      try workingCopy.writeSecret("sops/age/keys.txt", "\(unrelated)\n\(own)")
+      try workingCopy.writeSecret("sops/age/keys.txt", "\(unrelated)\n\(projectKey)")
 
       let home = "XDG_CONFIG_HOME=\(file("secrets").path)"
-      let applied = try workingCopy.reach(
+      let applied = try workingCopy.runInLab(
         "env", [home, helixInfra, "secrets", "bootstrap", "--auto-approve"])
       try #require(applied.status == 0, "\(applied.all)")
       let installed = try secret("sops-age", "{.data.age\\.agekey}|base64 -d")
-      #expect(installed.contains(own))
+      #expect(installed.contains(projectKey))
       #expect(!installed.contains(unrelated))
     }
 
-    /// What somebody has changed in the cluster shows in the plan, and is reverted.
-    private func revertManualChanges() throws {
-      let changed = try lab.inside(
+    /// Checks that manual changes to a Secret appear in the plan and are reverted.
+    private func expectManualChangesReverted() throws {
+      let changed = try lab.shell(
         "master-1",
         """
         k3s kubectl -n flux-system patch secret github --type merge \
@@ -94,8 +94,8 @@ extension OnRealMachines {
       #expect(try secret("github", "{.metadata.annotations}").isEmpty)
     }
 
-    /// An identity that cannot decrypt what it should is not created.
-    private func refuseUnprovenIdentity() throws {
+    /// Checks that bootstrap refuses an identity that cannot decrypt the repository's files.
+    private func expectUnverifiedIdentityRefused() throws {
       try FileManager.default.removeItem(at: file(".age.key"))
       let other = try workingCopy.helix("secrets", "keygen")
       try #require(other.status == 0, "\(other.all)")
@@ -108,8 +108,8 @@ extension OnRealMachines {
   }
 }
 
-extension OnRealMachines.BootstrapTests {
-  /// Makes an identity, a rule and an encrypted Secret; gives the public key.
+extension EndToEndTests.BootstrapTests {
+  /// Creates an age identity, a SOPS creation rule and an encrypted Secret, and returns the public key.
   private func prepare() throws -> String {
     let cluster = file("inventory/cluster.yaml")
     let text = try String(contentsOf: cluster, encoding: .utf8)
@@ -123,12 +123,12 @@ extension OnRealMachines.BootstrapTests {
             name: sops-age
             secrets: [bootstrap/github.sops.yaml]
         """, to: "inventory/cluster.yaml")
-    let made = try workingCopy.helix("secrets", "keygen")
-    // As a user has it: the key beside the repository's files, and ignored.
+    let generated = try workingCopy.helix("secrets", "keygen")
+    // As in a typical project, the key is in the working tree and Git ignores it.
     try workingCopy.write(".age.key\n.lab\nsecrets\n.helix-infra\n", to: ".gitignore")
     _ = try run("/usr/bin/git", ["init", "-q"], in: workingCopy.folder)
-    try #require(made.status == 0, "\(made.all)")
-    let recipient = made.output.trimmingCharacters(in: .newlines)
+    try #require(generated.status == 0, "\(generated.all)")
+    let recipient = generated.output.trimmingCharacters(in: .newlines)
     try workingCopy.write(
       """
       creation_rules:
@@ -137,27 +137,27 @@ extension OnRealMachines.BootstrapTests {
           age: \(recipient)
       """, to: ".sops.yaml")
     try workingCopy.write(Self.manifest, to: "bootstrap/github.sops.yaml")
-    let sealed = try workingCopy.helix("secrets", "encrypt", "-i", "bootstrap/github.sops.yaml")
-    try #require(sealed.status == 0, "\(sealed.all)")
+    let encrypted = try workingCopy.helix("secrets", "encrypt", "-i", "bootstrap/github.sops.yaml")
+    try #require(encrypted.status == 0, "\(encrypted.all)")
     return recipient
   }
 
   private func file(_ path: String) -> URL { workingCopy.folder.appendingPathComponent(path) }
 
-  /// The line of the identity in its file.
+  /// Returns the private key from `.age.key`.
   private func identity() throws -> String {
     let lines = try String(contentsOf: file(".age.key"), encoding: .utf8).split(separator: "\n")
     return String(try #require(lines.last))
   }
 
-  /// What a part of a Secret is, by the cluster's own kubectl; behind "|" it goes through a program.
-  private func secret(_ name: String, _ part: String) throws -> String {
-    let parts = part.split(separator: "|").map(String.init)
+  /// Reads a field of a Secret with kubectl; `query` is a JSONPath, optionally followed by `|` and a filter command.
+  private func secret(_ name: String, _ query: String) throws -> String {
+    let parts = query.split(separator: "|").map(String.init)
     let pipe = parts.count > 1 ? "| \(parts[1])" : ""
-    let told = try lab.inside(
+    let result = try lab.shell(
       "master-1",
       "k3s kubectl -n flux-system get secret \(name) -o jsonpath='\(parts[0])' \(pipe)")
-    try #require(told.status == 0, "\(told.all)")
-    return told.output
+    try #require(result.status == 0, "\(result.all)")
+    return result.output
   }
 }

@@ -2,21 +2,22 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("fault campaign", .long, .injectsFault)
   struct CampaignTests {
     @Test("a cluster converges after a fault, without a lost write or an unsafe stop")
     func oneRound() throws {
       // The campaign creates its own lab; this one is held only to limit the load on the machine.
-      let idle = try Lab.take()
+      let idle = try Lab.acquire()
       try idle.install([])
       let directory = FileManager.default.temporaryDirectory
         .appending(path: "helix-campaign-\(UUID().uuidString)")
-      let ran = try withExtendedLifetime(idle) {
+      let result = try withExtendedLifetime(idle) {
         try run(
           repository.appending(path: "Tests/Lab/campaign/run").path, [helixInfra, directory.path])
       }
-      try #require(ran.status == 0 && ran.output.hasSuffix("1 of 1 rounds passed\n"), "\(ran.all)")
+      try #require(
+        result.status == 0 && result.output.hasSuffix("1 of 1 rounds passed\n"), "\(result.all)")
       try FileManager.default.removeItem(at: directory)
     }
   }

@@ -2,16 +2,16 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What is written through the API while somebody works on the cluster, and what became of it.
+/// A client that continuously writes Secrets through the API to detect lost writes and downtime.
 final class APIWriter {
   private struct Report: Decodable {
     let acknowledged: Int
     let missing: [String]
     let unserved: Int
-    /// Secrets that a server which was up could not give back.
+    /// Secrets that a running server failed to return.
     let unreadable: [String]
     let mostAway: Int
-    /// What each server said at which the write was in vain that asked the most of them.
+    /// The errors of the write that failed on the most servers.
     let worst: [String]
     let longestGap: Double
   }
@@ -19,18 +19,17 @@ final class APIWriter {
   private let running: RunningProcess
   private let report: URL
 
-  /// Begins to write twice a second through some servers' own addresses.
+  /// Starts writing twice a second, connecting directly to the first three servers.
   init(_ workingCopy: WorkingCopy) throws {
     report = workingCopy.folder.appendingPathComponent("writer.json")
-    running = try workingCopy.beginClient("writer", ["0.5", report.path])
+    running = try workingCopy.startClient("writer", ["0.5", report.path])
   }
 
-  /// Requires that no acknowledged write is lost, that every write found a server, and that never
-  /// more than one server was away at once.
-  func expectNothingLost() throws {
+  /// Stops the writer, and expects no lost or failed writes and at most one unavailable server at a time.
+  func expectNoLostWrites() throws {
     running.signal(SIGTERM)
-    let ran = running.finish()
-    let data = try #require(FileManager.default.contents(atPath: report.path), "\(ran.all)")
+    let result = running.finish()
+    let data = try #require(FileManager.default.contents(atPath: report.path), "\(result.all)")
     let report = try JSONDecoder().decode(Report.self, from: data)
     #expect(report.acknowledged > 0)
     #expect(report.missing.isEmpty, "\(report.missing)")
@@ -54,7 +53,7 @@ final class WebApp {
   init(_ workingCopy: WorkingCopy) throws {
     let manifest = try String(
       contentsOf: repository.appendingPathComponent("Tests/Lab/web-app.yaml"), encoding: .utf8)
-    let deployed = try workingCopy.lab.inside(
+    let deployed = try workingCopy.lab.shell(
       "master-1",
       """
       k3s kubectl apply -f - <<'END' && k3s kubectl rollout status deployment/web --timeout=10m
@@ -62,16 +61,16 @@ final class WebApp {
       END
       """)
     try #require(deployed.status == 0, "\(deployed.all)")
-    running = try workingCopy.beginClient("poller", [])
+    running = try workingCopy.startClient("poller", [])
   }
 
-  /// Requires that every poll found a replica that answered, and returns the pods that did.
+  /// Stops polling, expects that every poll succeeded, and returns the pods that responded.
   @discardableResult
-  func expectAlwaysAnswered() throws -> [String] {
+  func expectNoDowntime() throws -> [String] {
     running.signal(SIGTERM)
-    let ran = running.finish()
-    try #require(ran.status == 0, "\(ran.all)")
-    let report = try JSONDecoder().decode(Report.self, from: Data(ran.output.utf8))
+    let result = running.finish()
+    try #require(result.status == 0, "\(result.all)")
+    let report = try JSONDecoder().decode(Report.self, from: Data(result.output.utf8))
     #expect(report.pods.count >= 3, "\(report)")
     #expect(report.failures.isEmpty, "\(report)")
     return report.pods
@@ -80,11 +79,11 @@ final class WebApp {
 
 extension WorkingCopy {
   /// Starts a program of Tests/Lab/programs with a kubeconfig, its arguments and the servers' addresses.
-  fileprivate func beginClient(_ name: String, _ arguments: [String]) throws -> RunningProcess {
-    let config = try lab.inside("master-1", "cat /etc/rancher/k3s/k3s.yaml")
+  fileprivate func startClient(_ name: String, _ arguments: [String]) throws -> RunningProcess {
+    let config = try lab.shell("master-1", "cat /etc/rancher/k3s/k3s.yaml")
     try write(config.output, to: "\(name).kubeconfig")
     let program = repository.appendingPathComponent("Tests/Lab/programs/\(name)").path
-    return try begin(
+    return try start(
       program, ["\(name).kubeconfig"] + arguments + (1...3).map { "10.77.0.1\($0)" })
   }
 }

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("upgrades through system-upgrade-controller", .long)
   struct ControllerUpgradeTests {
     private static let playbook = "playbooks/upgrade.yaml"
@@ -10,10 +10,10 @@ extension OnRealMachines {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      workingCopy = try WorkingCopy(Lab.take())
+      workingCopy = try WorkingCopy(Lab.acquire())
     }
 
-    @Test("through system-upgrade-controller, no acknowledged write is lost")
+    @Test("upgrades through system-upgrade-controller without losing an acknowledged write")
     func throughController() throws {
       try configure("controller: { version: v0.13.4 }")
       try workingCopy.editClusterFile { text in
@@ -25,24 +25,24 @@ extension OnRealMachines {
               artifacts:
             """)
       }
-      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.formCluster()
       let writer = try APIWriter(workingCopy)
 
       try workingCopy.setRelease(Lab.patchRelease)
       try upgrade(to: Lab.patchRelease)
 
-      // The newest controller cannot decode the drain timeouts that were written for the oldest.
+      // The newest controller cannot decode the drain timeouts that were written for the oldest one.
       try workingCopy.setRelease(Lab.nextMinor)
       let channel = try workingCopy.channel(to: Lab.nextMinor)
       try configure("controller: { version: v0.20.1 }\n  channel: \(channel)")
       try upgrade(to: Lab.nextMinor)
 
-      try writer.expectNothingLost()
+      try writer.expectNoLostWrites()
     }
 
     private func configure(_ settings: String) throws {
-      try workingCopy.upgrade(
+      try workingCopy.setUpgradeSection(
         """
           strategy: controller
           \(settings)
@@ -55,7 +55,7 @@ extension OnRealMachines {
     private func upgrade(to release: String) throws {
       try workingCopy.apply(Self.playbook)
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectEverywhere(release)
+      try workingCopy.expectAllNodesRun(release)
       let again = try workingCopy.helix("plan", "--detailed-exitcode", Self.playbook)
       #expect(again.status == 0, "\(again.all)")
       let status = try workingCopy.helix("upgrade", "status")

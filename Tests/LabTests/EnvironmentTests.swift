@@ -2,26 +2,26 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("the environment of the k3s service")
   struct EnvironmentTests {
-    @Test("follows k3s.environment and the user's files", .long)
+    @Test("applies changes to k3s.environment and to the user's environment files", .long)
     func environment() throws {
-      let lab = try Lab.take()
+      let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)
-      try workingCopy.cluster()
-      lab.cluster = ""
+      try workingCopy.reuseOrCreateCluster()
+      lab.reusableCluster = ""
       let variables = { (host: String, unit: String) in
-        try lab.inside(host, "cat /proc/$(systemctl show -p MainPID --value \(unit))/environ")
+        try lab.shell(host, "cat /proc/$(systemctl show -p MainPID --value \(unit))/environ")
           .output.components(separatedBy: "\0")
       }
 
-      // A node that a released version built has no record, and an empty apply writes one.
-      _ = try lab.inside(
+      // Nodes installed by an earlier helix-infra release lack k3s-service-files; a no-op apply creates it.
+      _ = try lab.shell(
         "worker-1", "rm /var/lib/helix-infra/k3s-service-files; echo A=1 >/etc/default/k3s-agent")
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
       try workingCopy.apply()
-      _ = try lab.inside("worker-1", "echo A=unshown >/etc/default/k3s-agent")
+      _ = try lab.shell("worker-1", "echo A=unshown >/etc/default/k3s-agent")
       let planned = try workingCopy.helix("plan", "--detailed-exitcode")
       #expect(planned.status == 2 && !planned.all.contains("unshown"), "\(planned.all)")
 
@@ -34,15 +34,15 @@ extension OnRealMachines {
           with: "\nk3s:\n  environment: { B: { secret: awkward }, HTTPS_PROXY: 127.0.0.1:3128 }\n")
       }
       try workingCopy.apply()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
       #expect(try variables("worker-1", "k3s-agent").contains("A=unshown"))
       let server = try variables("master-1", "k3s")
       #expect(server.contains("B=\(secret)") && server.contains { $0.contains(",10.77.0.0/24,") })
 
       try workingCopy.editClusterFile { $0 = text }
-      _ = try lab.inside("worker-1", "rm /etc/default/k3s-agent")
+      _ = try lab.shell("worker-1", "rm /etc/default/k3s-agent")
       try workingCopy.apply()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
       #expect(try !variables("master-1", "k3s").contains { $0.hasPrefix("HTTPS_PROXY=") })
     }
   }

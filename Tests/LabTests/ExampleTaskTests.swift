@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   /// The tasks that work offline run in `ExampleProjectTests`.
   @Suite("the tasks of the example project", .long)
   struct ExampleTaskTests {
@@ -12,7 +12,7 @@ extension OnRealMachines {
     private let linode: LabLinode
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       let example = try ScratchFolder()
       try #require(try run(exampleScript, [example.path, lab.folder.path]).status == 0)
       workingCopy = try WorkingCopy(lab, copying: URL(filePath: example.path))
@@ -21,9 +21,9 @@ extension OnRealMachines {
       linode = try LabLinode(lab)
     }
 
-    @Test("install and upgrade a cluster, add a Linode, and fail over to EC2 and back")
+    @Test("the tasks install and upgrade a cluster, add a Linode, and fail over to EC2 and back")
     func lifecycle() throws {
-      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.editClusterFile { $0 += "rollout: { watch: 5s }\n" }
       try lab.install(workingCopy.hosts)
       try install()
@@ -38,7 +38,7 @@ extension OnRealMachines {
         try task("setup"), try task("apply", "--auto-approve"),
         try task("plan", "--detailed-exitcode"), try task("status"),
       ]
-      // The latency of the disk depends on the machine's load.
+      // Ignore the slow-disk warning, which depends on the machine's load.
       let lines = results.flatMap { $0.all.components(separatedBy: "\n") }
       #expect(lines.filter { $0.contains("warning:") && !$0.contains("too slow for etcd") } == [])
       try workingCopy.kubectl("get namespace apps")
@@ -51,7 +51,7 @@ extension OnRealMachines {
       try workingCopy.setRelease(Lab.patchRelease)
       try task("upgrade", "--auto-approve")
       try task("upgrade:status")
-      try workingCopy.expectEverywhere(Lab.patchRelease)
+      try workingCopy.expectAllNodesRun(Lab.patchRelease)
       try task("os-update", "--auto-approve")
     }
 
@@ -70,7 +70,7 @@ extension OnRealMachines {
       try task("failover:plan", "--planned")
       let moved = try task("failover:apply", "--planned", "--auto-approve")
       #expect(!moved.all.contains("no playbook includes"), "\(moved.all)")
-      let written = try lab.inside("master-2", "k3s kubectl -n apps create configmap from-ec2")
+      let written = try lab.shell("master-2", "k3s kubectl -n apps create configmap from-ec2")
       try #require(written.status == 0, "\(written.all)")
       let back = try task("failover:back", "--auto-approve")
       #expect(back.all.contains("terminates the instances of "), "\(back.all)")
@@ -78,7 +78,7 @@ extension OnRealMachines {
       try task("apply", "--auto-approve")
     }
 
-    /// A pool of a fixed size needs no helix-autoscaler, which the tests do not build.
+    /// Adds a Linode in a fixed-size pool, because the tests do not build helix-autoscaler.
     private func addLinode() throws {
       try edit("inventory/linode.yaml", replacing: "maximum: 5", with: "minimum: 1\n    maximum: 1")
       try task("linode", "--auto-approve")
@@ -101,7 +101,7 @@ extension OnRealMachines {
         "LAB_FOLDER": lab.folder.path, "LAB_NAME": lab.name, "LAB_SPARE": "master-2 master-3",
         "LINODE_URL": LabLinode.url, "LINODE_TOKEN": FakeLinode.token, "HELIX": helixInfra,
       ]) { $1 }
-      let result = try workingCopy.reach(
+      let result = try workingCopy.runInLab(
         "/usr/bin/env",
         environment.map { "\($0.key)=\($0.value)" } + ["task", name, "--"] + arguments)
       try #require(result.status == 0, "\(result.all)")

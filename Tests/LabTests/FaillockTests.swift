@@ -1,14 +1,14 @@
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("sudo with pam_faillock", .long)
   struct FaillockTests {
-    @Test("a wrong password counts once in a run, also with a play for Ansible")
+    @Test("a wrong sudo password causes one failed attempt per run, even with a delegated play")
     func wrongPassword() throws {
-      let lab = try Lab.take()
+      let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 1, agents: 2)
+      try workingCopy.writeInventory(servers: 1, agents: 2)
       try lab.install(workingCopy.hosts)
       let nodes = ["worker-1", "worker-2"]
       for node in nodes { try lab.applyProfile("hardened", to: node, password: "right") }
@@ -24,7 +24,7 @@ extension OnRealMachines {
       #expect(applied.all.contains("sudo refused the password of ops"), "\(applied.all)")
       #expect(applied.all.contains("the sudo password was not sent"), "\(applied.all)")
       let counts = try nodes.map {
-        try lab.inside($0, "faillock --user ops | grep -c ' V$'").output
+        try lab.shell($0, "faillock --user ops | grep -c ' V$'").output
       }
       #expect(counts.sorted() == ["0\n", "1\n"])
     }

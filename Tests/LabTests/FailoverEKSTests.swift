@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  /// A k3s cluster on master-4 is the API behind moto's EKS, and Tests/Velero plays Velero in both clusters.
+extension EndToEndTests {
+  /// A k3s cluster on master-4 serves the API of moto's EKS, and Tests/Velero simulates Velero in both clusters.
   @Suite("failover to EKS", .long)
   struct FailoverEKSTests {
     private var site: FailoverLab
@@ -32,11 +32,11 @@ extension OnRealMachines {
     init() throws {
       site = try FailoverLab()
       let home = site.workingCopy
-      // The lab's endpoint leads to any server, also to that of the other cluster.
+      // Bypass the lab's load balancer, which also routes to the other cluster's server.
       try home.editClusterFile { $0 = $0.replacing("10.77.0.10", with: "10.77.0.11") }
       try site.lab.install(home.hosts + ["master-4"])
       try home.apply()
-      eks = try Self.formEKS(site)
+      eks = try Self.createEKSCluster(site)
       site.environment["EKS_KUBECONFIG"] =
         eks.folder.appending(path: ".helix-infra/kubeconfig").path
       for (path, name) in [
@@ -59,7 +59,7 @@ extension OnRealMachines {
           "quiet: [shop/mailer]", "checks: [sh -e check]",
         ], name: "warm", platform: "eks")
       velero = try [home, eks].map {
-        try home.begin(
+        try home.start(
           repository.appending(path: "Tests/Velero/server").path,
           [
             home.folder.appending(path: "bucket").path,
@@ -68,7 +68,7 @@ extension OnRealMachines {
       }
     }
 
-    private static func formEKS(_ site: FailoverLab) throws -> WorkingCopy {
+    private static func createEKSCluster(_ site: FailoverLab) throws -> WorkingCopy {
       let eks = try WorkingCopy(site.lab)
       try eks.write(
         """
@@ -120,70 +120,70 @@ extension OnRealMachines {
     }
 
     @Test("a drill, a failover and a failback move a namespace with its data")
-    func moved() throws {
+    func failoverAndFailback() throws {
       defer { for server in velero { server.signal(SIGTERM) } }
       try backUpShop()
       let drill = try site.failover("drill", "--auto-approve", "warm")
       #expect(drill.errors.contains("out of standard support"), "\(drill.all)")
-      #expect(try site.takeAnswer() == "0 1: before\n", "the mailer must not run in a drill")
-      #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.record == "")
+      #expect(try site.takeCheckOutput() == "0 1: before\n", "the mailer must not run in a drill")
+      #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.dnsRecord == "")
 
       try site.kubectl("master-4", "create namespace shop")
       let refused = try site.failover("apply", "--planned", "--auto-approve", "warm", status: 4)
       #expect(refused.errors.contains("already has the namespace shop"), "\(refused.all)")
       try site.kubectl("master-4", "delete namespace shop")
 
-      try site.order("late", on: "master-1")
+      try site.addOrder("late", on: "master-1")
       try site.failover("apply", "--planned", "--auto-approve", "warm")
-      #expect(try site.takeAnswer() == "1 1: before\nlate\n")
-      #expect(try site.lab.inside("master-1", "systemctl is-active k3s").output == "inactive\n")
-      #expect(try nodeGroupSize() == "1" && !["", "203.0.113.7"].contains(site.record))
+      #expect(try site.takeCheckOutput() == "1 1: before\nlate\n")
+      #expect(try site.lab.shell("master-1", "systemctl is-active k3s").output == "inactive\n")
+      #expect(try nodeGroupSize() == "1" && !["", "203.0.113.7"].contains(site.dnsRecord))
       try site.kubectl("master-4", "-n kube-system get deployment cluster-autoscaler-aws")
       #expect(
         try site.kubectl("master-4", "-n shop get service mailer -o yaml").contains(
           "aws-load-balancer-internal"))
-      try site.order("during", on: "master-4")
+      try site.addOrder("during", on: "master-4")
 
       let back = try site.failover("back", "--auto-approve", "warm")
       #expect(back.output.contains("changed at warm do not return"), "\(back.all)")
-      #expect(try site.takeAnswer() == "1 1: before\nlate\nduring\n")
-      #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.record == "203.0.113.7")
+      #expect(try site.takeCheckOutput() == "1 1: before\nlate\nduring\n")
+      #expect(try namespaces() == "" && nodeGroupSize() == "0" && site.dnsRecord == "203.0.113.7")
       site.expectNoDeniedRequest()
     }
 
     @Test(
-      "fails over from a lost site, repeats a failed restore, and keeps the nodes through a changed template"
+      "fails over from a lost site, retries a failed restore, and keeps the nodes when the template changes"
     )
     func lostSite() throws {
       defer { for server in velero { server.signal(SIGTERM) } }
       try backUpShop()
-      for host in workingCopy.hosts { try site.lab.lab("kill", host) }
+      for host in workingCopy.hosts { try site.lab.control("kill", host) }
 
       let files = ["snapshots", "hidden"].map { workingCopy.folder.appending(path: "bucket/\($0)") }
       try FileManager.default.moveItem(at: files[0], to: files[1])
       let failed = try site.failover("apply", "--auto-approve", "warm", status: 1)
       #expect(
-        try failed.errors.contains("did not restore backup nightly") && site.record == "",
+        try failed.errors.contains("did not restore backup nightly") && site.dnsRecord == "",
         "\(failed.all)")
       try FileManager.default.moveItem(at: files[1], to: files[0])
       try site.failover("apply", "--auto-approve", "warm")
-      #expect(try site.takeAnswer() == "1 1: before\n")
+      #expect(try site.takeCheckOutput() == "1 1: before\n")
 
       let file = workingCopy.folder.appending(path: "inventory/aws.yaml")
       let text = try String(contentsOf: file, encoding: .utf8)
       try workingCopy.write(
         text.replacing("agents: 1", with: "agents: 2"), to: "inventory/aws.yaml")
-      let applied = try site.begin(
+      let applied = try site.start(
         helixInfra, ["apply", "--auto-approve", "playbooks/failover.yaml"]
       ).finish()
       #expect(
         try applied.all.contains("would scale Nodes to 0") && nodeGroupSize() == "1",
         "\(applied.all)")
 
-      try site.order("during", on: "master-4")
+      try site.addOrder("during", on: "master-4")
       try site.failover("apply", "--auto-approve", "warm")
       #expect(
-        try site.takeAnswer() == "1 1: before\nduring\n",
+        try site.takeCheckOutput() == "1 1: before\nduring\n",
         "a repeated failover must not restore again")
       site.expectNoDeniedRequest()
     }

@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  /// cluster-autoscaler cannot be installed, so the test raises the group's size as it would.
+extension EndToEndTests {
+  /// cluster-autoscaler cannot be installed, so the test scales the group up itself.
   @Suite("the elastic group of an EC2 target", .long)
   struct FailoverElasticTests {
     private static let group = "helix-helix-pilot-light"
@@ -26,9 +26,9 @@ extension OnRealMachines {
     }
 
     @Test(
-      "a new instance joins by itself, a lost agent is replaced, and the failback removes the token"
+      "a new instance joins automatically, a lost agent is replaced, and the failback removes the token"
     )
-    func elastic() throws {
+    func scalesAndReplacesInstances() throws {
       try site.declareTarget(["autoscale: { min: 0, max: 2 }"])
       try site.workingCopy.formCluster()
       let moved = try site.failover("apply", "--planned", "--auto-approve", "pilot-light")
@@ -43,7 +43,7 @@ extension OnRealMachines {
         "autoscaling", "set-desired-capacity", "--auto-scaling-group-name", "\(Self.group)-elastic",
         "--desired-capacity", "1")
       let elastic = try instance(of: "elastic")
-      _ = try site.lab.inside(
+      _ = try site.lab.shell(
         "worker-3",
         "timeout 600 sh -c 'until k3s kubectl wait --for=condition=Ready node/\(elastic); do sleep 2; done'"
       )
@@ -52,20 +52,20 @@ extension OnRealMachines {
       #expect(
         try node(elastic, fields).wholeMatch(
           of: Regex("True helix.infra/elastic aws:///eu-.+/\(elastic)")) != nil)
-      let userData = try site.lab.inside("worker-2", "cat /var/lib/cloud/instance/cloud-config.txt")
+      let userData = try site.lab.shell("worker-2", "cat /var/lib/cloud/instance/cloud-config.txt")
         .output
       let script = try site.aws(
         "secretsmanager", "get-secret-value", "--secret-id", "\(Self.group)-join")
       #expect(
         script.contains("K10") && userData.contains("get-secret-value") && !userData.contains("K10")
       )
-      let cleanup = try site.lab.inside("worker-3", "systemctl start helix-elastic-nodes")
+      let cleanup = try site.lab.shell("worker-3", "systemctl start helix-elastic-nodes")
       #expect(
         try cleanup.status == 0 && node(elastic, "{.metadata.name}") == elastic, "\(cleanup.all)")
 
       let lost = try instance(of: "agents")
       try site.aws("ec2", "terminate-instances", "--instance-ids", lost)
-      _ = try site.lab.inside(
+      _ = try site.lab.shell(
         "worker-3",
         "k3s kubectl wait --for=condition=Ready=Unknown node/pilot-light-agent-1 --timeout=600s")
       try site.failover("apply", "--auto-approve", "pilot-light")
@@ -75,8 +75,9 @@ extension OnRealMachines {
 
       try site.failover("back", "--auto-approve", "pilot-light")
       #expect(try instance(of: "elastic") == "")
-      let left = try site.kubectl("master-1", "-n kube-system get deployments,secrets -o name")
-      #expect(!left.contains("autoscaler") && !left.contains("bootstrap-token"), "\(left)")
+      let remaining = try site.kubectl("master-1", "-n kube-system get deployments,secrets -o name")
+      #expect(
+        !remaining.contains("autoscaler") && !remaining.contains("bootstrap-token"), "\(remaining)")
       site.expectNoDeniedRequest()
     }
   }

@@ -44,7 +44,7 @@ extension FailoverLab {
     try String(contentsOf: repository.appending(path: path), encoding: .utf8)
   }
 
-  /// The manifest of local-path, which the official k3s has already.
+  /// The manifest of the local-path provisioner; empty with the official k3s, which includes it.
   static var provisioner: String {
     get throws { Lab.isOfficialK3s ? "" : try text(of: "Tests/Lab/local-path.yaml") }
   }
@@ -54,20 +54,20 @@ extension FailoverLab {
     try kubectl(server, "apply -f - <<'END_OF_MANIFESTS'\n\(all)\nEND_OF_MANIFESTS")
   }
 
-  /// Starts the application with further manifests at the primary site, and writes its first order.
+  /// Deploys the shop and additional manifests at the primary site, and writes the first order.
   func deployShop(_ manifests: [String]) throws {
     try apply([try Self.provisioner, Self.application] + manifests, on: "master-1")
     try kubectl("master-1", "-n shop rollout status deployment/shop --timeout=600s")
-    try order("before", on: "master-1")
+    try addOrder("before", on: "master-1")
   }
 
-  func order(_ text: String, on server: String) throws {
+  func addOrder(_ text: String, on server: String) throws {
     try kubectl(
       server, "-n shop exec deployment/shop -- sh -c 'echo \(text) >>/data/orders'")
   }
 
   /// Returns what the last health check wrote to the file `answer`, and deletes it.
-  func takeAnswer() throws -> String {
+  func takeCheckOutput() throws -> String {
     let file = workingCopy.folder.appending(path: "answer")
     defer { try? FileManager.default.removeItem(at: file) }
     return try String(contentsOf: file, encoding: .utf8)

@@ -2,32 +2,32 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A server and an agent with the failover target pilot-light in moto, whose instances boot as worker-3 and worker-4.
+/// A two-node cluster with the failover target pilot-light in moto; EC2 instances boot as worker-3 and worker-4.
 struct FailoverLab {
   let lab: Lab
   let workingCopy: WorkingCopy
-  /// Further variables for Tests/AWS/aws.
+  /// Additional environment variables for Tests/AWS/aws.
   var environment = ["LAB_SPARE": "worker-3 worker-4"]
   private let moto: Moto
   private var policy: URL { workingCopy.folder.appending(path: "policy.json") }
 
   init() throws {
-    lab = try Lab.take()
+    lab = try Lab.acquire()
     workingCopy = try WorkingCopy(lab)
     moto = try Moto(lab)
     try? FileManager.default.removeItem(at: lab.folder.appending(path: "cloud"))
     try workingCopy.copySnapshotsToS3()
-    try workingCopy.inventory(servers: 1, agents: 1)
+    try workingCopy.writeInventory(servers: 1, agents: 1)
   }
 
-  /// Starts a program; helix-infra has only the permissions of the policy that it has printed.
-  func begin(_ program: String, _ arguments: [String]) throws -> RunningProcess {
+  /// Starts a program against moto; helix-infra is restricted to the IAM policy that `failover policy` prints.
+  func start(_ program: String, _ arguments: [String]) throws -> RunningProcess {
     var environment = moto.environment.merging(environment) { $1 }
     environment["PATH"] = "\(repository.path)/Tests/AWS:\(environment["PATH"] ?? "")"
     environment["LAB_FOLDER"] = lab.folder.path
     environment["LAB_NAME"] = lab.name
     if program == helixInfra { environment["STRICT_AWS_POLICY"] = policy.path }
-    return try workingCopy.begin(
+    return try workingCopy.start(
       "/usr/bin/env", environment.map { "\($0.key)=\($0.value)" } + [program] + arguments)
   }
 
@@ -37,19 +37,19 @@ struct FailoverLab {
 
   @discardableResult
   func aws(_ arguments: String...) throws -> String {
-    let ran = try begin("aws", arguments).finish()
-    try #require(ran.status == 0, "\(ran.all)")
-    return ran.output.trimmingCharacters(in: .newlines)
+    let result = try start("aws", arguments).finish()
+    try #require(result.status == 0, "\(result.all)")
+    return result.output.trimmingCharacters(in: .newlines)
   }
 
   @discardableResult
   func failover(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
-    let ran = try begin(helixInfra, ["failover"] + arguments).finish()
-    try #require(ran.status == status, "\(ran.all)")
-    return ran
+    let result = try start(helixInfra, ["failover"] + arguments).finish()
+    try #require(result.status == status, "\(result.all)")
+    return result
   }
 
-  /// Writes aws.yaml with further lines for the target.
+  /// Creates the bucket and DNS zone, and writes aws.yaml with additional settings for the target.
   func declareTarget(_ settings: [String], name: String = "pilot-light", platform: String = "ec2")
     throws
   {
@@ -80,7 +80,7 @@ struct FailoverLab {
   }
 
   /// The addresses in the DNS record.
-  var record: String {
+  var dnsRecord: String {
     get throws {
       let zone = try aws(
         "route53", "list-hosted-zones", "--query", "HostedZones[0].Id", "--output", "text")
@@ -92,8 +92,8 @@ struct FailoverLab {
 
   @discardableResult
   func kubectl(_ host: String, _ command: String) throws -> String {
-    let ran = try lab.inside(host, "k3s kubectl \(command)")
-    try #require(ran.status == 0, "\(ran.all)")
-    return ran.output
+    let result = try lab.shell(host, "k3s kubectl \(command)")
+    try #require(result.status == 0, "\(result.all)")
+    return result.output
   }
 }

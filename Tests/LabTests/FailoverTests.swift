@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  /// AWS by moto, whose instances boot in the lab with Debian's cloud-init and their user data.
+extension EndToEndTests {
+  /// moto simulates AWS; EC2 instances boot in the lab with Debian's cloud-init and their user data.
   @Suite("failover to AWS")
   struct FailoverTests {
     private let site: FailoverLab
@@ -13,8 +13,8 @@ extension OnRealMachines {
     init() throws { site = try FailoverLab() }
 
     private func declareTarget() throws {
-      // While a drill checks, its copy can be looked at.
-      let look = "k3s kubectl get deployments -o jsonpath='{.items[*].spec.replicas}'"
+      // A drill's cluster is temporary, so the health check records its replica counts.
+      let getReplicas = "k3s kubectl get deployments -o jsonpath='{.items[*].spec.replicas}'"
       try workingCopy.write(
         """
         #!/bin/sh
@@ -24,7 +24,7 @@ extension OnRealMachines {
           rm interrupt
           exit 1
         fi
-        '\(Lab.script)' exec worker-3 --dir '\(lab.folder.path)' --name '\(lab.name)' -- sh -c "\(look)" >seen || :
+        '\(Lab.script)' exec worker-3 --dir '\(lab.folder.path)' --name '\(lab.name)' -- sh -c "\(getReplicas)" >seen || :
         """, to: "look")
       try site.declareTarget(["quiet: [default/mailer]", "checks: [sh look]"])
     }
@@ -44,28 +44,29 @@ extension OnRealMachines {
       _ = try site.kubectl("master-1", "apply -f - <<'END'\n\(manifest)\nEND")
     }
 
-    private func notes(on host: String) throws -> [String] {
+    private func configMapNames(on host: String) throws -> [String] {
       try site.kubectl(host, "get configmaps -o name").split(separator: "\n")
         .map { $0.replacingOccurrences(of: "configmap/", with: "") }
         .filter { !$0.contains("kube-root") }
     }
 
-    /// A rehearsal runs a copy without what is to be quiet, and leaves home alone.
+    /// Checks that a drill scales the `quiet` workloads to zero in its copy, and does not change the primary site.
     private func drill() throws {
       let drilled = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(
         drilled.output.contains("A failover to pilot-light would have taken this long"),
         "\(drilled.all)")
-      let seen = try String(contentsOf: workingCopy.folder.appending(path: "seen"), encoding: .utf8)
-      #expect(seen == "0 2", "mailer ran in the copy")
-      #expect(try site.record.isEmpty)
-      #expect(try notes(on: "master-1") == ["before"])
+      let replicas = try String(
+        contentsOf: workingCopy.folder.appending(path: "seen"), encoding: .utf8)
+      #expect(replicas == "0 2", "the mailer ran during the drill")
+      #expect(try site.dnsRecord.isEmpty)
+      #expect(try configMapNames(on: "master-1") == ["before"])
       #expect(try site.failover("status").output.contains("drill     last passed"))
     }
 
     private static let recordKey = "s3://backups/helix-infra/helix/record.json"
 
-    /// Uploads a record as docs/guides/failover.md shows it.
+    /// Uploads a cluster record in the format shown in docs/guides/failover.md.
     private func uploadRecord(place: String, generation: Int) throws {
       try workingCopy.write(
         """
@@ -81,24 +82,24 @@ extension OnRealMachines {
         "s3", "cp", workingCopy.folder.appending(path: "record.json").path, Self.recordKey)
     }
 
-    /// Lets a server read the record, and returns the state of k3s afterwards.
+    /// Makes a server check the cluster record, and returns the resulting state of the k3s service.
     private func stateAfterCheck(_ host: String) throws -> String {
-      try lab.inside(host, "systemctl start helix-place; systemctl is-active k3s").output
+      try lab.shell(host, "systemctl start helix-place; systemctl is-active k3s").output
     }
 
-    /// Only the server knows that there has been a record.
+    /// Deletes the cluster record, checks that apply detects this from the server's state, and recreates the record.
     private func deleteAndRepairRecord() throws {
       try uploadRecord(place: "home", generation: Int(Date().timeIntervalSince1970))
       #expect(try stateAfterCheck("master-1") == "active\n")
       _ = try site.aws("s3", "rm", Self.recordKey)
       #expect(try stateAfterCheck("master-1") == "active\n")
-      let applied = try site.begin(helixInfra, ["apply", "--auto-approve"]).finish()
+      let applied = try site.start(helixInfra, ["apply", "--auto-approve"]).finish()
       #expect(applied.status == 4 && applied.errors.contains("is missing"), "\(applied.all)")
       try site.failover("back", "pilot-light", "--place", "home", "--auto-approve")
     }
 
-    /// A planned move to machines that do not accept the operator's key leaves home running.
-    private func moveWithoutLogin() throws {
+    /// Checks that a planned failover keeps the primary site running if the instances reject the operator's SSH key.
+    private func failOverWithRejectedKey() throws {
       let file = workingCopy.folder.appending(path: "inventory/aws.yaml")
       let declared = try String(contentsOf: file, encoding: .utf8)
       let other = try String(
@@ -116,7 +117,7 @@ extension OnRealMachines {
       try workingCopy.write(declared, to: "inventory/aws.yaml")
     }
 
-    /// k3s stores no token hash with snapshots of old versions, and copies can lose it.
+    /// Removes the token hash from the snapshots' metadata; old k3s versions store none, and copies can lose it.
     private func removeTokenHashes() throws {
       _ = try site.aws(
         "s3", "cp", "--recursive", "--metadata-directive", "REPLACE", "--metadata", "copied=yes",
@@ -135,7 +136,7 @@ extension OnRealMachines {
       for _ in 1...2 { _ = try site.aws("ec2", "describe-instances") }
     }
 
-    /// A machine without the hosts file gets it and a kubeconfig, and the record does not change.
+    /// Checks that `failover connect` recreates the hosts file and kubeconfig without changing the cluster record.
     private func connectAnotherMachine() throws {
       let record = try site.aws("s3", "cp", Self.recordKey, "-")
       let files = ["inventory/hosts-pilot-light.yaml", Self.kubeconfig].map {
@@ -154,8 +155,8 @@ extension OnRealMachines {
     ]
 
     /// Interrupts a failover at its health check, after all phases on the servers have succeeded, and resumes it.
-    private func moveWithInterruption() throws -> ProcessResult {
-      let running = try site.begin(
+    private func failOverWithInterruption() throws -> ProcessResult {
+      let running = try site.start(
         helixInfra, ["failover", "apply", "--auto-approve", "pilot-light"])
       try workingCopy.write("\(running.pid)", to: "interrupt")
       let interrupted = running.finish()
@@ -163,7 +164,7 @@ extension OnRealMachines {
       let atCheck = try String(
         contentsOf: workingCopy.folder.appending(path: "history-at-check"), encoding: .utf8)
       #expect(atCheck.contains("Z  unfinished  "), "\(atCheck)")
-      let shared = try site.begin(helixInfra, Self.sharedHistory).finish()
+      let shared = try site.start(helixInfra, Self.sharedHistory).finish()
       #expect(shared.output.contains("Z  interrupted  "), "\(shared.all)")
       try site.failover("apply", "--auto-approve", "pilot-light")
       return interrupted
@@ -171,8 +172,8 @@ extension OnRealMachines {
 
     private static let kubeconfig = ".helix-infra/kubeconfig"
 
-    @Test("a cluster moves to AWS when its site burns down, and comes home", .long)
-    func moved() throws {
+    @Test("fails over to AWS after the primary site is lost, and fails back", .long)
+    func failoverAndFailback() throws {
       try declareTarget()
       try workingCopy.formCluster()
       _ = try site.kubectl("master-1", "create configmap before --from-literal=a=b")
@@ -184,49 +185,49 @@ extension OnRealMachines {
       #expect(healthy.errors.contains("is still running at the primary site"), "\(healthy.all)")
       try deleteAndRepairRecord()
       try drill()
-      try moveWithoutLogin()
+      try failOverWithRejectedKey()
       let status = try workingCopy.helix("status")
       #expect(status.output.contains("the latest in S3 is"), "\(status.all)")
 
-      for host in workingCopy.hosts { try lab.lab("kill", host) }
+      for host in workingCopy.hosts { try lab.control("kill", host) }
       try removeTokenHashes()
-      let moved = try moveWithInterruption()
+      let moved = try failOverWithInterruption()
       #expect(moved.output.contains("  verify snapshot on-demand-master-1-"), "\(moved.all)")
-      // The example has a pool, and no token for Linode.
+      // The example has a Linode pool but no API token, which causes a warning.
       #expect(
         moved.errors.contains("warning: the instances of the Linode pools were not"), "\(moved.all)"
       )
-      #expect(try notes(on: "worker-3") == ["before"])
-      #expect(try site.record == "10.77.0.24")
+      #expect(try configMapNames(on: "worker-3") == ["before"])
+      #expect(try site.dnsRecord == "10.77.0.24")
       try connectAnotherMachine()
-      // Again does no harm, and recovers machines whose host key tag is empty.
+      // Repeating the failover is safe, and recovers instances whose host key tag is empty.
       try emptyHostKeyTags()
       try site.failover("apply", "--auto-approve", "pilot-light")
       _ = try site.kubectl("worker-3", "create configmap during --from-literal=a=b")
 
-      for host in workingCopy.hosts { try lab.lab("start", host) }
-      // The servers at home read where the cluster is, and say why k3s stays off.
-      let said = try lab.inside("master-1", "systemctl start k3s; journalctl -u k3s -b -o cat")
-      #expect(said.output.contains("the cluster has moved to pilot-light"), "\(said.all)")
-      #expect(try lab.inside("master-1", "systemctl is-active k3s").output == "inactive\n")
-      let applied = try site.begin(helixInfra, ["apply", "--auto-approve"]).finish()
+      for host in workingCopy.hosts { try lab.control("start", host) }
+      // Servers at the primary site read the cluster record, and log why k3s does not start.
+      let journal = try lab.shell("master-1", "systemctl start k3s; journalctl -u k3s -b -o cat")
+      #expect(journal.output.contains("the cluster has moved to pilot-light"), "\(journal.all)")
+      #expect(try lab.shell("master-1", "systemctl is-active k3s").output == "inactive\n")
+      let applied = try site.start(helixInfra, ["apply", "--auto-approve"]).finish()
       #expect(
         applied.status == 4 && applied.errors.contains("is active at site pilot-light"),
         "\(applied.all)")
-      // An outdated record neither stops the target nor starts home.
+      // An outdated cluster record neither stops the target nor starts the primary site.
       try uploadRecord(place: "home", generation: 1000)
       #expect(try stateAfterCheck("worker-3") == "active\n")
-      _ = try lab.inside("master-1", "systemctl start k3s")
+      _ = try lab.shell("master-1", "systemctl start k3s")
       #expect(try stateAfterCheck("master-1") == "inactive\n")
-      // k3s at home is of an older release than the data by now.
+      // Simulate a primary site whose k3s version is older than that of the snapshot.
       if !Lab.isOfficialK3s {
-        _ = try lab.inside(
+        _ = try lab.shell(
           "master-1",
           "sed -i '/^--version/s/version v1[.][0-9]*/version v1.20/' /usr/local/bin/k3s")
       }
       try site.failover("back", "--auto-approve", "pilot-light", "--place", "pilot-light")
-      #expect(try notes(on: "master-1") == ["before", "during"])
-      #expect(try site.record == "203.0.113.7")
+      #expect(try configMapNames(on: "master-1") == ["before", "during"])
+      #expect(try site.dnsRecord == "203.0.113.7")
       let history = try workingCopy.helix("history", "--cluster", "last")
       #expect(history.output.contains(/Z  done  .* failover/), "\(history.all)")
       let running = try site.aws(
@@ -235,9 +236,9 @@ extension OnRealMachines {
       #expect(Int(running) == 0)
       #expect(try site.aws("s3", "ls", "s3://backups/home/").contains("after-failback-master-1-"))
       site.expectNoDeniedRequest()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
 
-      // A home that its operator does not reach reads where the cluster is, and leaves.
+      // A primary site that the operator cannot reach stops k3s itself when the record names another site.
       try uploadRecord(place: "pilot-light", generation: Int(Date().timeIntervalSince1970) + 60)
       #expect(try stateAfterCheck("master-1") == "inactive\n")
     }

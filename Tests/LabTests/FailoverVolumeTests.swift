@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   /// A real pod writes to a local volume, which the shipped restic recipe backs up to moto.
   @Suite("failover with volumes", .long)
   struct FailoverVolumeTests {
@@ -18,7 +18,7 @@ extension OnRealMachines {
         playbooks/restic/volumes restore
         [ ! -e hold ] || { touch held; while [ -e hold ]; do sleep 1; done; exit 1; }
         """, to: "restore")
-      // The shop has no Service, so the check asks both nodes of the site.
+      // The shop has no Service, so the check tries both nodes of the site.
       try workingCopy.write(
         """
         case $HELIX_ADDRESS in 10.77.0.24) nodes='23 24' ;; *) nodes='11 21' ;; esac
@@ -52,18 +52,19 @@ extension OnRealMachines {
       )
     }
 
-    @Test("the data follows a failover, and a failback that is killed during the restore")
+    @Test(
+      "preserves volume data through a failover and a failback that is killed during the restore")
     func lostSite() throws {
-      for host in workingCopy.hosts { try site.lab.lab("kill", host) }
+      for host in workingCopy.hosts { try site.lab.control("kill", host) }
       let moved = try site.failover("apply", "--auto-approve", "pilot-light")
-      #expect(try site.takeAnswer() == "before\n")
+      #expect(try site.takeCheckOutput() == "before\n")
       #expect(moved.output.contains(":/var/lib/rancher/k3s/storage/pvc-"), "\(moved.all)")
       #expect(try pausedState(on: "worker-3") == "1 false")
-      try site.order("during", on: "worker-3")
+      try site.addOrder("during", on: "worker-3")
 
-      for host in workingCopy.hosts { try site.lab.lab("start", host) }
+      for host in workingCopy.hosts { try site.lab.control("start", host) }
       try workingCopy.write("", to: "hold")
-      let killed = try site.begin(
+      let killed = try site.start(
         helixInfra, ["failover", "back", "--auto-approve", "pilot-light"])
       while killed.isRunning, !FileManager.default.fileExists(atPath: file("held").path) {
         Thread.sleep(forTimeInterval: 1)
@@ -73,14 +74,14 @@ extension OnRealMachines {
       _ = killed.finish()
       try FileManager.default.removeItem(at: file("hold"))
       #expect(try instances() == "stopped\tstopped")
-      #expect(try site.record == "10.77.0.24")
+      #expect(try site.dnsRecord == "10.77.0.24")
       #expect(try pausedState(on: "master-1") == "0 true")
-      let applied = try site.begin(helixInfra, ["apply", "--auto-approve"]).finish()
+      let applied = try site.start(helixInfra, ["apply", "--auto-approve"]).finish()
       #expect(applied.status == 4 && applied.errors.contains("not been restored"), "\(applied.all)")
 
       try site.failover("back", "--auto-approve", "pilot-light")
-      #expect(try site.takeAnswer() == "before\nduring\n")
-      #expect(try instances() == "" && site.record == "203.0.113.7")
+      #expect(try site.takeCheckOutput() == "before\nduring\n")
+      #expect(try instances() == "" && site.dnsRecord == "203.0.113.7")
       #expect(try pausedState(on: "master-1") == "1 false")
       site.expectNoDeniedRequest()
     }
@@ -89,7 +90,7 @@ extension OnRealMachines {
     func failedRestore() throws {
       let drill = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(drill.output.contains("volumes   1 bound to nodes"), "\(drill.all)")
-      #expect(try site.takeAnswer() == "before\n")
+      #expect(try site.takeCheckOutput() == "before\n")
       let status = try site.failover("status")
       #expect(status.output.contains("shop/uploads"), "\(status.all)")
 
@@ -97,13 +98,13 @@ extension OnRealMachines {
       let failed = try site.failover(
         "apply", "--planned", "--auto-approve", "pilot-light", status: 1)
       #expect(failed.output.hasSuffix("failover apply pilot-light --planned\n"), "\(failed.all)")
-      #expect(try site.record == "" && pausedState(on: "worker-3") == "0 true")
+      #expect(try site.dnsRecord == "" && pausedState(on: "worker-3") == "0 true")
       let record = try site.aws("s3", "cp", "s3://backups/helix-infra/helix/record.json", "-")
       #expect(record.contains(#""version" : 2"#) && record.contains("helix-final-"), "\(record)")
 
-      // The restore would fail at the primary site too.
+      // The file `fail` still exists, so this failback succeeds only if it skips the volume restore.
       try site.failover("back", "--auto-approve", "pilot-light")
-      #expect(try site.takeAnswer() == "before\n")
+      #expect(try site.takeCheckOutput() == "before\n")
       #expect(try instances() == "")
       site.expectNoDeniedRequest()
     }

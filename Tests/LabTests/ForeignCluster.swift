@@ -75,14 +75,14 @@ struct ForeignCluster {
       """
     let ready = "k3s kubectl wait --for=condition=Ready --timeout=10s node/\(node.name)"
     let isRegistered = try waited {
-      try lab.inside(node.machine, annotated).status == 0
-        && lab.inside(servers[0].machine, ready).status == 0
+      try lab.shell(node.machine, annotated).status == 0
+        && lab.shell(servers[0].machine, ready).status == 0
     }
-    let log = try lab.inside(node.machine, "journalctl -n 40 -u \(node.unit)")
+    let log = try lab.shell(node.machine, "journalctl -n 40 -u \(node.unit)")
     try #require(isRegistered, "\(node.name) did not register: \(log.all)")
   }
 
-  /// The full token, `K10HASH::server:PASSWORD`.
+  /// Returns the full token, `K10HASH::server:PASSWORD`.
   func nodeToken() throws -> String {
     try shell(on: servers[0], "cat /var/lib/rancher/k3s/server/token /srv/k3s/server/token; true")
   }
@@ -90,9 +90,9 @@ struct ForeignCluster {
   /// Runs a command that must succeed, and returns its output without the last newline.
   @discardableResult
   func shell(on node: Node, _ command: String) throws -> String {
-    let ran = try lab.inside(node.machine, command)
-    try #require(ran.status == 0, "\(node.machine): \(ran.all)")
-    return ran.output.trimmingCharacters(in: .newlines)
+    let result = try lab.shell(node.machine, command)
+    try #require(result.status == 0, "\(node.machine): \(result.all)")
+    return result.output.trimmingCharacters(in: .newlines)
   }
 
   @discardableResult
@@ -101,14 +101,14 @@ struct ForeignCluster {
   }
 }
 
-/// What the tests compare before and after a run.
+/// Node state that the tests compare before and after a run.
 extension ForeignCluster {
-  func invocation(of node: Node) throws -> String {
+  func invocationID(of node: Node) throws -> String {
     try shell(on: node, "systemctl show -p InvocationID --value \(node.unit)")
   }
 
-  /// The command line of the unit, and the checksums of the files that helix-infra migrates.
-  func launch(of node: Node) throws -> String {
+  /// Returns the unit's command line and the checksums of the files that helix-infra migrates.
+  func launchConfiguration(of node: Node) throws -> String {
     try shell(
       on: node,
       """
@@ -119,8 +119,8 @@ extension ForeignCluster {
       """)
   }
 
-  /// What no run may change: the k3s units, the user's files, directives and the process's environment.
-  func preserved(on node: Node) throws -> String {
+  /// Returns the state that must never change: k3s units, user files, unit directives and the process environment.
+  func preservedState(on node: Node) throws -> String {
     try shell(
       on: node,
       """
@@ -135,7 +135,7 @@ extension ForeignCluster {
       """)
   }
 
-  /// The Node's `k3s.io/node-args` as `flag=value`, without the flags that only locate or join the cluster.
+  /// Returns the Node's `k3s.io/node-args` as `flag=value`, without the config, server and token flags.
   func settings(of node: Node) throws -> [String] {
     let path = #"{.metadata.annotations.k3s\.io/node-args}"#
     let json = try kubectl("get node \(node.name) -o jsonpath='\(path)'")
@@ -182,12 +182,12 @@ extension ForeignCluster {
         END
         """
       // Pods are refused until the namespace has its service account.
-      let isCreated = try waited { try lab.inside(servers[0].machine, create).status == 0 }
+      let isCreated = try waited { try lab.shell(servers[0].machine, create).status == 0 }
       try #require(isCreated)
     }
   }
 
-  /// The text that each pod serves.
+  /// Returns the text that each pod serves.
   func podData() throws -> [String] {
     try kubectl("wait --for=condition=Ready --timeout=10m pods --all")
     return try nodesWithData.map { node in

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   /// Each test changes one property of a host, and uses only the command line.
   @Suite("hosts that differ from minimal Debian", .long)
   struct HostConditionsTests {
@@ -14,9 +14,9 @@ extension OnRealMachines {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
     }
 
     // MARK: - Logins and sudo
@@ -25,12 +25,12 @@ extension OnRealMachines {
     func loginShell(_ shell: String) throws {
       try installHosts()
       try lab.applyProfile(shell, to: "worker-1")
-      let ran = try workingCopy.helix(
+      let result = try workingCopy.helix(
         "exec", "--become", "worker-1", "--", #"id -un; printf '%s\n' 'a\\b'"#)
-      #expect(ran.output.contains("root\n") && ran.output.contains(#"a\\b"#), "\(ran.all)")
+      #expect(result.output.contains("root\n") && result.output.contains(#"a\\b"#), "\(result.all)")
       try writeTasks(Self.copy)
       try workingCopy.apply(Self.playbook)
-      #expect(try lab.inside("worker-1", "cat /etc/greeting").output == "hello")
+      #expect(try lab.shell("worker-1", "cat /etc/greeting").output == "hello")
     }
 
     @Test("a missing or wrong sudo password is diagnosed", arguments: ["sudo-rs", "german"])
@@ -82,7 +82,7 @@ extension OnRealMachines {
         try prepare("worker-1", "systemd-run sh -c 'sleep 8; systemctl stop lock-holder'")
       }
       #expect(applied.status == 0, "\(applied.all)")
-      #expect(try lab.inside("worker-1", "command -v jq").status == 0)
+      #expect(try lab.shell("worker-1", "command -v jq").status == 0)
     }
 
     @Test("an OS update uses the proxy in /etc/environment")
@@ -92,14 +92,14 @@ extension OnRealMachines {
       try lab.applyProfile("behind-proxy", to: "worker-1", proxy: "http://10.77.0.11:8888")
       try prepare("worker-1", "touch -d '2 days ago' /var/lib/apt/lists")
       let applied = try workingCopy.helix("apply", "--auto-approve", Self.update)
-      let lists = try lab.inside("worker-1", "ls /var/lib/apt/lists").output
+      let lists = try lab.shell("worker-1", "ls /var/lib/apt/lists").output
       #expect(lists.contains("packages.test"), "\(applied.all)")
     }
 
-    @Test("a running cluster ignores the proxy of wget, and notices its own proxy file")
+    @Test("plan detects a change to the k3s proxy file, and status bypasses the host's wget proxy")
     func proxyOnRunningCluster() throws {
-      try workingCopy.cluster()
-      lab.cluster = ""
+      try workingCopy.reuseOrCreateCluster()
+      lab.reusableCluster = ""
       try writeTasks(
         "{ copy: { dest: /etc/systemd/system/k3s-agent.service.env, content: NO_PROXY=a.test } }",
         before: "k3s.yaml")
@@ -158,8 +158,8 @@ extension OnRealMachines {
     @Test("a firewall that blocks the API is reported by the plan")
     func firewall() throws {
       try installHosts()
-      // The rules belong to the node's network namespace, which outlasts a reinstallation.
-      defer { _ = try? lab.inside("master-1", "ufw disable") }
+      // Firewall rules belong to the node's network namespace, so they would survive a reinstallation.
+      defer { _ = try? lab.shell("master-1", "ufw disable") }
       try prepare("master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
       let planned = try workingCopy.helix("plan", Self.k3s)
       #expect(planned.mentions("ufw on master-1 blocks 6443/tcp"), "\(planned.all)")
@@ -175,7 +175,7 @@ extension OnRealMachines {
       #expect(planned.status == 4 && planned.mentions("mounted noexec"), "\(planned.all)")
     }
 
-    @Test("a full disk is named as the reason why the lock cannot be taken")
+    @Test("reports a full disk as the reason why the lock cannot be acquired")
     func fullDisk() throws {
       try installHosts()
       try prepare(
@@ -195,8 +195,8 @@ extension OnRealMachines {
     private func installHosts() throws { try lab.install(workingCopy.hosts) }
 
     private func prepare(_ host: String, _ script: String) throws {
-      let ran = try lab.inside(host, "set -e\n\(script)")
-      try #require(ran.status == 0, "\(ran.all)")
+      let result = try lab.shell(host, "set -e\n\(script)")
+      try #require(result.status == 0, "\(result.all)")
     }
 
     private func setPassword(_ password: String) throws {

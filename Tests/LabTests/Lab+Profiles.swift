@@ -9,10 +9,10 @@ extension Lab {
   {
     let script = try String(
       contentsOf: repository.appending(path: "Tests/Lab/profiles/\(name).sh"), encoding: .utf8)
-    let ran = try run(
+    let result = try run(
       Self.script,
       ["exec", host, "--name", self.name, "--dir", folder.path, "--", "env"]
         + ["PASSWORD=\(password)", "PROXY=\(proxy)", "sh", "-c", script])
-    try #require(ran.status == 0, "\(name) on \(host): \(ran.all)")
+    try #require(result.status == 0, "\(name) on \(host): \(result.all)")
   }
 }

@@ -2,10 +2,10 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The machines that a test works on: Debian systems of their own, made by `Tests/Lab/lab`.
+/// A set of Debian test machines, created by `Tests/Lab/lab`.
 ///
-/// There are several labs, so that tests can run beside each other. Each test has one to itself, in
-/// whatever state the test before left it.
+/// There are several labs, so that tests can run in parallel. A test has exclusive use of its lab, which is not
+/// reset between tests.
 final class Lab {
   static let script = repository.appendingPathComponent("Tests/Lab/lab").path
   /// The k3s version in the cluster.yaml that `Tests/Lab/example` writes.
@@ -15,29 +15,29 @@ final class Lab {
   /// A later version of the same minor; conda-forge has only one patch version of Kubernetes 1.29.
   static let patchRelease = isOfficialK3s ? "v1.29.5+k3s1" : "v1.29.4+k3s2"
   static let nextMinor = "v1.30.3+k3s1"
-  /// The newest version whose components conda-forge has.
-  static let newest = "v1.34.3+k3s1"
-  /// The token of all the tests' clusters, a text that stands nowhere else.
+  /// The newest k3s version whose components are available on conda-forge.
+  static let newestRelease = "v1.34.3+k3s1"
+  /// The token of all test clusters; the value is unique, so that tests can search for leaks.
   static let token = "canary0f00d5ecre7of-the-labs"
-  static let all = repository.appendingPathComponent(".build/lab-test")
-  /// As many as scripts/test runs at once; more would starve on two cores.
+  static let rootFolder = repository.appendingPathComponent(".build/lab-test")
+  /// The number of labs, which matches the parallelism of scripts/test; more would overload two cores.
   private static let count = 3
 
-  /// Nil when there can be a lab on this machine; else why not.
-  static let missing: String? = {
+  /// The reason why this machine cannot run a lab, or nil if it can.
+  static let unavailableReason: String? = {
     guard ProcessInfo.processInfo.environment["CI"] != "true" else { return nil }
     guard let check = try? run(script, ["check"]), check.status != 0 else { return nil }
     return check.errors.trimmingCharacters(in: .whitespacesAndNewlines)
   }()
 
   let folder: URL
-  /// Labs share one machine's list of names: each copy of the repository has its own.
+  /// The lab's machine-wide name, which includes a hash of the repository path so that clones do not collide.
   let name: String
-  /// Locked for as long as a test has this lab.
+  /// The descriptor of the lock file, held while a test uses this lab.
   private let lock: Int32
 
-  /// Names the cluster that an apply can repair; empty after tests that need machines of their own.
-  var cluster: String {
+  /// The fingerprint of the cluster that the next test may repair and reuse, or empty if there is none.
+  var reusableCluster: String {
     get { (try? String(contentsOf: folder.appending(path: "cluster"), encoding: .utf8)) ?? "" }
     set { try? Data(newValue.utf8).write(to: folder.appending(path: "cluster")) }
   }
@@ -45,42 +45,43 @@ final class Lab {
   private init(number: Int, lock: Int32) {
     let hash = repository.path.utf8.reduce(UInt32(5381)) { $0 &* 33 &+ UInt32($1) }
     name = "test-\(String(hash, radix: 36))-\(number)"
-    folder = Self.all.appendingPathComponent("\(number)")
+    folder = Self.rootFolder.appendingPathComponent("\(number)")
     self.lock = lock
   }
 
   deinit { close(lock) }
 
-  /// Takes a lab that no test has, as soon as there is one, and makes it if it is not there yet.
-  static func take() throws -> Lab { try take(from: 1...count, suite: "trixie") }
+  /// Waits for a free lab and locks it, creating its machines if necessary.
+  static func acquire() throws -> Lab { try acquire(from: 1...count, suite: "trixie") }
 
-  /// Takes the one lab whose hosts run Debian 12.
-  static func takeDebian12() throws -> Lab { try take(from: 9...9, suite: "bookworm") }
+  /// Acquires the only lab whose hosts run Debian 12.
+  static func acquireDebian12() throws -> Lab { try acquire(from: 9...9, suite: "bookworm") }
 
-  private static func take(from numbers: ClosedRange<Int>, suite: String) throws -> Lab {
-    try FileManager.default.createDirectory(at: all, withIntermediateDirectories: true)
-    let lab = firstFree(of: numbers)
+  private static func acquire(from numbers: ClosedRange<Int>, suite: String) throws -> Lab {
+    try FileManager.default.createDirectory(at: rootFolder, withIntermediateDirectories: true)
+    let lab = waitForFreeLab(of: numbers)
     guard !FileManager.default.fileExists(atPath: lab.folder.appending(path: "nodes").path) else {
       return lab
     }
-    let up = try lab.lab(
+    let up = try lab.control(
       "up", "--servers", "5", "--agents", "4", "--bare", "--off", "--suite", suite)
     try #require(up.status == 0, "\(up.all)")
-    try lab.offer(release)
+    try lab.addToMirror(release)
     return lab
   }
 
-  private static func firstFree(of numbers: ClosedRange<Int>) -> Lab {
+  private static func waitForFreeLab(of numbers: ClosedRange<Int>) -> Lab {
     while true {
       for number in numbers {
-        if let lab = free(number: number) { return lab }
+        if let lab = tryAcquire(number: number) { return lab }
       }
       Thread.sleep(forTimeInterval: 0.5)
     }
   }
 
-  private static func free(number: Int) -> Lab? {
-    let lock = open(all.appending(path: "\(number).lock").path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
+  private static func tryAcquire(number: Int) -> Lab? {
+    let lock = open(
+      rootFolder.appending(path: "\(number).lock").path, O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
     guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
       close(lock)
       return nil
@@ -88,14 +89,14 @@ final class Lab {
     return Lab(number: number, lock: lock)
   }
 
-  /// Calls the lab's script.
+  /// Runs a subcommand of `Tests/Lab/lab` on this lab.
   @discardableResult
-  func lab(_ command: String, _ arguments: String...) throws -> ProcessResult {
+  func control(_ command: String, _ arguments: String...) throws -> ProcessResult {
     try run(Self.script, [command] + arguments + ["--dir", folder.path, "--name", name])
   }
 
-  /// Puts a k3s release into the lab's mirror, unless it is there.
-  func offer(_ release: String) throws {
+  /// Adds a k3s version to the lab's mirror if it is missing.
+  func addToMirror(_ release: String) throws {
     let files = folder.appending(path: "mirror/\(release)/k3s")
     guard !FileManager.default.fileExists(atPath: files.path) else { return }
     let mirror = try run(
@@ -103,35 +104,35 @@ final class Lab {
     try #require(mirror.status == 0, "\(mirror.all)")
   }
 
-  /// Installs some machines anew, all at once, and switches all others off.
+  /// Reinstalls the given machines in parallel, and powers off all others.
   func install(_ nodes: [String]) throws {
-    cluster = ""
+    reusableCluster = ""
     let all = try String(contentsOf: folder.appendingPathComponent("nodes"), encoding: .utf8)
       .split(separator: "\n").compactMap { $0.split(separator: " ").first.map(String.init) }
     let running = try all.map { node in
       let command = nodes.contains(node) ? "wipe" : "kill"
       return try RunningProcess(Self.script, [command, node, "--name", name, "--dir", folder.path])
     }
-    for ran in running.map({ $0.finish() }) { try #require(ran.status == 0, "\(ran.all)") }
+    for result in running.map({ $0.finish() }) { try #require(result.status == 0, "\(result.all)") }
   }
 
   /// Runs a shell command as root inside a node.
-  func inside(_ node: String, _ command: String) throws -> ProcessResult {
+  func shell(_ node: String, _ command: String) throws -> ProcessResult {
     try run(
       Self.script, ["exec", node, "--name", name, "--dir", folder.path, "--", "sh", "-c", command])
   }
 
-  /// The command line that runs a program where the nodes can be reached.
-  func reaching(_ program: String, _ arguments: [String]) -> [String] {
+  /// Returns the arguments for `script` that run a program in the lab's network.
+  func runArguments(_ program: String, _ arguments: [String]) -> [String] {
     ["run", "--name", name, "--dir", folder.path, "--", program] + arguments
   }
 }
 
 extension Moto {
-  /// In a lab, where `copySnapshotsToS3` expects it.
+  /// Starts moto in the lab's network, at the address that `copySnapshotsToS3` configures.
   convenience init(_ lab: Lab) throws {
     try self.init(at: ["10.77.0.1", "5000"]) { program, arguments in
-      try RunningProcess(Lab.script, lab.reaching(program, arguments))
+      try RunningProcess(Lab.script, lab.runArguments(program, arguments))
     }
   }
 }

@@ -2,23 +2,23 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Changes after which nobody can log in any more.
-extension OnRealMachines {
-  @Suite("hosts that lock us out come back", .long)
+/// Changes that block SSH access to a host.
+extension EndToEndTests {
+  @Suite("rollback after an SSH lockout", .long)
   struct LockoutTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 1, agents: 2)
+      try workingCopy.writeInventory(servers: 1, agents: 2)
       try lab.install(workingCopy.hosts)
     }
 
     private static let playbook = "playbooks/connections.yaml"
 
-    private func play(_ path: String, _ content: String, _ service: String) throws {
+    private func writePlaybook(_ path: String, _ content: String, _ service: String) throws {
       let text = content.replacingOccurrences(of: "\n", with: "\\n")
       try workingCopy.write(
         """
@@ -30,9 +30,9 @@ extension OnRealMachines {
         """, to: Self.playbook)
     }
 
-    @Test("a wrong sshd_config and a wrong network file reach one host, which takes them back")
+    @Test("rolls back a broken sshd_config or network file on the first host, and skips the second")
     func lockedOut() throws {
-      // What ifupdown does with its file, as far as it matters here.
+      // A minimal substitute for ifupdown that sets the address from a file.
       let networking = """
         [Service]
         Type=oneshot
@@ -40,7 +40,7 @@ extension OnRealMachines {
         ExecStart=/bin/sh -c 'ip address flush dev eth0; ip address add "$(cat /etc/network/lab)" dev eth0'
         """
       for number in 1...2 {
-        let made = try lab.inside(
+        let installed = try lab.shell(
           "worker-\(number)",
           """
           mkdir -p /etc/network
@@ -50,34 +50,34 @@ extension OnRealMachines {
           END
           systemctl daemon-reload && systemctl start networking
           """)
-        try #require(made.status == 0, "\(made.all)")
+        try #require(installed.status == 0, "\(installed.all)")
       }
       for (path, content, service) in [
         ("/etc/ssh/sshd_config.d/lab.conf", "ListenAddress 127.0.0.1", "ssh"),
         ("/etc/network/lab", "192.0.2.7/24", "networking"),
       ] {
-        try play(path, content, service)
+        try writePlaybook(path, content, service)
         let applied = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
         #expect(applied.status == 3, "\(applied.all)")
         #expect(applied.all.contains("the change blocked SSH access to worker-1"), "\(applied.all)")
-        let answer = try workingCopy.helix(
+        let result = try workingCopy.helix(
           "exec", "worker-1", "--", "cat \(path) 2>/dev/null || echo none")
-        #expect(answer.status == 0 && !answer.output.contains(content.suffix(9)), "\(answer.all)")
-        // The other host waited for it, and does not have the file either.
-        let other = try lab.inside("worker-2", "cat \(path)")
+        #expect(result.status == 0 && !result.output.contains(content.suffix(9)), "\(result.all)")
+        // The rollout stopped at worker-1, so worker-2 does not have the change either.
+        let other = try lab.shell("worker-2", "cat \(path)")
         #expect(!other.output.contains(content), "\(other.all)")
       }
-      try play("/etc/ssh/sshd_config.d/lab.conf", "MaxStartups 50", "ssh")
+      try writePlaybook("/etc/ssh/sshd_config.d/lab.conf", "MaxStartups 50", "ssh")
       try workingCopy.apply(Self.playbook)
-      let left = try lab.inside(
+      let remaining = try lab.shell(
         "worker-1", "ls -d /var/lib/helix-infra/way-back* /etc/systemd/system/helix-way-back*")
-      #expect(left.output.isEmpty, "\(left.all)")
+      #expect(remaining.output.isEmpty, "\(remaining.all)")
       let again = try workingCopy.helix("plan", "--detailed-exitcode", Self.playbook)
       #expect(again.status == 0, "\(again.all)")
     }
 
     @Test(
-      "a hosts.deny that denies everyone reaches one host, which rolls it back")
+      "rolls back a hosts.deny that blocks all clients")
     func hostsDeny() throws {
       try workingCopy.write(
         """
@@ -92,18 +92,18 @@ extension OnRealMachines {
       #expect(denied.status == 0, "\(denied.all)")
     }
 
-    @Test("a host that reboots before anybody could log in takes the change back all the same")
-    func reboots() throws {
-      try play("/etc/ssh/sshd_config.d/lab.conf", "ListenAddress 127.0.0.1", "ssh")
+    @Test("rolls back a lockout even if the host reboots before SSH access is verified")
+    func rollsBackAfterReboot() throws {
+      try writePlaybook("/etc/ssh/sshd_config.d/lab.conf", "ListenAddress 127.0.0.1", "ssh")
       try workingCopy.apply(Self.playbook, killedAt: "worker-1/service:ssh#set") {
-        try lab.inside("worker-1", "ss -ltn | grep -q 127.0.0.1:22").status == 0
+        try lab.shell("worker-1", "ss -ltn | grep -q 127.0.0.1:22").status == 0
       }
-      try lab.lab("kill", "worker-1")
-      try lab.lab("start", "worker-1")
-      let isBack = try waited {
+      try lab.control("kill", "worker-1")
+      try lab.control("start", "worker-1")
+      let isReachable = try waited {
         try workingCopy.helix("exec", "worker-1", "--", "true").status == 0
       }
-      #expect(isBack)
+      #expect(isReachable)
     }
   }
 }

@@ -2,14 +2,14 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   /// Two bare hosts, on which a script in place of k3s writes to the real journal.
   @Suite("logs", .long)
   struct LogsTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
-    /// The first start crashes; the second one logs 300 lines and then whatever is appended to /run/say.
+    /// Installs a fake k3s that crashes once, then logs 300 lines and every line appended to /run/say.
     private static let service = #"""
       cat >/usr/local/bin/k3s <<'END'
       #!/bin/sh
@@ -25,9 +25,9 @@ extension OnRealMachines {
       """#
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       try lab.install(["master-1", "worker-1"])
     }
 
@@ -35,79 +35,79 @@ extension OnRealMachines {
     func logs() throws {
       let bare = try workingCopy.helix("logs", "master-1")
       #expect(bare.status == 0 && bare.errors.contains("| k3s is not installed"), "\(bare.all)")
-      try inside("master-1", "unit=k3s role=server\n\(Self.service)")
-      try inside("worker-1", "unit=k3s-node role=agent\n\(Self.service)")
-      try inside("worker-1", "ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime")
+      try shell("master-1", "unit=k3s role=server\n\(Self.service)")
+      try shell("worker-1", "unit=k3s-node role=agent\n\(Self.service)")
+      try shell("worker-1", "ln -sf /usr/share/zoneinfo/Asia/Tokyo /etc/localtime")
 
-      try showsTheCrash()
+      try expectCrashInLogs()
       try mergesAndRedacts()
       try rejectsInvalidSince()
-      for options in [[], ["--keep-connections", "10s"]] { try follows(options) }
-      try inside("master-1", "! journalctl -t sudo --all | grep -q -e --output=json")
+      for options in [[], ["--keep-connections", "10s"]] { try expectFollowStreamsLines(options) }
+      try shell("master-1", "! journalctl -t sudo --all | grep -q -e --output=json")
       try exitsWhenThePipeCloses()
 
-      try lab.lab("kill", "worker-1")
+      try lab.control("kill", "worker-1")
       let partial = try workingCopy.helix("logs", "k3s_cluster", "-n", "1")
       #expect(partial.status == 255 && partial.errors.contains("worker-1"), "\(partial.all)")
       #expect(partial.output.hasPrefix("master-1 | "), "\(partial.all)")
     }
 
-    private func showsTheCrash() throws {
+    private func expectCrashInLogs() throws {
       for (host, unit) in [("master-1", "k3s"), ("worker-1", "k3s-node")] {
-        let ran = try workingCopy.helix("logs", host)
-        #expect(ran.status == 0 && ran.output.contains(#"msg="the cause""#), "\(ran.all)")
-        #expect(ran.output.contains("systemd[1]: \(unit).service: Failed with"), "\(ran.all)")
+        let result = try workingCopy.helix("logs", host)
+        #expect(result.status == 0 && result.output.contains(#"msg="the cause""#), "\(result.all)")
+        #expect(result.output.contains("systemd[1]: \(unit).service: Failed with"), "\(result.all)")
       }
     }
 
     private func mergesAndRedacts() throws {
       let since = ISO8601DateFormatter().string(from: Date() - 1)
-      try say("one", on: "worker-1")
-      try say("two \(Lab.token)", on: "master-1")
-      try say("three", on: "worker-1")
-      try say("four", on: "master-1")
-      let ran = try workingCopy.helix("logs", "k3s_cluster", "--since", since, "-n", "2")
-      let words = ran.output.matches(of: /\]: (\w+)/).map { String($0.1) }
-      #expect(words == ["one", "two", "three", "four"], "\(ran.all)")
-      #expect(!ran.all.contains(Lab.token), "\(ran.all)")
-      // In the time zone of the host, this would be eight hours ago.
+      try emitLogLine("one", on: "worker-1")
+      try emitLogLine("two \(Lab.token)", on: "master-1")
+      try emitLogLine("three", on: "worker-1")
+      try emitLogLine("four", on: "master-1")
+      let result = try workingCopy.helix("logs", "k3s_cluster", "--since", since, "-n", "2")
+      let words = result.output.matches(of: /\]: (\w+)/).map { String($0.1) }
+      #expect(words == ["one", "two", "three", "four"], "\(result.all)")
+      #expect(!result.all.contains(Lab.token), "\(result.all)")
+      // If this timestamp were parsed in the host's time zone, it would be eight hours in the past.
       let later = ISO8601DateFormatter().string(from: Date() + 3600)
       let none = try workingCopy.helix("logs", "worker-1", "--since", later)
       #expect(none.output.isEmpty && none.errors.contains("| no entries"), "\(none.all)")
     }
 
     private func rejectsInvalidSince() throws {
-      let ran = try workingCopy.helix("logs", "k3s_cluster", "--since", "$(echo today)")
-      #expect(ran.status == 64 && ran.errors.ranges(of: "error:").count == 1, "\(ran.all)")
+      let result = try workingCopy.helix("logs", "k3s_cluster", "--since", "$(echo today)")
+      #expect(result.status == 64 && result.errors.ranges(of: "error:").count == 1, "\(result.all)")
     }
 
-    private func follows(_ options: [String]) throws {
+    private func expectFollowStreamsLines(_ options: [String]) throws {
       let file = workingCopy.folder.appendingPathComponent("followed-\(options.count)")
-      let running = try workingCopy.begin(
+      let running = try workingCopy.start(
         "/bin/sh",
         ["-c", #"exec "$@" >"$0""#, file.path, helixInfra, "logs", "k3s_cluster", "-f", "-n", "1"]
           + options)
       let output = { (try? String(contentsOf: file, encoding: .utf8)) ?? "" }
       #expect(waited { output().contains("worker-1 | ") }, "\(output())")
       let word = "new-\(options.count)"
-      for host in ["master-1", "worker-1"] { try say(word, on: host) }
+      for host in ["master-1", "worker-1"] { try emitLogLine(word, on: host) }
       #expect(waited { output().ranges(of: word).count == 2 }, "\(output())")
       running.signal(SIGINT)
-      let ran = running.finish()
-      #expect(ran.status == 130, "\(ran.all)")
-      #expect(try waited { try lab.inside("master-1", "pgrep -x journalctl").status == 1 })
+      let result = running.finish()
+      #expect(result.status == 130, "\(result.all)")
+      #expect(try waited { try lab.shell("master-1", "pgrep -x journalctl").status == 1 })
     }
 
     private func exitsWhenThePipeCloses() throws {
-      let ran = try workingCopy.reach(
+      let result = try workingCopy.runInLab(
         "/bin/bash",
         ["-o", "pipefail", "-c", #"timeout 60 "$0" logs master-1 -f | head -n 1"#, helixInfra])
-      #expect(ran.status == 0 && ran.output.hasPrefix("master-1 | "), "\(ran.all)")
+      #expect(result.status == 0 && result.output.hasPrefix("master-1 | "), "\(result.all)")
     }
 
     /// Makes the service log a line, and waits until the journal has it.
-    private func say(_ line: String, on host: String) throws {
-      try inside(
+    private func emitLogLine(_ line: String, on host: String) throws {
+      try shell(
         host,
         """
         echo '\(line)' >>/run/say
@@ -115,9 +115,9 @@ extension OnRealMachines {
         """)
     }
 
-    private func inside(_ host: String, _ script: String) throws {
-      let ran = try lab.inside(host, script)
-      try #require(ran.status == 0, "\(ran.all)")
+    private func shell(_ host: String, _ script: String) throws {
+      let result = try lab.shell(host, script)
+      try #require(result.status == 0, "\(result.all)")
     }
   }
 }

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("a new project", .long)
   struct NewProjectTests {
     private static let otherCluster = """
@@ -19,14 +19,14 @@ extension OnRealMachines {
     private let scratch: ScratchFolder
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       scratch = try ScratchFolder()
       try scratch.folder("project")
       try scratch.folder("home")
     }
 
-    /// The lab's key and an empty known_hosts file; SSH reads `~/.ssh` of the account, not of `HOME`.
-    private var login: [String] {
+    /// Options for the lab's key and an empty known_hosts file, needed because SSH ignores `HOME` to find `~/.ssh`.
+    private var sshOptions: [String] {
       let variables = [
         "ansible_ssh_private_key_file=\(lab.folder.path)/id_ed25519",
         "ansible_ssh_common_args=-oUserKnownHostsFile=\(scratch.file("known_hosts"))",
@@ -40,23 +40,23 @@ extension OnRealMachines {
         "XDG_CACHE_HOME=\(lab.folder.path)/cache",
       ]
       return try run(
-        Lab.script, lab.reaching("/usr/bin/env", environment + command),
+        Lab.script, lab.runArguments("/usr/bin/env", environment + command),
         in: URL(filePath: scratch.file("project")))
     }
 
     @discardableResult
-    private func succeed(_ command: [String]) throws -> String {
+    private func runChecked(_ command: [String]) throws -> String {
       let result = try execute(command)
       try #require(result.status == 0, "\(result.all)")
       return result.output
     }
 
     private func expectNodes(_ options: String...) throws {
-      let nodes = try succeed(["kubectl"] + options + ["get", "nodes", "-o", "name"])
+      let nodes = try runChecked(["kubectl"] + options + ["get", "nodes", "-o", "name"])
       #expect(nodes == "node/agent-1\nnode/server-1\nnode/server-2\nnode/server-3\n")
     }
 
-    /// The lab has no internet access, and its mirror does not have the version that init writes.
+    /// Configures the lab's mirror and a k3s version that it has, because the lab has no internet access.
     private func useMirror() throws {
       let path = "project/inventory/cluster.yaml"
       let mirror = #"  artifacts: { mirror: "http://10.77.0.1:8000" }"#
@@ -67,37 +67,38 @@ extension OnRealMachines {
     }
 
     @Test(
-      "init, apply and kubectl work from an empty directory, and kubeconfig without the first server",
+      "init, apply and kubectl work from an empty directory, and kubeconfig works while the first server is down",
       .needsKubectl, .disabled(if: Lab.isOfficialK3s, "needs the lab's images and snapshotter"))
-    func threeCommands() throws {
+    func fromEmptyDirectory() throws {
       try lab.install(["master-1", "master-2", "master-3", "worker-1"])
-      try succeed(
+      try runChecked(
         [helixInfra, "init", "home", "--server", "10.77.0.11", "10.77.0.12", "10.77.0.13"]
           + ["--agent", "10.77.0.21", "--user", "ops"])
       try useMirror()
-      try succeed([helixInfra, "apply", "--auto-approve", "--accept-new-host-keys"] + login)
+      try runChecked(
+        [helixInfra, "apply", "--auto-approve", "--accept-new-host-keys"] + sshOptions)
       try expectNodes()
-      try succeed([helixInfra, "plan", "--detailed-exitcode"] + login)
+      try runChecked([helixInfra, "plan", "--detailed-exitcode"] + sshOptions)
       try expectNoSecretIsStaged()
       try expectEmptyPlanForSecondOperator()
 
-      let printed = try succeed([helixInfra, "kubeconfig"] + login)
+      let printed = try runChecked([helixInfra, "kubeconfig"] + sshOptions)
       #expect(printed == scratch.text(of: "home/.kube/config"))
       try expectMergeWithoutFirstServer()
     }
 
     private func expectNoSecretIsStaged() throws {
-      let token = try lab.inside("master-1", "cat /etc/rancher/k3s/token").output
+      let token = try lab.shell("master-1", "cat /etc/rancher/k3s/token").output
         .trimmingCharacters(in: .newlines).suffix(52)
       try #require(token.count == 52)
-      let staged = try succeed(["sh", "-c", "git init -q && git add -A && git diff --cached"])
+      let staged = try runChecked(["sh", "-c", "git init -q && git add -A && git diff --cached"])
       #expect(staged.contains("secrets/cluster.sops.yaml"))
       for secret in [String(token), "AGE-SECRET-KEY-", "client-key-data", "b/.helix-infra/"] {
         #expect(!staged.contains(secret))
       }
     }
 
-    /// Runs the commands that helix-infra prints, from `git clone` on.
+    /// Clones the project as a second operator, runs the suggested commands, and expects an empty plan.
     private func expectEmptyPlanForSecondOperator() throws {
       let script = #"""
         PATH=${0%/*}:$PATH
@@ -111,21 +112,21 @@ extension OnRealMachines {
         second helix-infra kubeconfig --merge "$@"
         second helix-infra plan --detailed-exitcode "$@"
         """#
-      try succeed(["sh", "-exc", script, helixInfra] + login)
+      try runChecked(["sh", "-exc", script, helixInfra] + sshOptions)
     }
 
     private func expectMergeWithoutFirstServer() throws {
-      try lab.lab("kill", "master-1")
+      try lab.control("kill", "master-1")
       let hasLeader = try waited {
         try ["master-2", "master-3"].allSatisfy {
-          try lab.inside($0, "curl -fsS 127.0.0.1:2381/health && k3s kubectl get nodes").status == 0
+          try lab.shell($0, "curl -fsS 127.0.0.1:2381/health && k3s kubectl get nodes").status == 0
         }
       }
       try #require(hasLeader)
       try scratch.write(Self.otherCluster, to: "home/.kube/config")
-      #expect(try succeed([helixInfra, "kubeconfig", "--merge"] + login) == "")
+      #expect(try runChecked([helixInfra, "kubeconfig", "--merge"] + sshOptions) == "")
       try expectNodes("--context", "home")
-      #expect(try succeed(["kubectl", "config", "current-context"]) == "other\n")
+      #expect(try runChecked(["kubectl", "config", "current-context"]) == "other\n")
       #expect(scratch.text(of: "home/.kube/config").contains("the-only-copy"))
       #expect(try scratch.mode(of: "home/.kube/config") == 0o600)
     }

@@ -2,22 +2,23 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("nodes leave the cluster")
+extension EndToEndTests {
+  @Suite("node removal")
   struct NodeRemovalTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 3, agents: 2)
+      try workingCopy.writeInventory(servers: 3, agents: 2)
       try workingCopy.newCluster()
     }
 
-    /// The first server is the hardest: all others joined through it.
-    @Test("a worker goes, the first server is replaced, and no acknowledged write is lost", .long)
-    func replaced() throws {
+    /// The first server is the hardest to replace, because all other nodes joined through it.
+    @Test(
+      "removes an agent and replaces the first server without losing an acknowledged write", .long)
+    func replacesFirstServer() throws {
       let writer = try APIWriter(workingCopy)
       let removed = try workingCopy.helix(
         "node", "remove", "--auto-approve", "worker-2", "master-1")
@@ -25,23 +26,23 @@ extension OnRealMachines {
       #expect(removed.errors.contains("still in the inventory"), "\(removed.all)")
       let nodes = try workingCopy.nodes()
       #expect(nodes.count == 3 && !nodes.contains { $0.hasPrefix("master-1 ") }, "\(nodes)")
-      let left = try lab.inside(
+      let remaining = try lab.shell(
         "master-1",
         "ls -d /usr/local/bin/k3s /var/lib/rancher/k3s /etc/rancher/k3s 2>/dev/null; echo asked")
-      #expect(left.output == "asked\n", "\(left.output)")
-      let named = try lab.inside("worker-1", "grep ^server: /etc/rancher/k3s/config.yaml")
-      #expect(!named.output.contains("10.77.0.11"), "\(named.output)")
+      #expect(remaining.output == "asked\n", "\(remaining.output)")
+      let joinAddress = try lab.shell("worker-1", "grep ^server: /etc/rancher/k3s/config.yaml")
+      #expect(!joinAddress.output.contains("10.77.0.11"), "\(joinAddress.output)")
 
       try workingCopy.replace("master-1", with: "master-4", without: "worker-2")
-      try lab.lab("wipe", "master-4")
+      try lab.control("wipe", "master-4")
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
       #expect(
-        try workingCopy.identity(on: "master-4") == workingCopy.identity(on: "master-2"))
-      try writer.expectNothingLost()
+        try workingCopy.caChecksum(on: "master-4") == workingCopy.caChecksum(on: "master-2"))
+      try writer.expectNoLostWrites()
 
-      // Of two servers one leaves while it runs.
+      // Shrinking to one server includes removing a running member from a two-member etcd cluster.
       let shrunk = try workingCopy.helix("node", "remove", "--auto-approve", "master-2", "master-3")
       try #require(shrunk.status == 0, "\(shrunk.all)")
       let rest = try workingCopy.nodes(from: "master-4")
@@ -49,19 +50,20 @@ extension OnRealMachines {
     }
 
     @Test(
-      "two of three servers are lost for good, and the cluster goes on and grows again",
+      "recovers from the permanent loss of two of three servers, and adds new servers",
       .long)
-    func lost() throws {
-      let made = try lab.inside("master-2", "k3s kubectl create configmap kept --from-literal=a=b")
-      try #require(made.status == 0, "\(made.all)")
-      // One machine, and another in its place under another name.
-      try lab.lab("kill", "master-1")
+    func recoversFromLostServers() throws {
+      let created = try lab.shell(
+        "master-2", "k3s kubectl create configmap kept --from-literal=a=b")
+      try #require(created.status == 0, "\(created.all)")
+      // Replace one lost server with a machine that has a different name.
+      try lab.control("kill", "master-1")
       try workingCopy.replace("master-1", with: "master-4")
-      try lab.lab("wipe", "master-4")
+      try lab.control("wipe", "master-4")
       try apply(losing: ["master-1"], outcome: "Removed master-1 from the cluster.")
       try workingCopy.expectAllNodesReady()
 
-      for server in ["master-4", "master-2"] { try lab.lab("kill", server) }
+      for server in ["master-4", "master-2"] { try lab.control("kill", server) }
       try expectAdviceToRecover(from: ["master-2", "master-4"])
       try apply(
         losing: ["master-4", "master-2"], status: 3, outcome: "Quorum is restored on master-3.")
@@ -69,23 +71,25 @@ extension OnRealMachines {
       let nodes = try workingCopy.nodes(from: "master-3")
       #expect(nodes.count == 3, "\(nodes)")
 
-      for server in ["master-4", "master-2"] { try lab.lab("wipe", server) }
+      for server in ["master-4", "master-2"] { try lab.control("wipe", server) }
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectNothingToDo()
-      let kept = try lab.inside("master-2", "k3s kubectl get configmap kept -o name")
+      try workingCopy.expectEmptyPlan()
+      let kept = try lab.shell("master-2", "k3s kubectl get configmap kept -o name")
       #expect(kept.output == "configmap/kept\n", "\(kept.all)")
 
       let reset = try workingCopy.helix("reset", "--auto-approve")
       #expect(reset.status == 0, "\(reset.all)")
       for host in ["master-2", "master-3", "master-4", "worker-1", "worker-2"] {
-        let left = try lab.inside(
+        let remaining = try lab.shell(
           host, "ls -d /var/lib/rancher/k3s /usr/local/bin/k3s 2>/dev/null; echo asked")
-        #expect(left.output == "asked\n", "\(host): \(left.output)")
+        #expect(remaining.output == "asked\n", "\(host): \(remaining.output)")
       }
     }
 
-    /// The advice is the same when the servers were removed from the inventory, and apply does not wait.
+    /// Checks that status, drift and apply suggest `--lost` even for servers that were removed from the inventory.
+    ///
+    /// apply must refuse instead of waiting.
     private func expectAdviceToRecover(from servers: [String]) throws {
       let command = "helix-infra apply" + servers.map { " --lost \($0)" }.joined()
       let hosts = workingCopy.folder.appendingPathComponent("inventory/hosts.yaml")
@@ -102,16 +106,16 @@ extension OnRealMachines {
 
     private func apply(losing nodes: [String], status: Int32 = 0, outcome: String) throws {
       let arguments = ["apply", "--auto-approve"] + nodes.flatMap { ["--lost", $0] }
-      let ran = try workingCopy.begin(arguments).finish()
-      try #require(ran.status == status, "\(ran.all)")
-      let last = ran.errors.split(separator: "\n").last ?? ""
-      #expect(last.hasPrefix(outcome), "\(ran.all)")
+      let result = try workingCopy.start(arguments).finish()
+      try #require(result.status == status, "\(result.all)")
+      let last = result.errors.split(separator: "\n").last ?? ""
+      #expect(last.hasPrefix(outcome), "\(result.all)")
     }
   }
 }
 
 extension WorkingCopy {
-  /// Puts another server into the inventory in the place of one, and takes an agent out.
+  /// Replaces a server in the inventory, and optionally removes an agent.
   fileprivate func replace(
     _ server: String, with other: String, without agent: String? = nil
   ) throws {

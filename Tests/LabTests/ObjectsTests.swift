@@ -2,9 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// What files and cluster.yaml say of objects and nodes, in a cluster that others work on, too.
-extension OnRealMachines {
-  @Suite("objects in the cluster")
+/// Manifests, node labels and taints in a cluster that other clients also modify.
+extension EndToEndTests {
+  @Suite("Kubernetes objects")
   struct ObjectsTests {
     private static let playbook = "playbooks/objects.yaml"
     private static let shop = """
@@ -55,11 +55,11 @@ extension OnRealMachines {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.setRelease(Lab.newest)
-      try workingCopy.cluster()
-      // A test before this one may have let another manager own fields of it.
+      try workingCopy.setRelease(Lab.newestRelease)
+      try workingCopy.reuseOrCreateCluster()
+      // An earlier test may have left fields of this ConfigMap owned by another field manager.
       try kubectl("delete configmap settings --namespace shop --ignore-not-found")
       try workingCopy.editClusterFile { $0 += "\nmanifests:\n  files: [manifests]\n" }
       try workingCopy.write(
@@ -73,13 +73,16 @@ extension OnRealMachines {
       try workingCopy.write(Self.settings, to: "manifests/settings.yaml")
     }
 
-    @Test("come in the order they need, stay as written, and go when they left the files", .long)
-    func fromFilesToCluster() throws {
+    @Test(
+      "applies objects in dependency order, reverts drift, and prunes objects removed from the files",
+      .long)
+    func appliesAndPrunes() throws {
       try workingCopy.apply(Self.playbook)
-      #expect(try told("-n shop get lamp hall -o jsonpath={.spec.colour}") == "green")
+      #expect(try kubectlOutput("-n shop get lamp hall -o jsonpath={.spec.colour}") == "green")
       #expect(
-        try told("-n shop get deployment web -o jsonpath={.status.availableReplicas}") == "2")
-      try expectNothingToDo()
+        try kubectlOutput("-n shop get deployment web -o jsonpath={.status.availableReplicas}")
+          == "2")
+      try expectEmptyPlan()
 
       try kubectl(
         "-n shop patch configmap settings --type merge -p '{\"data\":{\"greeting\":\"go away\"}}'")
@@ -90,30 +93,30 @@ extension OnRealMachines {
       #expect(!plan.output.contains("object:deployment"), "\(plan.all)")
       try workingCopy.apply(Self.playbook)
       #expect(
-        try told("-n shop get configmap settings -o jsonpath={.data.greeting}") == "hello")
+        try kubectlOutput("-n shop get configmap settings -o jsonpath={.data.greeting}") == "hello")
 
       try workingCopy.write(
         Self.settings.replacingOccurrences(of: ", tone: kind", with: ""),
         to: "manifests/settings.yaml")
       try workingCopy.apply(Self.playbook)
-      #expect(try told("-n shop get configmap settings -o jsonpath={.data.tone}") == "")
+      #expect(try kubectlOutput("-n shop get configmap settings -o jsonpath={.data.tone}") == "")
 
       try FileManager.default.removeItem(
         at: workingCopy.folder.appendingPathComponent("manifests/settings.yaml"))
       try workingCopy.apply(Self.playbook)
-      #expect(try told("-n shop get configmaps -o name").contains("settings") == false)
-      #expect(try told("-n shop get lamp hall -o jsonpath={.spec.colour}") == "green")
-      try expectNothingToDo()
+      #expect(try kubectlOutput("-n shop get configmaps -o name").contains("settings") == false)
+      #expect(try kubectlOutput("-n shop get lamp hall -o jsonpath={.spec.colour}") == "green")
+      try expectEmptyPlan()
 
       try workingCopy.editClusterFile {
         $0 = $0.replacingOccurrences(of: "[manifests]", with: "[]")
       }
       try workingCopy.apply(Self.playbook)
-      #expect(try told("get namespaces -o name").contains("shop") == false)
+      #expect(try kubectlOutput("get namespaces -o name").contains("shop") == false)
     }
 
     @Test(
-      "a field of another manager is not taken over, and the manager is named",
+      "reports a conflict with another field manager, and overwrites the field only when forced",
       .long)
     func conflict() throws {
       try workingCopy.apply(Self.playbook)
@@ -124,7 +127,8 @@ extension OnRealMachines {
       #expect(refused.all.contains("gardener"), "\(refused.all)")
       #expect(refused.all.contains("greeting"), "\(refused.all)")
       #expect(
-        try told("-n shop get configmap settings -o jsonpath={.data.greeting}") == "good day")
+        try kubectlOutput("-n shop get configmap settings -o jsonpath={.data.greeting}")
+          == "good day")
       try workingCopy.write(
         Self.settings.replacingOccurrences(
           of: "namespace: shop }",
@@ -132,14 +136,14 @@ extension OnRealMachines {
         to: "manifests/settings.yaml")
       try workingCopy.apply(Self.playbook)
       #expect(
-        try told("-n shop get configmap settings -o jsonpath={.data.greeting}") == "hello")
-      try expectNothingToDo()
+        try kubectlOutput("-n shop get configmap settings -o jsonpath={.data.greeting}") == "hello")
+      try expectEmptyPlan()
     }
 
     @Test(
-      "labels and taints of running nodes follow cluster.yaml, and those of others stay",
+      "syncs node labels and taints with cluster.yaml, and keeps unmanaged labels",
       .long)
-    func marksOfNodes() throws {
+    func nodeLabelsAndTaints() throws {
       try kubectl("label node worker-1 example.org/owner=anna --overwrite")
       let plain = "  config:                         # every node's config.yaml\n"
       try workingCopy.editClusterFile { text in
@@ -151,8 +155,9 @@ extension OnRealMachines {
       try workingCopy.apply()
       let labels = #"-o jsonpath="{.metadata.labels['example\.org/site']} "#
       let owner = #"{.metadata.labels['example\.org/owner']} {.spec.taints[*].key}""#
-      #expect(try told("get node worker-1 \(labels)\(owner)") == "cellar anna example.org/damp")
-      try workingCopy.expectNothingToDo()
+      #expect(
+        try kubectlOutput("get node worker-1 \(labels)\(owner)") == "cellar anna example.org/damp")
+      try workingCopy.expectEmptyPlan()
       try kubectl("label node worker-1 example.org/site=attic --overwrite")
       let plan = try workingCopy.helix("plan", "--detailed-exitcode")
       #expect(plan.status == 2, "\(plan.all)")
@@ -163,24 +168,24 @@ extension OnRealMachines {
           .joined(separator: "\n")
       }
       try workingCopy.apply()
-      #expect(try told("get node worker-1 \(labels)\(owner)") == " anna ")
-      try workingCopy.expectNothingToDo()
+      #expect(try kubectlOutput("get node worker-1 \(labels)\(owner)") == " anna ")
+      try workingCopy.expectEmptyPlan()
     }
 
-    private func expectNothingToDo() throws {
+    private func expectEmptyPlan() throws {
       let plan = try workingCopy.helix("plan", "--detailed-exitcode", Self.playbook)
       #expect(plan.status == 0, "\(plan.all)")
     }
 
-    private func kubectl(_ words: String, _ input: String = "") throws {
-      let ran = try lab.inside("master-1", "k3s kubectl \(words) <<'END'\n\(input)\nEND\n")
-      try #require(ran.status == 0, "\(ran.all)")
+    private func kubectl(_ arguments: String, _ input: String = "") throws {
+      let result = try lab.shell("master-1", "k3s kubectl \(arguments) <<'END'\n\(input)\nEND\n")
+      try #require(result.status == 0, "\(result.all)")
     }
 
-    private func told(_ words: String) throws -> String {
-      let ran = try lab.inside("master-1", "k3s kubectl \(words)")
-      try #require(ran.status == 0, "\(ran.all)")
-      return ran.output
+    private func kubectlOutput(_ arguments: String) throws -> String {
+      let result = try lab.shell("master-1", "k3s kubectl \(arguments)")
+      try #require(result.status == 0, "\(result.all)")
+      return result.output
     }
   }
 }

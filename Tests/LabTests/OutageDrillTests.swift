@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   /// Each drill causes an outage, and pastes the command of the reported `fix:` line into a shell.
   @Suite("outage drills", .long)
   struct OutageDrillTests {
@@ -10,13 +10,13 @@ extension OnRealMachines {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
     }
 
     @Test("the suggested commands recover from a dead server and from lost quorum")
     func deadServers() throws {
-      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
       try deadServer()
       try lostQuorum()
@@ -24,7 +24,7 @@ extension OnRealMachines {
 
     @Test("the suggested commands explain a crash loop and a full disk, and open a firewall")
     func brokenHosts() throws {
-      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.newCluster()
       try crashLoop()
       try fullDisk()
@@ -35,23 +35,23 @@ extension OnRealMachines {
 
     private func deadServer() throws {
       try workingCopy.powerOff("master-3")
-      let command = try fix(for: "no etcd member can restart", reportedBy: "status")
+      let command = try suggestedCommand(for: "no etcd member can restart", reportedBy: "status")
       try #require(command == "helix-infra apply --lost master-3")
-      try paste(command, answering: "master-3")
-      try workingCopy.inventory(servers: 2, agents: 1)
+      try runInTerminal(command, answering: "master-3")
+      try workingCopy.writeInventory(servers: 2, agents: 1)
       try requireHealthy()
     }
 
-    /// Two members are left, so one more failure breaks quorum.
+    /// Powers off one of the two remaining etcd members, and recovers from the lost quorum.
     private func lostQuorum() throws {
       try prepare("master-1", "k3s kubectl create configmap kept")
-      try lab.lab("kill", "master-2")
-      let command = try fix(for: "error: etcd has lost quorum", reportedBy: "status")
+      try lab.control("kill", "master-2")
+      let command = try suggestedCommand(for: "error: etcd has lost quorum", reportedBy: "status")
       try #require(command == "helix-infra apply --lost master-2")
       // The first run restores quorum, and the second applies the remaining changes.
-      try paste(command, answering: "master-2", expecting: 3)
-      try paste(command, answering: "master-2")
-      try workingCopy.inventory(servers: 1, agents: 1)
+      try runInTerminal(command, answering: "master-2", expecting: 3)
+      try runInTerminal(command, answering: "master-2")
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       try requireHealthy()
       try prepare("master-1", "k3s kubectl get configmap kept")
     }
@@ -66,13 +66,14 @@ extension OnRealMachines {
         echo 'kubelet-arg: [max-pods=many]' >\(directory)/drill.yaml
         \(restart)
         """)
-      let log = try paste(try fix(for: "crash loop on worker-1", reportedBy: "status"))
+      let log = try runInTerminal(
+        try suggestedCommand(for: "crash loop on worker-1", reportedBy: "status"))
       #expect(log.contains(/level=fatal[^\r\n]*max-pods/), "\(log)")
       try prepare("worker-1", "rm \(directory)/drill.yaml; \(restart)")
       try requireHealthy()
     }
 
-    /// A local volume fills a small file system; k3s's own directories are mounted into it, because they are large.
+    /// Fills a small file system with a local volume; the k3s directories are too large, so they are bind-mounted.
     private func fullDisk() throws {
       let volume = "/var/lib/rancher/k3s/storage/pvc-drill"
       try prepare(
@@ -90,22 +91,23 @@ extension OnRealMachines {
         done
         ! head -c 5M /dev/zero >\(volume)/log
         """)
-      defer { _ = try? lab.inside("worker-1", "umount -l /var/lib/rancher /mnt/k3s") }
-      let sizes = try paste(try fix(for: "low disk space on worker-1", reportedBy: "status"))
+      defer { _ = try? lab.shell("worker-1", "umount -l /var/lib/rancher /mnt/k3s") }
+      let sizes = try runInTerminal(
+        try suggestedCommand(for: "low disk space on worker-1", reportedBy: "status"))
       #expect(sizes.contains(volume), "\(sizes)")
     }
 
     private func firewall() throws {
-      // The rules belong to the node's network namespace, which outlasts a reinstallation.
-      defer { _ = try? lab.inside("master-1", "ufw disable") }
+      // Firewall rules belong to the node's network namespace, so they would survive a reinstallation.
+      defer { _ = try? lab.shell("master-1", "ufw disable") }
       // The rules admit the workstation and the load balancer, which share an address, but no node.
       try prepare(
         "master-1", "apt-get install --yes ufw; ufw allow from 10.77.0.1; ufw --force enable")
-      // The firewall lets established connections continue.
+      // Restart the agent, because the firewall does not block established connections.
       try prepare("worker-1", "systemctl --no-block restart k3s-agent")
       let probe = "curl -sk --noproxy '*' -m 3 https://10.77.0.11:6443/ping"
-      try #require(try lab.inside("worker-1", probe).status != 0)
-      try paste(try fix(for: "ufw on master-1", reportedBy: "plan"))
+      try #require(try lab.shell("worker-1", probe).status != 0)
+      try runInTerminal(try suggestedCommand(for: "ufw on master-1", reportedBy: "plan"))
       try prepare("worker-1", probe)
       try requireHealthy()
     }
@@ -113,10 +115,12 @@ extension OnRealMachines {
     // MARK: - Following a fix
 
     /// Waits until a command reports a problem, and returns the command that ends its `fix:` line.
-    private func fix(for problem: String, reportedBy subcommand: String) throws -> String {
+    private func suggestedCommand(for problem: String, reportedBy subcommand: String) throws
+      -> String
+    {
       var output = ""
       var command: String?
-      // `waited` counts only its pauses, so it would run a command hundreds of times.
+      // Limit the attempts: the timeout of `waited` counts only its pauses, which would allow hundreds of runs.
       var attempts = 60
       _ = try waited {
         attempts -= 1
@@ -132,15 +136,17 @@ extension OnRealMachines {
 
     /// Runs a command line in a terminal, answers its approval prompt if it has one, and returns the screen.
     @discardableResult
-    private func paste(_ command: String, answering answer: String = "", expecting status: Int = 0)
+    private func runInTerminal(
+      _ command: String, answering answer: String = "", expecting status: Int = 0
+    )
       throws -> String
     {
       let directory = URL(fileURLWithPath: helixInfra).deletingLastPathComponent().path
       let shell = ["sh", "-c", "PATH=$0:$PATH; export NO_COLOR=1; \(command)", directory]
-      let ran = try workingCopy.reach(
+      let result = try workingCopy.runInLab(
         "python3", ExpectScript.arguments(typing: "\(answer)\n", at: "is accepted: ", into: shell))
-      try #require(ran.output.hasSuffix(" \(status)\n"), "\(command)\n\(ran.all)")
-      return ran.output
+      try #require(result.output.hasSuffix(" \(status)\n"), "\(command)\n\(result.all)")
+      return result.output
     }
 
     private func requireHealthy() throws {
@@ -154,8 +160,8 @@ extension OnRealMachines {
     }
 
     private func prepare(_ host: String, _ script: String) throws {
-      let ran = try lab.inside(host, "set -e\n\(script)")
-      try #require(ran.status == 0, "\(script)\n\(ran.all)")
+      let result = try lab.shell(host, "set -e\n\(script)")
+      try #require(result.status == 0, "\(script)\n\(result.all)")
     }
   }
 }

@@ -2,25 +2,25 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("upgrades that replace CoreDNS", .long)
   struct PackagedComponentUpgradeTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
     }
 
     @Test("a single node is not rolled back, although its web app needs the new CoreDNS pod")
     func singleNode() throws {
-      try workingCopy.inventory(servers: 1, agents: 0)
-      try workingCopy.upgrade("  strategy: ssh")
+      try workingCopy.writeInventory(servers: 1, agents: 0)
+      try workingCopy.setUpgradeSection("  strategy: ssh")
       let applications = try Applications(formingClusterOf: workingCopy)
       try workingCopy.setRelease(Lab.nextMinor)
       try applications.expectToSurvive { try workingCopy.apply() }
-      try workingCopy.expectEverywhere(Lab.nextMinor)
+      try workingCopy.expectAllNodesRun(Lab.nextMinor)
     }
 
     @Test("over SSH, an image that cannot be pulled stops the rollout", .injectsFault)
@@ -34,9 +34,9 @@ extension OnRealMachines {
     }
 
     private func upgradeWithMissingImage(strategy: String, playbook: String) throws {
-      try workingCopy.inventory(servers: 1, agents: 1)
-      try workingCopy.upgrade("  strategy: \(strategy)")
-      // With users' pods on the server, its own health check would notice the outage first.
+      try workingCopy.writeInventory(servers: 1, agents: 1)
+      try workingCopy.setUpgradeSection("  strategy: \(strategy)")
+      // Keep user pods off the server; otherwise its own health check would detect the outage first.
       try workingCopy.set(
         "node-taint: [\"CriticalAddonsOnly=true:NoSchedule\"]", of: "server",
         in: try workingCopy.clusterText())
@@ -48,11 +48,11 @@ extension OnRealMachines {
           // The server needs no upgrade now, so only a repeated check can stop this run.
           try expectStopAfterServer(playbook)
         }
-        // A new pod does not wait for the kubelet's back-off of up to five minutes.
+        // Recreate the pod to avoid the kubelet's image pull back-off of up to five minutes.
         try workingCopy.kubectl("-n kube-system delete pods -l k8s-app=kube-dns")
         try workingCopy.apply(playbook)
       }
-      try workingCopy.expectEverywhere(Lab.patchRelease)
+      try workingCopy.expectAllNodesRun(Lab.patchRelease)
     }
 
     private func withoutNewImage(_ body: () throws -> Void) throws {

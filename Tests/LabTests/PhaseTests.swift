@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("a platform in phases", .long)
+extension EndToEndTests {
+  @Suite("manifest phases", .long)
   struct PhaseTests {
     /// Reports every Kustomization as ready, as Flux does after it has applied one.
     private static let fluxController = #"""
@@ -18,7 +18,7 @@ extension OnRealMachines {
       done
       """#
 
-    /// A HelmChart of the lab's chart, with more fields of its spec.
+    /// Returns a HelmChart manifest for the lab's chart, with additional spec fields.
     private static func chart(_ name: String, _ fields: String) -> String {
       """
       apiVersion: helm.cattle.io/v1
@@ -61,10 +61,10 @@ extension OnRealMachines {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 1, agents: 1)
-      try workingCopy.upgrade("  strategy: ssh")
+      try workingCopy.writeInventory(servers: 1, agents: 1)
+      try workingCopy.setUpgradeSection("  strategy: ssh")
       try workingCopy.editClusterFile { text in
         text += """
 
@@ -91,8 +91,10 @@ extension OnRealMachines {
       try workingCopy.write(Self.apps, to: "platform/apps/apps.yaml")
     }
 
-    @Test("comes up from bare hosts in one apply, is taken over, and names what fails")
-    func platform() throws {
+    @Test(
+      "applies phases in order on bare hosts, hands a chart over to Flux, and reports a failed chart"
+    )
+    func appliesPhasesInOrder() throws {
       try lab.install(workingCopy.hosts)
       let flux = try RunningProcess(
         Lab.script,
@@ -114,10 +116,11 @@ extension OnRealMachines {
         "phase:apps#ready",
       ]
       #expect(order.filter { step in steps.contains { step.hasSuffix($0) } }.count == steps.count)
-      #expect(steps == steps.sorted { place($0, in: order) < place($1, in: order) }, "\(order)")
+      #expect(
+        steps == steps.sorted { position($0, in: order) < position($1, in: order) }, "\(order)")
       try expectNoChanges()
 
-      // What an apply has left to others, a plan from before it must not touch.
+      // A saved plan must not modify the objects of a `once` phase that a later apply has handed over.
       try workingCopy.write(
         Self.chart("dns", "set: { replicas: 2 }"), to: "platform/network/b.yaml")
       let saved = try workingCopy.helix("plan", "--out", "once.plan", Self.playbook)
@@ -126,18 +129,18 @@ extension OnRealMachines {
       let old = try workingCopy.helix("apply", "once.plan", "--auto-approve")
       #expect(old.status == 4, "\(old.all)")
 
-      // Flux has the chart in Git, too, with other values.
-      let taken = try lab.inside(
+      // Simulate Flux managing the same chart with different values.
+      let patched = try lab.shell(
         "master-1",
         #"k3s kubectl -n kube-system patch helmchart cilium --type merge --field-manager=kustomize-controller -p '{"spec":{"version":"2.0.0"}}'"#
       )
-      try #require(taken.status == 0, "\(taken.all)")
+      try #require(patched.status == 0, "\(patched.all)")
       for _ in 1...tries(10) { try expectNoChanges() }
       try workingCopy.setRelease(Lab.patchRelease)
       try workingCopy.apply(Self.playbook)
       try expectNoChanges()
       // helm-controller ignores the chart now: the release stays, and is not upgraded.
-      let image = try lab.inside(
+      let image = try lab.shell(
         "master-1", "k3s kubectl -n kube-system get deployment cilium -o jsonpath='{..image}'")
       #expect(image.output == "lab/web:1", "\(image.all)")
 
@@ -150,7 +153,7 @@ extension OnRealMachines {
       #expect(status.output.contains("HelmChart kube-system/fails has failed"), "\(status.all)")
     }
 
-    private func place(_ step: String, in order: [String]) -> Int {
+    private func position(_ step: String, in order: [String]) -> Int {
       order.firstIndex { $0.hasSuffix(step) } ?? -1
     }
 

@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  /// Linodes of the fake API, which boot in the lab with Debian's cloud-init and their user data.
+extension EndToEndTests {
+  /// Instances of the fake Linode API boot in the lab with Debian's cloud-init and their user data.
   @Suite("pools of Linodes", .long)
   struct PoolTests {
     private let lab: Lab
@@ -11,18 +11,18 @@ extension OnRealMachines {
     private let linode: LabLinode
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 1, agents: 2)
+      try workingCopy.writeInventory(servers: 1, agents: 2)
       try workingCopy.newCluster()
       try workingCopy.writeSecret("linode-token", FakeLinode.token)
       linode = try LabLinode(lab)
     }
 
     private func pool(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
-      let ran = try workingCopy.begin("/usr/bin/env", linode.environment(arguments)).finish()
-      #expect(ran.status == status, "\(ran.all)\n\(linode.log)")
-      return ran
+      let result = try workingCopy.start("/usr/bin/env", linode.poolCommand(arguments)).finish()
+      #expect(result.status == status, "\(result.all)\n\(linode.log)")
+      return result
     }
 
     private func configure(_ change: (inout String) -> Void) throws {
@@ -35,29 +35,30 @@ extension OnRealMachines {
     /// The pool's nodes with their provider ids.
     private var nodes: [String] {
       get throws {
-        let asked = try lab.inside(
+        let result = try lab.shell(
           "master-1",
           "k3s kubectl get nodes -l helix.infra/pool=burst -o jsonpath="
             + #"'{range .items[*]}{.metadata.name} {.spec.providerID}{"\n"}{end}'"#)
-        return asked.output.split(separator: "\n").map(String.init).sorted()
+        return result.output.split(separator: "\n").map(String.init).sorted()
       }
     }
 
-    @Test("a pool goes from none to three machines and back to one, and leaves nothing behind")
-    func scaled() throws {
+    @Test(
+      "scales a pool from zero to three instances and down to one, and cleans up the removed nodes")
+    func scalesUpAndDown() throws {
       try workingCopy.write("#!/bin/sh\r\ntouch /run/first\r\n", to: "files/first.sh")
       try configure { $0 += "user-data: files/first.sh\n" }
       _ = try pool("scale", "burst", "3", "--auto-approve")
       #expect(try nodes == linode.machines.map { "\($0.name) linode://\($0.id)" })
       #expect(linode.machines.map(\.name) == ["burst-1", "burst-2", "burst-3"])
-      let first = try lab.inside(
+      let first = try lab.shell(
         try linode.node(of: "burst-1"), "[ /run/first -ot /usr/local/bin/k3s ]")
-      #expect(first.status == 0, "the user's part did not run first")
-      let rules = try lab.inside(
+      #expect(first.status == 0, "the user's script did not run first")
+      let rules = try lab.shell(
         try linode.node(of: "burst-1"),
         "systemctl restart k3s-agent && ip rule | grep -c 'to 169.254.169.254 blackhole'")
       #expect(rules.output == "1\n", "pods can read the user data: \(rules.all)")
-      let taints = try lab.inside(
+      let taints = try lab.shell(
         "master-1", "k3s kubectl get node burst-1 -o jsonpath='{.spec.taints[*].key}'")
       #expect(taints.output.contains("helix.example.org/burst"), "\(taints.all)")
       let listed = try pool("list")
@@ -65,7 +66,8 @@ extension OnRealMachines {
       #expect(listed.output.contains("0.0225 USD per hour"), "\(listed.all)")
       try workingCopy.writeSchema("pools")
       try workingCopy.write(try pool("list", "--json").output, to: "pools.json")
-      try workingCopy.check("jsonschema.validate(load('pools.json'), load('pools.schema'))")
+      try workingCopy.assertInPython(
+        "jsonschema.validate(load('pools.json'), load('pools.schema'))")
       let status = try workingCopy.helix("status")
       #expect(status.output.contains("burst: 3 of 3 nodes ready (min 0, max 5)"), "\(status.all)")
       let again = try pool("scale", "burst", "3", "--auto-approve")
@@ -74,32 +76,33 @@ extension OnRealMachines {
       _ = try pool("scale", "burst", "1", "--auto-approve")
       #expect(linode.machines.map(\.name) == ["burst-1"])
       #expect(try nodes.count == 1)
-      let secrets = try lab.inside(
+      let secrets = try lab.shell(
         "master-1", "k3s kubectl -n kube-system get secrets -o name | grep burst-.*node-password")
       #expect(secrets.output == "secret/burst-1.node-password.k3s\n", "\(secrets.all)")
 
-      // Linode lists deleted machines once more, and their names are taken until then.
+      // The API lists a deleted instance one more time, and its name cannot be reused until then.
       _ = try pool("list")
       try configure { $0.replace("pool: burst }", with: "pool: other }") }
       _ = try pool("scale", "burst", "1", "--auto-approve")
-      #expect(linode.machines.map(\.name) == ["burst-2"], "it was not replaced")
+      #expect(linode.machines.map(\.name) == ["burst-2"], "the instance was not replaced")
       #expect(try nodes.count == 1)
     }
 
     @Test(
-      "helix-infra and the API are killed in the middle: no machine is lost, none is doubled")
-    func killed() throws {
-      let running = try workingCopy.begin(
-        "/usr/bin/env", linode.environment(["scale", "burst", "2", "--auto-approve"]))
+      "neither leaks nor duplicates an instance when helix-infra and the API are killed during scaling"
+    )
+    func killedWhileScaling() throws {
+      let running = try workingCopy.start(
+        "/usr/bin/env", linode.poolCommand(["scale", "burst", "2", "--auto-approve"]))
       #expect(waited { !linode.machines.isEmpty })
       running.signal(SIGKILL)
       _ = running.finish()
       try linode.restart()
-      // The answer to the next creation is lost as well.
-      try linode.plan("POST linode/instances lost")
+      // Also drop the response to the next create request.
+      try linode.injectFault("POST linode/instances lost")
       _ = try pool("scale", "burst", "2", "--auto-approve")
       #expect(linode.machines.map(\.name) == ["burst-1", "burst-2"])
-      let joined = try lab.inside(
+      let joined = try lab.shell(
         "master-1",
         "for try in $(seq 60); do k3s kubectl get node burst-1 && exit; sleep 1; done; exit 1")
       #expect(joined.status == 0, "\(joined.all)\n\(linode.log)")
@@ -110,7 +113,7 @@ extension OnRealMachines {
   }
 }
 
-/// The fake API where a lab's hosts are reached, with the lab's spare nodes for hardware.
+/// The fake Linode API, which runs in the lab's network and boots instances on spare lab nodes.
 final class LabLinode {
   struct Machine: Decodable {
     let id: Int
@@ -137,7 +140,7 @@ final class LabLinode {
 
   private func start() throws {
     let tools = repository.appending(path: "Tests/LinodeAPI")
-    let words =
+    let arguments =
       [
         "LAB_FOLDER=\(lab.folder.path)", "LAB_NAME=\(lab.name)",
         "LAB_SPARE=worker-3 worker-4 master-4 master-5",
@@ -145,28 +148,28 @@ final class LabLinode {
         "\(Self.port)", "--machines",
         repository.appending(path: "Tests/Lab/programs/cloud-machine").path,
       ]
-    running = try RunningProcess(Lab.script, lab.reaching("/usr/bin/env", words))
+    running = try RunningProcess(Lab.script, lab.runArguments("/usr/bin/env", arguments))
     let state = state.path
     #expect(waited { FileManager.default.fileExists(atPath: state) })
   }
 
-  /// Ends it without a word, and starts it again with what it knew.
+  /// Kills the API server and restarts it with its saved state.
   func restart() throws {
     running?.signal(SIGKILL)
     _ = running?.finish()
     try start()
   }
 
-  func plan(_ fault: String) throws {
+  func injectFault(_ fault: String) throws {
     try Data("\(fault)\n".utf8).write(to: state.appending(path: "faults"))
   }
 
-  /// The words behind `env` that run a `pool` command with this API.
-  func environment(_ arguments: [String]) -> [String] {
+  /// Returns the arguments for `env` that run a `pool` command against this API.
+  func poolCommand(_ arguments: [String]) -> [String] {
     ["LINODE_URL=\(Self.url)", helixInfra, "pool"] + arguments
   }
 
-  /// The machines that the account pays for, in order.
+  /// The account's instances, sorted by ID.
   var machines: [Machine] {
     struct State: Decodable { let instances: [String: Machine] }
     let data = FileManager.default.contents(atPath: state.appending(path: "state.json").path)
@@ -174,19 +177,19 @@ final class LabLinode {
     return (state?.instances.values).map { $0.sorted { $0.id < $1.id } } ?? []
   }
 
-  /// What became of the machines, for failed tests.
+  /// The log of instance operations, for failure messages.
   var log: String {
     (try? String(contentsOf: state.appending(path: "commands"), encoding: .utf8)) ?? ""
   }
 
-  /// The lab's node that is the hardware of a machine.
+  /// Returns the lab node that runs the named instance.
   func node(of name: String) throws -> String {
     let machine = try #require(machines.first { $0.name == name })
-    return try #require(hardware.first { $0.value == machine.id }).key
+    return try #require(instanceIDsByNode.first { $0.value == machine.id }).key
   }
 
-  /// Nodes that are machines, with their ids; one that is being deleted stays for a moment.
-  private var hardware: [String: Int] {
+  /// The instance ID of each lab node in use, including instances that are still being deleted.
+  private var instanceIDsByNode: [String: Int] {
     let slots = lab.folder.appending(path: "cloud")
     let nodes = (try? FileManager.default.contentsOfDirectory(atPath: slots.path)) ?? []
     let ids = nodes.compactMap { node -> (String, Int)? in
@@ -197,9 +200,9 @@ final class LabLinode {
   }
 
   deinit {
-    // Else a node would lose its power while the next test uses it.
+    // Wait for pending deletions, which would otherwise power off a node during the next test.
     let known = Set(machines.map(\.id))
-    _ = waited { known.isSuperset(of: hardware.values) }
+    _ = waited { known.isSuperset(of: instanceIDsByNode.values) }
     running?.signal(SIGKILL)
     _ = running?.finish()
   }

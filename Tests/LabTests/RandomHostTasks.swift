@@ -1,6 +1,6 @@
 import TestSupport
 
-/// Random units, and a playbook of tasks for them and for other host settings, all of which Ansible accepts.
+/// Generates random systemd units and a valid Ansible playbook that changes them and other host settings.
 ///
 /// It has no modprobe task, because Ansible's module fails on a kernel without loadable modules.
 struct RandomHostTasks {
@@ -21,7 +21,7 @@ struct RandomHostTasks {
   /// The names of the kernel parameters that the tasks change.
   static var parameterNames: [String] { parameters.map { "net.ipv4.\($0.name)" } }
 
-  /// A command that restores those parameters, because a node's network outlives its reinstallation.
+  /// A command that resets the kernel parameters, because a node's network namespace survives reinstallation.
   static var reset: String {
     parameters.map { "echo '\($0.initial)' >/proc/sys/net/ipv4/\($0.name)" }
       .joined(separator: "\n")
@@ -40,8 +40,8 @@ struct RandomHostTasks {
     for parameter in Self.parameters { addTask(for: parameter.name, parameter.values) }
     tasks += [
       "sysctl: { name: net.ipv4.route.flush, value: 1, sysctl_file: /etc/sysctl.d/60-flush.conf }",
-      "hostname: { name: \(any(["Node-A", "node.Example.COM", String(repeating: "n", count: 63)])) }",
-      "timezone: { name: \(any(["Europe/Berlin", "Europe/Bratislava", "Etc/GMT+3"])) }",
+      "hostname: { name: \(pick(["Node-A", "node.Example.COM", String(repeating: "n", count: 63)])) }",
+      "timezone: { name: \(pick(["Europe/Berlin", "Europe/Bratislava", "Etc/GMT+3"])) }",
     ]
     tasks.shuffle(using: &random)
   }
@@ -71,52 +71,52 @@ struct RandomHostTasks {
       definitions.append("ln -s \(file) \(used).service")
     case .instance: (file, used) = ("\(name)@.service", "\(name)@a")
     case .linked:
-      (file, text) = ("/opt/\(file)", any([service, text]))
+      (file, text) = ("/opt/\(file)", pick([service, text]))
       states.append("systemctl -q link \(file)")
     case .oneshot: text = #"[Service]\nType=oneshot\nExecStart=/bin/touch /srv/%N\n"# + install
     case .enabledAtRuntime:
-      text = any([service, text])
+      text = pick([service, text])
       states.append("systemctl -q add-wants --runtime multi-user.target \(name)")
     }
     definitions.append("printf %b '\(text)' >\(file)")
     let real = unit == .alias ? name : used
-    if text.contains("[Install]"), any([true, false]) {
+    if text.contains("[Install]"), pick([true, false]) {
       states.append("systemctl -q enable \(real)")
     }
-    if unit != .oneshot, any([true, false]) { states.append("systemctl start \(real)") }
+    if unit != .oneshot, pick([true, false]) { states.append("systemctl start \(real)") }
     if unit == .masked { states.append("systemctl -q mask \(name)") }
     if unit == .maskedAtRuntime { states.append("systemctl -q mask --runtime \(name)") }
-    return used + any(["", ".service"])
+    return used + pick(["", ".service"])
   }
 
   private mutating func addTask(for unit: Unit, named name: String) {
     var settings = [
-      any(["enabled: true", "enabled: false"]), any(["state: started", "state: stopped", ""]),
+      pick(["enabled: true", "enabled: false"]), pick(["state: started", "state: stopped", ""]),
     ]
     switch unit {
     case .masked: settings.append("masked: false")
-    case .maskedAtRuntime: settings = [any(["masked: true", "masked: false"])]
-    // Disabling a linked unit removes it, so that the task fails in the next run of Ansible, too.
+    case .maskedAtRuntime: settings = [pick(["masked: true", "masked: false"])]
+    // Never disable a linked unit: that removes it, so a second run fails even with Ansible.
     case .linked: settings[0] = "enabled: true"
     case .oneshot: settings[1] = "state: started"
-    case .plain: settings = any([settings, ["masked: true", "enabled: false", "state: stopped"]])
-    case .alias: settings = any([settings, settings, ["masked: true"]])
+    case .plain: settings = pick([settings, ["masked: true", "enabled: false", "state: stopped"]])
+    case .alias: settings = pick([settings, settings, ["masked: true"]])
     default: break
     }
     let arguments = (["name: \(name)"] + settings).filter { !$0.isEmpty }.joined(separator: ", ")
-    tasks.append("\(any(["systemd", "systemd_service"])): { \(arguments) }")
+    tasks.append("\(pick(["systemd", "systemd_service"])): { \(arguments) }")
   }
 
   private mutating func addTask(for parameter: String, _ values: [String]) {
-    let name = any([
+    let name = pick([
       "net.ipv4.\(parameter)", "net/ipv4/\(parameter)", "\" net.ipv4.\(parameter) \"",
     ])
-    let file = any(["", ", sysctl_file: /etc/sysctl.d/60-random.conf"])
-    let timing = any(["", ", sysctl_set: true", ", sysctl_set: true, reload: false"])
-    tasks.append("sysctl: { name: \(name), value: \(any(values))\(file)\(timing) }")
+    let file = pick(["", ", sysctl_file: /etc/sysctl.d/60-random.conf"])
+    let timing = pick(["", ", sysctl_set: true", ", sysctl_set: true, reload: false"])
+    tasks.append("sysctl: { name: \(name), value: \(pick(values))\(file)\(timing) }")
   }
 
-  private mutating func any<Choice>(_ choices: [Choice]) -> Choice {
+  private mutating func pick<Choice>(_ choices: [Choice]) -> Choice {
     choices[Int.random(in: choices.indices, using: &random)]
   }
 }

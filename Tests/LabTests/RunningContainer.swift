@@ -13,9 +13,9 @@ struct RunningContainer: Decodable {
   static func all(in workingCopy: WorkingCopy) throws -> [RunningContainer] {
     var containers: [RunningContainer] = []
     for host in workingCopy.hosts {
-      let ran = try workingCopy.lab.inside(host, "k3s crictl --timeout 60s ps --output json")
-      try #require(ran.status == 0, "\(ran.all)")
-      containers += try JSONDecoder().decode(List.self, from: Data(ran.output.utf8)).containers
+      let result = try workingCopy.lab.shell(host, "k3s crictl --timeout 60s ps --output json")
+      try #require(result.status == 0, "\(result.all)")
+      containers += try JSONDecoder().decode(List.self, from: Data(result.output.utf8)).containers
     }
     return containers
   }

@@ -2,26 +2,26 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("servers that are reached at a second address")
   struct SecondAddressTests {
     @Test(
-      "form a cluster with an agent token, and are not restarted for a missing certificate name",
+      "forms a cluster with an agent token, and does not restart a server for a missing certificate SAN",
       .long)
-    func cluster() throws {
-      let lab = try Lab.take()
+    func formsCluster() throws {
+      let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 2, agents: 1)
-      lab.cluster = ""
+      try workingCopy.writeInventory(servers: 2, agents: 1)
+      lab.reusableCluster = ""
       try lab.install(workingCopy.hosts)
-      let inside = { (host: String, command: String) in
-        let ran = try lab.inside(host, command)
-        try #require(ran.status == 0, "\(ran.all)")
+      let shell = { (host: String, command: String) in
+        let result = try lab.shell(host, command)
+        try #require(result.status == 0, "\(result.all)")
       }
       for number in 1...2 {
-        // Not on eth0: k3s exits if flannel-iface has several addresses and node-ip is not set.
-        try inside("master-\(number)", "ip address add 10.77.0.11\(number)/32 dev lo")
-        let key = try lab.inside(
+        // Use lo instead of eth0: k3s exits if flannel-iface has several addresses and node-ip is not set.
+        try shell("master-\(number)", "ip address add 10.77.0.11\(number)/32 dev lo")
+        let key = try lab.shell(
           "master-\(number)", "cut -d ' ' -f 1,2 /etc/ssh/ssh_host_ed25519_key.pub")
         try workingCopy.write(
           "ansible_host: 10.77.0.11\(number)\nhost_key: \(key.output)",
@@ -34,9 +34,9 @@ extension OnRealMachines {
         in: workingCopy.clusterText())
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
 
-      try inside(
+      try shell(
         "master-2", "sed -i /10.77.0.112/d /etc/rancher/k3s/config.yaml && systemctl restart k3s")
       var warned = try workingCopy.helix("plan", "--detailed-exitcode")
       _ = try waited {
@@ -54,8 +54,8 @@ extension OnRealMachines {
       #expect(moved.status == 4 && isExplained, "\(moved.all)")
       try workingCopy.editClusterFile { $0 = text }
 
-      try inside("worker-1", "echo K3S_DATA_DIR=/srv/k3s >/etc/default/k3s-agent")
-      try inside(
+      try shell("worker-1", "echo K3S_DATA_DIR=/srv/k3s >/etc/default/k3s-agent")
+      try shell(
         "master-1",
         """
         mkdir -p /etc/systemd/system/k3s.service.d && cd /etc/systemd/system/k3s.service.d &&

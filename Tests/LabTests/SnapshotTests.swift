@@ -2,15 +2,15 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("snapshots of etcd")
+extension EndToEndTests {
+  @Suite("etcd snapshots")
   struct SnapshotTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
     private let moto: Moto
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
       moto = try Moto(lab)
       try workingCopy.copySnapshotsToS3()
@@ -19,44 +19,44 @@ extension OnRealMachines {
           of: "  server-config:\n",
           with: "  server-config:\n    etcd-snapshot-dir: /srv/snapshots\n")
       }
-      let made = try workingCopy.reach(
+      let created = try workingCopy.runInLab(
         "env",
         moto.environment.map { "\($0.key)=\($0.value)" } + ["aws", "s3", "mb", "s3://backups"])
-      try #require(made.status == 0, "\(made.all)")
-      try workingCopy.inventory(servers: 3, agents: 1)
+      try #require(created.status == 0, "\(created.all)")
+      try workingCopy.writeInventory(servers: 3, agents: 1)
     }
 
     @Test("a restored cluster has the data of the snapshot, working DNS and new containers")
-    func restored() throws {
+    func restoresCluster() throws {
       let applications = try Applications(formingClusterOf: workingCopy)
-      try note("before")
+      try createConfigMap("before")
       let name = try saveWithCopy()
-      try note("after")
-      let identity = try workingCopy.identity(on: "master-1")
-      #expect(try listed(name) == ["master": "matches", "s3:": "matches"])
+      try createConfigMap("after")
+      let identity = try workingCopy.caChecksum(on: "master-1")
+      #expect(try tokenStatusByLocation(name) == ["master": "matches", "s3:": "matches"])
 
-      try refuseForeign()
+      try expectForeignSnapshotRefused()
       let containers = try RunningContainer.all(in: workingCopy)
       let nodes = try workingCopy.nodeIdentities()
       try applications.expectToSurvive { try restore("backups/\(name)") }
       #expect(try workingCopy.nodeIdentities() == nodes)
       try expectGracefulReplacement(of: containers)
-      #expect(try notes() == ["before"])
+      #expect(try configMapNames() == ["before"])
       guard isLongRun else { return }
 
-      // The site burns down; what is left is the repository with its secrets, and S3.
+      // Simulate the loss of the site: only the repository, its secrets and S3 remain.
       try lab.install(workingCopy.hosts)
-      #expect(try listed(name) == ["s3:": "unknown"])
+      #expect(try tokenStatusByLocation(name) == ["s3:": "unknown"])
       try workingCopy.apply()
       try restore(name)
-      try workingCopy.expectNothingToDo()
-      #expect(try notes() == ["before"])
-      #expect(try workingCopy.identity(on: "master-3") == identity)
+      try workingCopy.expectEmptyPlan()
+      #expect(try configMapNames() == ["before"])
+      #expect(try workingCopy.caChecksum(on: "master-3") == identity)
     }
 
     @Test("the restore of a single server restarts the containers without an apply", .long)
     func singleServer() throws {
-      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       let applications = try Applications(formingClusterOf: workingCopy)
       let name = try saveWithCopy()
       let containers = try RunningContainer.all(in: workingCopy)
@@ -78,8 +78,8 @@ extension OnRealMachines {
         ).first { $0.hasPrefix("kept-") })
     }
 
-    /// Where a snapshot is, and whether the token opens it.
-    private func listed(_ name: String) throws -> [String: String] {
+    /// Returns the locations of a snapshot, each with the token status that `etcd list` reports.
+    private func tokenStatusByLocation(_ name: String) throws -> [String: String] {
       struct Document: Decodable {
         struct Snapshot: Decodable {
           let name: String
@@ -92,7 +92,7 @@ extension OnRealMachines {
       try #require(list.status == 0, "\(list.all)")
       try workingCopy.write(list.output, to: "snapshots.json")
       try workingCopy.writeSchema("snapshots")
-      try workingCopy.check(
+      try workingCopy.assertInPython(
         "jsonschema.validate(load('snapshots.json'), load('snapshots.schema'))")
       let document = try JSONDecoder().decode(Document.self, from: Data(list.output.utf8))
       return Dictionary(
@@ -101,12 +101,12 @@ extension OnRealMachines {
         }, uniquingKeysWith: { first, _ in first })
     }
 
-    /// Restores, the first time killed in the middle, and lets the others join.
+    /// Kills a restore midway, runs it again, and rejoins the other servers.
     private func restore(_ snapshot: String) throws {
-      let killed = try workingCopy.begin("etcd", "restore", "--auto-approve", snapshot)
+      let killed = try workingCopy.start("etcd", "restore", "--auto-approve", snapshot)
       _ = try waited {
         try !killed.isRunning
-          || lab.inside("master-1", "systemctl is-active k3s").output.contains("inactive")
+          || lab.shell("master-1", "systemctl is-active k3s").output.contains("inactive")
       }
       killed.signal(SIGKILL)
       _ = killed.finish()
@@ -116,7 +116,9 @@ extension OnRealMachines {
       try workingCopy.expectAllNodesReady()
     }
 
-    /// DNS can also recover without a restart, so its answers do not prove one.
+    /// Expects that all containers were restarted gracefully in their existing sandboxes.
+    ///
+    /// Working DNS does not prove a restart, because DNS can also recover without one.
     private func expectGracefulReplacement(of before: [RunningContainer]) throws {
       let after = try RunningContainer.all(in: workingCopy)
       let survivors = Set(before.map(\.id)).intersection(after.map(\.id))
@@ -127,27 +129,29 @@ extension OnRealMachines {
       #expect(log.contains("database system was shut down at"), "\(log)")
     }
 
-    private func refuseForeign() throws {
-      _ = try lab.inside(
+    private func expectForeignSnapshotRefused() throws {
+      _ = try lab.shell(
         "master-1",
         "echo /bootstrap/0123456789ab >/srv/snapshots/foreign-1")
       let refused = try workingCopy.helix("etcd", "restore", "--auto-approve", "foreign-1")
       #expect(refused.status == 4, "\(refused.all)")
       #expect(refused.errors.contains("cannot decrypt foreign-1"), "\(refused.all)")
-      #expect(try lab.inside("master-2", "systemctl is-active k3s").output == "active\n")
+      #expect(try lab.shell("master-2", "systemctl is-active k3s").output == "active\n")
     }
 
-    private func note(_ name: String) throws {
-      let made = try lab.inside(
+    private func createConfigMap(_ name: String) throws {
+      let created = try lab.shell(
         "master-2", "k3s kubectl create configmap \(name) --from-literal=a=b")
-      try #require(made.status == 0, "\(made.all)")
+      try #require(created.status == 0, "\(created.all)")
     }
 
-    private func notes() throws -> [String] {
-      let ran = try lab.inside(
+    private func configMapNames() throws -> [String] {
+      let result = try lab.shell(
         "master-2",
         #"k3s kubectl get configmaps -o jsonpath='{range .items[*]}{.metadata.name}{"\n"}{end}'"#)
-      return ran.output.split(separator: "\n").map(String.init).filter { !$0.contains("kube-root") }
+      return result.output.split(separator: "\n").map(String.init).filter {
+        !$0.contains("kube-root")
+      }
     }
   }
 }

@@ -2,30 +2,30 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("cluster status", .long)
   struct StatusTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.cluster(servers: 3)
+      try workingCopy.reuseOrCreateCluster(servers: 3)
     }
 
     @Test("a healthy cluster is reported as healthy, as text and as valid JSON")
     func healthy() throws {
-      let people = try workingCopy.helix("status")
-      #expect(people.status == 0, "\(people.all)")
-      #expect(people.output.hasPrefix("helix: healthy"), "\(people.all)")
+      let text = try workingCopy.helix("status")
+      #expect(text.status == 0, "\(text.all)")
+      #expect(text.output.hasPrefix("helix: healthy"), "\(text.all)")
       #expect(
-        people.output.contains("3 of 3 members healthy, 1 can restart"), "\(people.all)")
-      let told = try workingCopy.helix("status", "--json")
-      #expect(told.status == 0, "\(told.all)")
-      try workingCopy.write(told.output, to: "status.json")
+        text.output.contains("3 of 3 members healthy, 1 can restart"), "\(text.all)")
+      let json = try workingCopy.helix("status", "--json")
+      #expect(json.status == 0, "\(json.all)")
+      try workingCopy.write(json.output, to: "status.json")
       try workingCopy.writeSchema("status")
-      try workingCopy.check(
+      try workingCopy.assertInPython(
         """
         status = load("status.json")
         jsonschema.validate(status, load("status.schema"))
@@ -38,18 +38,18 @@ extension OnRealMachines {
         """)
     }
 
-    @Test("a server without power is named, and that no other can restart now")
+    @Test("reports a powered-off server, and that no other server can restart")
     func serverIsOff() throws {
       try workingCopy.powerOff("master-3")
-      let people = try workingCopy.helix("status")
-      try lab.lab("start", "master-3")
-      #expect(people.status == 1, "\(people.all)")
-      #expect(people.output.hasPrefix("helix: unhealthy"), "\(people.all)")
+      let text = try workingCopy.helix("status")
+      try lab.control("start", "master-3")
+      #expect(text.status == 1, "\(text.all)")
+      #expect(text.output.hasPrefix("helix: unhealthy"), "\(text.all)")
       #expect(
-        people.output.contains("2 of 3 members healthy, none can restart"), "\(people.all)")
-      #expect(people.all.contains("master-3"), "\(people.all)")
-      #expect(people.all.contains("fix: "), "\(people.all)")
-      var again = people
+        text.output.contains("2 of 3 members healthy, none can restart"), "\(text.all)")
+      #expect(text.all.contains("master-3"), "\(text.all)")
+      #expect(text.all.contains("fix: "), "\(text.all)")
+      var again = text
       _ = try waited {
         again = try workingCopy.helix("status")
         return again.status == 0
@@ -58,15 +58,15 @@ extension OnRealMachines {
     }
 
     @Test("a cordoned node and a stopped agent service are reported")
-    func nodesApart() throws {
-      _ = try lab.inside("master-1", "k3s kubectl cordon worker-1")
-      _ = try lab.inside("worker-2", "systemctl stop k3s-agent")
-      defer { _ = try? lab.inside("master-1", "k3s kubectl uncordon worker-1") }
-      defer { _ = try? lab.inside("worker-2", "systemctl start k3s-agent") }
-      let told = try workingCopy.helix("status", "--json")
-      #expect(told.status == 1, "\(told.all)")
-      try workingCopy.write(told.output, to: "status.json")
-      try workingCopy.check(
+    func cordonedAndStoppedNodes() throws {
+      _ = try lab.shell("master-1", "k3s kubectl cordon worker-1")
+      _ = try lab.shell("worker-2", "systemctl stop k3s-agent")
+      defer { _ = try? lab.shell("master-1", "k3s kubectl uncordon worker-1") }
+      defer { _ = try? lab.shell("worker-2", "systemctl start k3s-agent") }
+      let json = try workingCopy.helix("status", "--json")
+      #expect(json.status == 1, "\(json.all)")
+      try workingCopy.write(json.output, to: "status.json")
+      try workingCopy.assertInPython(
         """
         nodes = {node["name"]: node for node in load("status.json")["nodes"]}
         assert nodes["worker-1"]["cordoned"] is True, nodes["worker-1"]

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("support-bundle", .long)
   struct SupportBundleTests {
     /// The prefix of all canaries, as text and at each offset in base64.
@@ -16,8 +16,8 @@ extension OnRealMachines {
         }
     }()
 
-    /// The token, values that only the workstation or only the agent has, and values that no file has.
-    private static let leak = [
+    /// A log message with the token, secrets stored only on the workstation or the agent, and secrets stored nowhere.
+    private static let messageWithSecrets = [
       "planted", Lab.token, "canary0f-stored", "canary0f-sops", "canary0f-registry",
       "canary0f-proxy", "canary0f-s3key", "canary0f-old",
       Data("me:canary0f-registry".utf8).base64EncodedString(), "K10ab12::server:canary0f-foreign",
@@ -28,15 +28,15 @@ extension OnRealMachines {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
     }
 
-    @Test("the archive has no secret, with a healthy cluster and with two dead servers")
-    func bundles() throws {
-      // The machines have only just booted.
+    @Test("the archive contains no secrets, whether the cluster is healthy or two servers are down")
+    func redactsSecrets() throws {
+      // The machines have just booted, so wait until the cluster is healthy.
       _ = try waited { try workingCopy.helix("status").status == 0 }
       try plantCanaries()
 
@@ -48,7 +48,7 @@ extension OnRealMachines {
       expect("secrets-encryption: true", in: "config/master-2.txt", of: healthy)
       expect("master-3-", in: "etcd-members/master-1.json", of: healthy)
 
-      for server in ["master-2", "master-3"] { _ = try lab.lab("kill", server) }
+      for server in ["master-2", "master-3"] { _ = try lab.control("kill", server) }
       let outage = try bundle("outage", lastLine: "Missing: master-2, master-3, ")
       expect("helix: unhealthy", in: "status.txt", of: outage)
       expect("secrets-encryption: true", in: "config/master-1.txt", of: outage)
@@ -75,13 +75,14 @@ extension OnRealMachines {
       try workingCopy.write(
         "value: canary0f-sops\n", to: "inventory/group_vars/worker/own.sops.yaml")
       try workingCopy.write(
-        #"{"text":"\#(Self.leak)"}"# + "\n", to: ".helix-infra/runs/29990101T000000Z-1.jsonl")
+        #"{"text":"\#(Self.messageWithSecrets)"}"# + "\n",
+        to: ".helix-infra/runs/29990101T000000Z-1.jsonl")
       let encrypt = """
         recipient=$("$0" secrets keygen -o .age.key)
         printf 'creation_rules: [{ age: %s }]\\n' "$recipient" >.sops.yaml
         "$0" secrets encrypt -i inventory/group_vars/worker/own.sops.yaml
         """
-      let encrypted = try workingCopy.reach("/bin/sh", ["-ec", encrypt, helixInfra])
+      let encrypted = try workingCopy.runInLab("/bin/sh", ["-ec", encrypt, helixInfra])
       try #require(encrypted.status == 0, "\(encrypted.all)")
 
       try shell(
@@ -100,7 +101,7 @@ extension OnRealMachines {
           """
           group=$(sed -n 's/^0:://p' "/proc/$(systemctl show -p MainPID --value \(unit))/cgroup")
           echo $$ >"/sys/fs/cgroup$group/cgroup.procs"
-          systemd-cat sh -c 'echo "\(Self.leak)"; sleep 1'
+          systemd-cat sh -c 'echo "\(Self.messageWithSecrets)"; sleep 1'
           journalctl -u \(unit) | grep -q canary0f-foreign
           """)
       }
@@ -112,20 +113,20 @@ extension OnRealMachines {
         kind: Event
         metadata: { name: planted, namespace: default }
         involvedObject: { kind: Pod, name: planted, namespace: default }
-        message: "\(Self.leak)"
+        message: "\(Self.messageWithSecrets)"
         END
         """)
     }
 
     private func shell(_ node: String, _ script: String) throws {
-      let ran = try lab.inside(node, "set -e\n\(script)")
-      try #require(ran.status == 0, "\(node): \(ran.all)")
+      let result = try lab.shell(node, "set -e\n\(script)")
+      try #require(result.status == 0, "\(node): \(result.all)")
     }
 
     /// Writes and unpacks a bundle, checks that it has no canary, and returns its files.
     private func bundle(_ name: String, lastLine: String) throws -> [String: String] {
-      let ran = try workingCopy.helix("support-bundle", "-o", "\(name).tar.gz")
-      try #require(ran.status == 0, "\(ran.all)")
+      let result = try workingCopy.helix("support-bundle", "-o", "\(name).tar.gz")
+      try #require(result.status == 0, "\(result.all)")
       let scratch = try ScratchFolder()
       let unpacked = try run(
         "/bin/tar",
@@ -137,9 +138,9 @@ extension OnRealMachines {
           ($0, scratch.text(of: "out/\($0)"))
         })
       #expect(
-        ran.output.hasPrefix("Wrote \(name).tar.gz. \(lastLine)"),
-        "\(ran.all)\(files["missing.txt"] ?? "")")
-      for (path, text) in files.merging(["output": ran.all], uniquingKeysWith: +) {
+        result.output.hasPrefix("Wrote \(name).tar.gz. \(lastLine)"),
+        "\(result.all)\(files["missing.txt"] ?? "")")
+      for (path, text) in files.merging(["output": result.all], uniquingKeysWith: +) {
         let leaks = text.split(separator: "\n").filter { line in
           Self.needles.contains { line.contains($0) }
         }

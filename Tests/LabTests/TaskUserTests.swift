@@ -2,19 +2,19 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("tasks without become, and logins without sudo", .long)
   struct TaskUserTests {
     @Test("files belong to the user that Ansible would use, and facts needs no sudo")
-    func users() throws {
-      let lab = try Lab.take()
+    func fileOwners() throws {
+      let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       try lab.install(workingCopy.hosts)
-      let made = try lab.inside(
+      let created = try lab.shell(
         "master-1",
         "useradd -m app && cp -r /home/ops/.ssh /home/app/ && chown -R app: /home/app/.ssh")
-      try #require(made.status == 0, "\(made.all)")
+      try #require(created.status == 0, "\(created.all)")
       func apply(_ path: String, _ variables: String...) throws -> ProcessResult {
         try workingCopy.write(
           "- { hosts: master-1, tasks: [{ copy: { dest: \(path), content: x } }] }\n",
@@ -29,7 +29,7 @@ extension OnRealMachines {
       ] { #expect(result.status == 0, "\(result.all)") }
       let system = try apply("/etc/d", "ansible_become=false")
       #expect(system.status == 0 && system.all.contains("become: true is missing"), "\(system.all)")
-      let owners = try lab.inside("master-1", "stat -c %U /home/ops/a /home/app/[bc] /etc/d")
+      let owners = try lab.shell("master-1", "stat -c %U /home/ops/a /home/app/[bc] /etc/d")
       #expect(owners.output == "ops\napp\napp\nroot\n")
 
       try workingCopy.write("ansible_user: app\n", to: "inventory/host_vars/master-1.yaml")

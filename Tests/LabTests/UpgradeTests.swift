@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A living cluster comes to other releases while somebody writes through its API all along.
-extension OnRealMachines {
+/// Upgrades of a running cluster while a client continuously writes through its API.
+extension EndToEndTests {
   @Suite("upgrades")
   struct UpgradeTests {
     private static let plans = """
@@ -15,49 +15,52 @@ extension OnRealMachines {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
     }
 
-    /// A cluster of the lab's first release, which helix-infra upgrades itself.
+    /// Creates a cluster with the lab's default k3s version and the SSH upgrade strategy.
     private func freshCluster(agents: Int) throws {
-      try workingCopy.inventory(servers: 3, agents: agents)
+      try workingCopy.writeInventory(servers: 3, agents: agents)
       try workingCopy.newCluster()
-      try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
+      try workingCopy.setUpgradeSection("  strategy: ssh\n\(Self.plans)")
     }
 
-    private func bringImages() throws {
+    private func enableAirgapImages() throws {
       guard !Lab.isOfficialK3s else { return }
       try workingCopy.editClusterFile {
         $0 = $0.replacingOccurrences(of: "  artifacts:\n", with: "  artifacts:\n    images: true\n")
       }
     }
 
-    @Test("over SSH drains each node, loses no write, and the applications keep working")
+    @Test("an SSH upgrade drains each node, loses no write, and keeps the applications working")
     func overSSH() throws {
-      try workingCopy.inventory(servers: 3, agents: 2)
+      try workingCopy.writeInventory(servers: 3, agents: 2)
       let plans = Self.plans.replacing("{ timeout: 60s }", with: Applications.drain)
-      try workingCopy.upgrade("  strategy: ssh\n\(plans)")
+      try workingCopy.setUpgradeSection("  strategy: ssh\n\(plans)")
       let applications = try Applications(formingClusterOf: workingCopy)
       let app = try WebApp(workingCopy)
       try applications.expectToSurvive { try upgrade(with: workingCopy.apply) }
-      #expect(try app.expectAlwaysAnswered().count > 3, "no pod was evicted")
+      #expect(try app.expectNoDowntime().count > 3, "no pod was evicted")
     }
 
     @Test(
-      "over SSH that is cut at every step, applying again completes it, and no write is lost",
+      "resumes an SSH upgrade whose connection drops at every step, and loses no write",
       .long)
     func interrupted() throws {
       try freshCluster(agents: 2)
       try upgrade(with: applyWhileConnectionsAreCut)
-      try workingCopy.expectNothingToDo()
-      try goBack()
+      try workingCopy.expectEmptyPlan()
+      try downgrade()
     }
 
-    @Test("a budget defers the database's node without an eviction, and uncordons it", .long)
+    @Test(
+      "defers and uncordons a node whose drain a PodDisruptionBudget blocks, and evicts no pod",
+      .long)
     func blockedDrain() throws {
-      try workingCopy.inventory(servers: 1, agents: 1)
-      try workingCopy.upgrade("  strategy: ssh\n  plans:\n    agents: { drain: { timeout: 60s } }")
+      try workingCopy.writeInventory(servers: 1, agents: 1)
+      try workingCopy.setUpgradeSection(
+        "  strategy: ssh\n  plans:\n    agents: { drain: { timeout: 60s } }")
       // The taint keeps the database on the agent.
       try workingCopy.set(
         "node-taint: [\"CriticalAddonsOnly=true:NoSchedule\"]", of: "server",
@@ -72,55 +75,55 @@ extension OnRealMachines {
         #expect(blocked.all.contains("cannot drain worker-1"), "\(blocked.all)")
         #expect(try workingCopy.releases()["worker-1"] == Lab.release)
         #expect(try workingCopy.kubectl(query) == pods)
-        try workingCopy.upgrade("  strategy: ssh")
+        try workingCopy.setUpgradeSection("  strategy: ssh")
         try workingCopy.apply()
       }
-      try workingCopy.expectEverywhere(Lab.patchRelease)
+      try workingCopy.expectAllNodesRun(Lab.patchRelease)
     }
 
     private func upgrade(with apply: () throws -> Void) throws {
-      try bringImages()
+      try enableAirgapImages()
       let writer = try APIWriter(workingCopy)
       try workingCopy.setRelease(Lab.nextMinor)
       try apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectEverywhere(Lab.nextMinor)
+      try workingCopy.expectAllNodesRun(Lab.nextMinor)
       try expectImages(of: Lab.nextMinor)
-      try writer.expectNothingLost()
+      try writer.expectNoLostWrites()
     }
 
     private func applyWhileConnectionsAreCut() throws {
       var runs = 0
       var severed = 0
       var status: Int32 = -1
-      // Once each; a step that is always cut could never be done.
+      // Interrupt each step only once; otherwise it could never complete.
       var cut: Set<String> = []
       while status != 0, runs < 40 {
         runs += 1
-        let ran = try workingCopy.apply { step, host in
+        let result = try workingCopy.apply { step, host in
           guard host.hasPrefix("master") || host.hasPrefix("worker"), cut.insert(step).inserted
           else { return }
-          let killed = try lab.inside(host, "pkill -KILL -c -f '^sshd(-session)?: ops' || true")
+          let killed = try lab.shell(host, "pkill -KILL -c -f '^sshd(-session)?: ops' || true")
           severed += Int(killed.output.trimmingCharacters(in: .newlines)) ?? 0
         }
-        status = ran.status
-        #expect([0, 1, 3].contains(status), "\(ran.all)")
+        status = result.status
+        #expect([0, 1, 3].contains(status), "\(result.all)")
       }
       #expect(status == 0, "\(runs) runs")
       #expect(severed >= 20, "\(severed) connections were cut at \(cut.count) steps")
     }
 
-    /// To the release before, as docs/guides/backup-and-restore.md says.
-    private func goBack() throws {
+    /// Downgrades to the previous version as described in docs/guides/backup-and-restore.md.
+    private func downgrade() throws {
       let late = "k3s kubectl create configmap late --from-literal=a=b"
-      #expect(try lab.inside("master-1", late).status == 0)
+      #expect(try lab.shell("master-1", late).status == 0)
       try workingCopy.setRelease(Lab.release)
       for command in [
         "systemctl stop k3s k3s-agent 2>/dev/null; true",
         "cd /usr/local/bin; ./k3s.prev -v | grep -F \(Lab.release) && mv k3s.prev k3s",
       ] {
-        let ran = try workingCopy.helix("exec", "-b", "k3s_cluster", "--", command)
-        #expect(ran.status == 0, "\(ran.all)")
+        let result = try workingCopy.helix("exec", "-b", "k3s_cluster", "--", command)
+        #expect(result.status == 0, "\(result.all)")
       }
       let list = try workingCopy.helix("etcd", "list")
       let saved = list.output.split(whereSeparator: \.isWhitespace)
@@ -130,18 +133,18 @@ extension OnRealMachines {
       try #require(restored.status == 0, "\(restored.all)")
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectEverywhere(Lab.release)
-      let kept = try lab.inside("master-2", "k3s kubectl get configmaps -o name")
+      try workingCopy.expectAllNodesRun(Lab.release)
+      let kept = try lab.shell("master-2", "k3s kubectl get configmaps -o name")
       #expect(kept.status == 0 && !kept.output.contains("late"), "\(kept.all)")
     }
 
-    /// The release's image archive is on every node, where k3s looks for it.
+    /// Expects the version's image archive in the k3s images directory of every node.
     private func expectImages(of release: String) throws {
       let list = try run(
         "/bin/sh", ["-c", "cat mirror/\(release)/sha256sum-*.txt"], in: lab.folder
       ).output
       for node in workingCopy.hosts {
-        let sum = try lab.inside(
+        let sum = try lab.shell(
           node, "cd /var/lib/rancher/k3s/agent/images && sha256sum k3s-airgap-images-*.tar.zst")
         #expect(!sum.output.isEmpty && list.contains(sum.output), "\(sum.all)")
       }
@@ -154,7 +157,7 @@ extension OnRealMachines {
       try freshCluster(agents: 1)
       try workingCopy.setRelease(Lab.patchRelease)
       let fault = "/run/k3s-stand-in/faults/broken-\(Lab.patchRelease)"
-      _ = try lab.inside("master-2", "mkdir -p /run/k3s-stand-in/faults && touch \(fault)")
+      _ = try lab.shell("master-2", "mkdir -p /run/k3s-stand-in/faults && touch \(fault)")
       let writer = try APIWriter(workingCopy)
       let applied = try workingCopy.helix("apply", "--auto-approve")
       #expect(applied.status == 3, "\(applied.all)")
@@ -162,28 +165,28 @@ extension OnRealMachines {
       #expect(releases["master-1"] == Lab.patchRelease, "\(releases)")
       #expect(releases.filter { $0.key != "master-1" }.allSatisfy { $0.value == Lab.release })
       try workingCopy.expectAllNodesReady()
-      _ = try lab.inside("master-2", "rm \(fault)")
+      _ = try lab.shell("master-2", "rm \(fault)")
       let unattended = try workingCopy.helix("apply", "--auto-approve")
       #expect(unattended.status == 3, "\(unattended.all)")
       #expect(
         unattended.output.contains("was previously rolled back on master-2"), "\(unattended.all)")
       try workingCopy.expectAllNodesReady()
-      // A plan that somebody saved, and could read, tries it again.
+      // A saved plan counts as reviewed, so applying it retries the upgrade.
       _ = try workingCopy.helix("plan", "--out", "again.plan")
       let again = try workingCopy.helix("apply", "again.plan", "--auto-approve")
       #expect(again.status == 0, "\(again.all)")
-      try workingCopy.expectEverywhere(Lab.patchRelease)
-      try writer.expectNothingLost()
+      try workingCopy.expectAllNodesRun(Lab.patchRelease)
+      try writer.expectNoLostWrites()
     }
 
     @Test(
-      "an upgrade over two minor releases takes one apply for each, goes on where runs were killed, and loses no write",
+      "upgrades across two minor versions with one apply each, resumes killed runs, and loses no write",
       .long
     )
-    func ladder() throws {
-      try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
-      try workingCopy.inventory(servers: 3, agents: 1)
-      try bringImages()
+    func acrossTwoMinorVersions() throws {
+      try workingCopy.setUpgradeSection("  strategy: ssh\n\(Self.plans)")
+      try workingCopy.writeInventory(servers: 3, agents: 1)
+      try enableAirgapImages()
       try workingCopy.formCluster()
       try expectImages(of: Lab.release)
       let releases = [Lab.nextMinor, "v1.31.4+k3s1"]
@@ -191,8 +194,8 @@ extension OnRealMachines {
       let writer = try APIWriter(workingCopy)
       let refused = try workingCopy.helix("apply", "--auto-approve")
       #expect(refused.status == 4, "\(refused.all)")
-      try workingCopy.expectEverywhere(Lab.release)
-      try workingCopy.upgrade(
+      try workingCopy.expectAllNodesRun(Lab.release)
+      try workingCopy.setUpgradeSection(
         "  strategy: ssh\n  through: [\(Lab.nextMinor)]\n\(Self.plans)")
       for step in [
         "cluster/snapshot#save", "master-1/k3s-drain#drain", "master-2/k3s-service#restart",
@@ -205,11 +208,11 @@ extension OnRealMachines {
         #expect(hop.status == (release == releases.last ? 0 : 3), "\(hop.all)")
         #expect(hop.errors.contains("\nUpgraded to \(release)"), "\(hop.all)")
         try workingCopy.expectAllNodesReady()
-        try workingCopy.expectEverywhere(release)
+        try workingCopy.expectAllNodesRun(release)
       }
-      try workingCopy.expectNothingToDo()
-      try writer.expectNothingLost()
-      try workingCopy.upgrade("  strategy: ssh\n\(Self.plans)")
+      try workingCopy.expectEmptyPlan()
+      try writer.expectNoLostWrites()
+      try workingCopy.setUpgradeSection("  strategy: ssh\n\(Self.plans)")
       try workingCopy.setRelease(Lab.nextMinor)
       let down = try workingCopy.helix("apply", "--auto-approve")
       #expect(down.status == 4, "\(down.all)")

@@ -2,8 +2,8 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("a virtual IP that follows a ready API", .long)
+extension EndToEndTests {
+  @Suite("API readiness check of the virtual IP", .long)
   struct VirtualIPReadinessTests {
     private static let address = "10.77.0.100"
     private static let declaration = "endpoint: { address: \(address) } "
@@ -12,31 +12,31 @@ extension OnRealMachines {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.editClusterFile {
         $0 = $0.replacing("endpoint: 10.77.0.10 ", with: Self.declaration)
       }
       try workingCopy.formCluster()
-      for server in Self.servers { try succeed(server, "apt-get install -y nftables") }
+      for server in Self.servers { try runChecked(server, "apt-get install -y nftables") }
     }
 
-    @Test("moves only to a server that is ready, and is removed once it is unused")
-    func follows() throws {
+    @Test("moves the virtual IP only to a ready server, and removes it once it is unused")
+    func followsReadyServer() throws {
       try #require(try waited { try holders().count == 1 }, "\(logs())")
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
       try movesWithoutEtcd(isLeader: false)
       try movesWithoutEtcd(isLeader: true)
       try staysDuringElections()
       try staysWithoutQuorum()
-      try statusRequestsTheAPI()
-      try isRemoved()
+      try expectStatusProbesAPI()
+      try expectRemovalWhenUnused()
     }
 
     private func movesWithoutEtcd(isLeader: Bool) throws {
       let first = try holder()
-      try lead(try #require(Self.servers.first { ($0 == first) == isLeader }))
+      try makeLeader(try #require(Self.servers.first { ($0 == first) == isLeader }))
       try withoutEtcd([first]) {
         let start = ContinuousClock.now
         let hasMoved = try waited { try holders().contains { $0 != first } }
@@ -45,49 +45,52 @@ extension OnRealMachines {
         try #require(hasMoved, "\(logs())")
       }
       let second = try holder()
-      #expect(second != first, "it failed back: \(logs())")
+      #expect(second != first, "the virtual IP failed back: \(logs())")
     }
 
     private func staysDuringElections() throws {
       let before = try holder()
       let leader = try #require(Self.servers.first { $0 != before })
-      for server in [before, leader] { try lead(server) }
+      for server in [before, leader] { try makeLeader(server) }
       let process = "systemctl show -p MainPID k3s"
-      let pid = try lab.inside(before, process).output
+      let pid = try lab.shell(before, process).output
       try withoutEtcd([leader]) {
         let others = Self.servers.filter { $0 != leader }
-        try #require(try waited { try others.contains(where: leads) && others.allSatisfy(isReady) })
+        try #require(
+          try waited { try others.contains(where: isEtcdLeader) && others.allSatisfy(isReady) })
       }
       // k3s exits if a long election makes its controllers lose their leases, and the address then has to move.
-      let hasExited = try lab.inside(before, process).output != pid
+      let hasExited = try lab.shell(before, process).output != pid
       #expect(try holders() == [before] || hasExited, "\(logs())")
     }
 
     private func staysWithoutQuorum() throws {
       try withoutEtcd(Self.servers) {
         try #require(try waited { try !Self.servers.contains(where: isReady) })
-        // Two failed checks would have released the address by now.
+        // Wait long enough for two failed checks, which would release the address.
         Thread.sleep(forTimeInterval: 12)
         #expect(try waited { try holders().count == 1 }, "\(logs())")
       }
     }
 
-    /// A check that always passes keeps the address on a server without etcd, as a load balancer might.
-    private func statusRequestsTheAPI() throws {
+    /// Checks that status reports the virtual IP as unreachable when its holder has lost etcd.
+    ///
+    /// A keepalived check that always passes keeps the address on that server, as a load balancer might.
+    private func expectStatusProbesAPI() throws {
       let server = try holder()
       let healthy = try workingCopy.helix("status")
       #expect(healthy.output.contains("\(Self.address) reachable"), "\(healthy.all)")
-      try lead(try #require(Self.servers.first { $0 != server }))
-      try succeed(server, "sed -i '1a exit 0' /etc/keepalived/k3s-api")
+      try makeLeader(try #require(Self.servers.first { $0 != server }))
+      try runChecked(server, "sed -i '1a exit 0' /etc/keepalived/k3s-api")
       try withoutEtcd([server]) {
         let status = try workingCopy.helix("status")
         #expect(status.output.contains("\(Self.address) unreachable"), "\(status.all)")
       }
       try workingCopy.apply()
-      #expect(try holders() == [server], "the update of the check moved it: \(logs())")
+      #expect(try holders() == [server], "updating the check moved the virtual IP: \(logs())")
     }
 
-    private func isRemoved() throws {
+    private func expectRemovalWhenUnused() throws {
       try workingCopy.editClusterFile {
         $0 = $0.replacing(Self.declaration, with: "endpoint: \(Self.address) ")
       }
@@ -97,28 +100,29 @@ extension OnRealMachines {
         $0 = $0.replacing("endpoint: \(Self.address) ", with: "endpoint: 10.77.0.10 ")
           .replacing("tls-san: [10.77.0.10]", with: "tls-san: [10.77.0.10, \(Self.address)]")
       }
-      // The agent joined through the address if it was available then.
+      // The agent may have joined through the virtual IP, so switch it to the new endpoint first.
       try workingCopy.apply()
-      try succeed("worker-1", "systemctl restart k3s-agent")
+      try runChecked("worker-1", "systemctl restart k3s-agent")
       let balancer = "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json"
       try #require(
-        try waited { try lab.inside("worker-1", "grep -F \(Self.address) \(balancer)").status != 0 }
+        try waited { try lab.shell("worker-1", "grep -F \(Self.address) \(balancer)").status != 0 }
       )
       let removal = try workingCopy.helix("apply", "--auto-approve")
       #expect(try removal.status == 0 && holders().isEmpty, "\(removal.all)")
       for server in Self.servers {
-        try succeed(server, "! systemctl is-enabled keepalived && [ ! -e /etc/keepalived/k3s-api ]")
+        try runChecked(
+          server, "! systemctl is-enabled keepalived && [ ! -e /etc/keepalived/k3s-api ]")
       }
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
     }
 
     /// Drops etcd's peer traffic on some servers, and waits afterwards until all are ready again.
     private func withoutEtcd(_ servers: [String], _ body: () throws -> Void) throws {
       do {
         // The rules would survive a wipe of the node.
-        defer { for server in servers { _ = try? lab.inside(server, "nft delete table inet cut") } }
+        defer { for server in servers { _ = try? lab.shell(server, "nft delete table inet cut") } }
         for server in servers {
-          try succeed(
+          try runChecked(
             server,
             "nft 'add table inet cut; add chain inet cut in { type filter hook input priority 0; };"
               + " add rule inet cut in tcp dport 2380 drop; add rule inet cut in tcp sport 2380 drop'"
@@ -131,7 +135,7 @@ extension OnRealMachines {
       Thread.sleep(forTimeInterval: 7)
     }
 
-    private func lead(_ server: String) throws {
+    private func makeLeader(_ server: String) throws {
       let script = """
         cd /var/lib/rancher/k3s/server/tls/etcd
         api() {
@@ -143,19 +147,19 @@ extension OnRealMachines {
         """
       try #require(
         try waited {
-          for other in Self.servers where other != server { _ = try lab.inside(other, script) }
-          return try leads(server)
+          for other in Self.servers where other != server { _ = try lab.shell(other, script) }
+          return try isEtcdLeader(server)
         })
     }
 
-    private func leads(_ server: String) throws -> Bool {
-      try lab.inside(
+    private func isEtcdLeader(_ server: String) throws -> Bool {
+      try lab.shell(
         server, "curl -fsS http://127.0.0.1:2381/metrics | grep -q '^etcd_server_is_leader 1'"
       ).status == 0
     }
 
     private func isReady(_ server: String) throws -> Bool {
-      try lab.inside(
+      try lab.shell(
         server,
         "cd /var/lib/rancher/k3s/server/tls && curl -fsk -m 2 --cert client-admin.crt"
           + " --key client-admin.key https://127.0.0.1:6443/readyz"
@@ -164,7 +168,7 @@ extension OnRealMachines {
 
     private func holders() throws -> [String] {
       try Self.servers.filter {
-        try lab.inside($0, "ip -o address show to \(Self.address)").output.contains(Self.address)
+        try lab.shell($0, "ip -o address show to \(Self.address)").output.contains(Self.address)
       }
     }
 
@@ -176,13 +180,13 @@ extension OnRealMachines {
 
     private func logs() -> String {
       Self.servers.map {
-        (try? lab.inside($0, "journalctl -u keepalived | grep -v 'skipping run' | tail -n 25").all)
+        (try? lab.shell($0, "journalctl -u keepalived | grep -v 'skipping run' | tail -n 25").all)
           ?? ""
       }.joined(separator: "\n")
     }
 
-    private func succeed(_ node: String, _ command: String) throws {
-      let result = try lab.inside(node, command)
+    private func runChecked(_ node: String, _ command: String) throws {
+      let result = try lab.shell(node, command)
       try #require(result.status == 0, "\(command) on \(node): \(result.all)")
     }
   }

@@ -5,7 +5,7 @@ import Testing
 extension WorkingCopy {
   private var clusterFile: URL { folder.appendingPathComponent(clusterPath) }
 
-  /// Changes cluster.yaml's text.
+  /// Edits the text of cluster.yaml.
   func editClusterFile(_ change: (inout String) -> Void) throws {
     var text = try String(contentsOf: clusterFile, encoding: .utf8)
     change(&text)
@@ -14,7 +14,7 @@ extension WorkingCopy {
 
   func clusterText() throws -> String { try String(contentsOf: clusterFile, encoding: .utf8) }
 
-  /// Gives servers or agents a setting of k3s, beside those of an earlier cluster.yaml.
+  /// Writes `text` to cluster.yaml with an additional k3s setting for a role (`server` or `agent`).
   func set(_ setting: String, of role: String, in text: String) throws {
     try editClusterFile { file in
       file = text.replacingOccurrences(
@@ -26,10 +26,10 @@ extension WorkingCopy {
     }
   }
 
-  /// Lets k3s copy its snapshots to the folder `home` of the bucket `backups`, in an S3 of moto.
+  /// Configures k3s to upload its snapshots to `s3://backups/home` in moto.
   func copySnapshotsToS3() throws {
     try writeSecret("s3-key", "not-looked-at")
-    // With the example's targets, every plan would read the cluster record from that bucket.
+    // Remove the example's failover targets; otherwise every plan would read the cluster record from the bucket.
     try FileManager.default.removeItem(at: folder.appending(path: "inventory/aws.yaml"))
     try editClusterFile { text in
       text = text.replacingOccurrences(
@@ -48,9 +48,9 @@ extension WorkingCopy {
     }
   }
 
-  /// Wants another release, which the lab's mirror then has.
+  /// Sets the k3s version in cluster.yaml, and adds that version to the lab's mirror.
   func setRelease(_ release: String) throws {
-    try lab.offer(release)
+    try lab.addToMirror(release)
     try editClusterFile { text in
       let lines = text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
         line.hasPrefix("  version:") ? "  version: \(release)" : String(line)
@@ -59,7 +59,7 @@ extension WorkingCopy {
     }
   }
 
-  /// The address of a channel that leads to a release, which the lab's mirror has.
+  /// Creates a release channel in the lab's mirror that resolves to a version, and returns its URL.
   func channel(to release: String) throws -> String {
     try FileManager.default.createDirectory(
       at: lab.folder.appendingPathComponent("mirror/channel/\(release)"),
@@ -67,56 +67,58 @@ extension WorkingCopy {
     return "http://10.77.0.1:8000/channel/\(release)/"
   }
 
-  /// Puts another `upgrade:` part in the place of the one that is there.
-  func upgrade(_ part: String) throws {
+  /// Replaces the `upgrade:` section of cluster.yaml.
+  func setUpgradeSection(_ section: String) throws {
     try editClusterFile { text in
       let kept = text.components(separatedBy: "\nupgrade:").first ?? text
-      text = "\(kept)\nupgrade:\n\(part)\n"
+      text = "\(kept)\nupgrade:\n\(section)\n"
     }
   }
 
-  /// Which release each node's kubelet reports, `cordoned` after it where it takes no pods.
+  /// Returns the kubelet version of each node, followed by `cordoned` if the node is unschedulable.
   func releases(from server: String? = nil) throws -> [String: String] {
     let path =
       #"{range .items[*]}{.metadata.name} {.status.nodeInfo.kubeletVersion} {.spec.unschedulable}{"\n"}{end}"#
-    let ran = try lab.inside(server ?? witness, "k3s kubectl get nodes -o jsonpath='\(path)'")
-    let lines = ran.output.split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
+    let result = try lab.shell(server ?? queryServer, "k3s kubectl get nodes -o jsonpath='\(path)'")
+    let lines = result.output.split(separator: "\n").map {
+      $0.split(separator: " ").map(String.init)
+    }
     return Dictionary(
       lines.filter { $0.count >= 2 }.map { cells in
         (cells[0], cells[1] + (cells.last == "true" ? " cordoned" : ""))
       }, uniquingKeysWith: { first, _ in first })
   }
 
-  /// Requires that every node runs a release and takes pods.
-  func expectEverywhere(_ release: String) throws {
+  /// Expects every node to run the given version and to be schedulable.
+  func expectAllNodesRun(_ release: String) throws {
     let releases = try releases()
     #expect(releases.count == size.servers + size.agents, "\(releases)")
     #expect(releases.values.allSatisfy { $0 == release }, "\(releases)")
   }
 
-  /// Cuts a server's power, and waits until the other servers have elected an etcd leader.
+  /// Powers off a server, and waits until the other servers have elected an etcd leader.
   func powerOff(_ server: String) throws {
-    try lab.lab("kill", server)
+    try lab.control("kill", server)
     let others = hosts.filter { $0.hasPrefix("master") && $0 != server }
     let isHealthy = try waited {
-      try others.allSatisfy { try lab.inside($0, "curl -fsS 127.0.0.1:2381/health").status == 0 }
+      try others.allSatisfy { try lab.shell($0, "curl -fsS 127.0.0.1:2381/health").status == 0 }
     }
     #expect(isHealthy, "etcd has no leader without \(server)")
   }
 
-  /// Gives a server its power back, and waits until every node is Ready.
+  /// Powers on a server, and waits until every node is Ready.
   func powerOn(_ server: String) throws {
-    try lab.lab("start", server)
-    let isWhole = try waited {
+    try lab.control("start", server)
+    let areAllReady = try waited {
       // The API responds before the unit is active, and a plan that is saved in between becomes stale.
-      guard try lab.inside(server, "systemctl is-active k3s").status == 0 else { return false }
+      guard try lab.shell(server, "systemctl is-active k3s").status == 0 else { return false }
       let nodes = try nodes(from: server)
       return !nodes.isEmpty && nodes.allSatisfy { $0.contains(" Ready=True") }
     }
-    #expect(isWhole, "\(server) did not come back")
+    #expect(areAllReady, "\(server) did not become ready")
   }
 
-  /// Applies a playbook, and requires a status.
+  /// Applies a playbook, and requires the given exit status.
   @discardableResult
   func apply(_ playbook: String, expecting status: Int32 = 0) throws -> ProcessResult {
     let applied = try helix("apply", "--auto-approve", playbook)
@@ -126,11 +128,11 @@ extension WorkingCopy {
 }
 
 extension WorkingCopy {
-  /// Writes an inventory of so many servers and agents.
+  /// Writes an inventory with the given numbers of servers and agents.
   ///
-  /// No packages are to be installed there: that would cost each new cluster ten seconds, and what
-  /// is done to clusters needs none.
-  func inventory(servers: Int, agents: Int) throws {
+  /// The inventory installs no additional packages: they would add ten seconds per cluster, and cluster operations
+  /// do not need them.
+  func writeInventory(servers: Int, agents: Int) throws {
     func hosts(_ name: String, _ count: Int, from first: Int) -> String {
       (0...count).dropFirst().map {
         "            \(name)-\($0): { ansible_host: 10.77.0.\(first + $0) }\n"
@@ -153,28 +155,30 @@ extension WorkingCopy {
     size = (servers, agents)
   }
 
-  private var runs: URL { folder.appendingPathComponent(".helix-infra/runs") }
+  private var runLogFolder: URL { folder.appendingPathComponent(".helix-infra/runs") }
 
-  private var latestRecord: String? {
-    (try? FileManager.default.contentsOfDirectory(atPath: runs.path))?.max()
+  private var latestRunLog: String? {
+    (try? FileManager.default.contentsOfDirectory(atPath: runLogFolder.path))?.max()
   }
 
-  /// The steps that the run after another one has begun, each with its host, behind the bytes of its record that
-  /// were read.
-  private func stepsBegun(after earlier: String?, read: inout Int) -> [(step: String, host: String)]
-  {
+  /// Returns the steps that the latest run log reports as started after byte `offset`, and advances `offset`.
+  ///
+  /// The result is empty while `earlier` is still the latest run log.
+  private func startedSteps(after earlier: String?, offset: inout Int) -> [(
+    step: String, host: String
+  )] {
     struct Line: Decodable {
       let event: String
       let step: String?
       let host: String?
     }
-    guard let latest = latestRecord, latest != earlier,
-      let news = FileManager.default.contents(atPath: runs.appending(path: latest).path)?
-        .dropFirst(read),
-      let end = news.lastIndex(of: UInt8(ascii: "\n"))
+    guard let latest = latestRunLog, latest != earlier,
+      let unread = FileManager.default.contents(atPath: runLogFolder.appending(path: latest).path)?
+        .dropFirst(offset),
+      let end = unread.lastIndex(of: UInt8(ascii: "\n"))
     else { return [] }
-    read = end + 1
-    return news[..<end].split(separator: UInt8(ascii: "\n")).compactMap { line in
+    offset = end + 1
+    return unread[..<end].split(separator: UInt8(ascii: "\n")).compactMap { line in
       guard let line = try? JSONDecoder().decode(Line.self, from: line),
         line.event == "step-started", let step = line.step, let host = line.host
       else { return nil }
@@ -182,59 +186,64 @@ extension WorkingCopy {
     }
   }
 
-  /// Applies, and tells of every step that begins on a host; the run stands still meanwhile.
+  /// Applies, and calls `onStep` whenever a step starts on a host; the run is suspended during the call.
   func apply(
-    _ playbook: String? = nil, telling begun: (_ step: String, _ host: String) throws -> Void
+    _ playbook: String? = nil, onStep: (_ step: String, _ host: String) throws -> Void
   ) throws -> ProcessResult {
-    try follow(applying(playbook)) { step, host, running in
+    try runObservingSteps(applyArguments(playbook)) { step, host, running in
       running.signal(SIGSTOP)
       defer { running.signal(SIGCONT) }
-      try begun(step, host)
+      try onStep(step, host)
     }
   }
 
-  /// Applies, and ends the run without a word when a step has begun and is seen at work.
+  /// Applies, and kills the run with SIGKILL during `step`.
   ///
-  /// It is asked until it is at work, and then left a moment.
+  /// Once the step has started, this polls `isInProgress` until it returns true, and sends the signal shortly after.
   @discardableResult
   func apply(
-    _ playbook: String? = nil, killedAt step: String, once isAtWork: () throws -> Bool = { true }
+    _ playbook: String? = nil, killedAt step: String,
+    once isInProgress: () throws -> Bool = { true }
   ) throws -> ProcessResult {
     var isKilled = false
-    let ran = try follow(applying(playbook)) { begun, _, running in
-      guard begun == step else { return }
+    let result = try runObservingSteps(applyArguments(playbook)) { started, _, running in
+      guard started == step else { return }
       isKilled = true
-      let isSeen = try waited(until: isAtWork)
-      #expect(isSeen, "\(step) began, and nothing was seen of it")
+      let isObserved = try waited(until: isInProgress)
+      #expect(isObserved, "\(step) started, but had no observable effect")
       Thread.sleep(forTimeInterval: 0.3)
       running.signal(SIGKILL)
     }
-    try #require(isKilled, "\(step) never began: \(ran.all)")
-    return ran
+    try #require(isKilled, "\(step) never started: \(result.all)")
+    return result
   }
 
-  /// Runs a command that applies, and ends it without a word as soon as a step has begun.
+  /// Runs a command with `--auto-approve`, and kills it with SIGKILL as soon as `step` starts.
   func kill(_ command: String..., at step: String) throws {
     var isKilled = false
-    let ran = try follow(command) { begun, _, running in
-      guard begun == step else { return }
+    let result = try runObservingSteps(command) { started, _, running in
+      guard started == step else { return }
       isKilled = true
       running.signal(SIGKILL)
     }
-    try #require(isKilled, "\(step) never began: \(ran.all)")
+    try #require(isKilled, "\(step) never started: \(result.all)")
   }
 
-  private func applying(_ playbook: String?) -> [String] { ["apply", playbook].compactMap(\.self) }
+  private func applyArguments(_ playbook: String?) -> [String] {
+    ["apply", playbook].compactMap(\.self)
+  }
 
-  private func follow(
+  private func runObservingSteps(
     _ command: [String],
-    telling begun: (_ step: String, _ host: String, RunningProcess) throws -> Void
+    onStep: (_ step: String, _ host: String, RunningProcess) throws -> Void
   ) throws -> ProcessResult {
-    let earlier = latestRecord
-    let running = try begin(command + ["--auto-approve"])
-    var read = 0
+    let earlier = latestRunLog
+    let running = try start(command + ["--auto-approve"])
+    var offset = 0
     while running.isRunning {
-      for (step, host) in stepsBegun(after: earlier, read: &read) { try begun(step, host, running) }
+      for (step, host) in startedSteps(after: earlier, offset: &offset) {
+        try onStep(step, host, running)
+      }
       Thread.sleep(forTimeInterval: 0.02)
     }
     return running.finish()

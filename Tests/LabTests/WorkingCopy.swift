@@ -9,7 +9,7 @@ final class WorkingCopy {
     .appendingPathComponent("helix-working-copy-\(UUID().uuidString)")
   /// The path of cluster.yaml, relative to `folder`.
   var clusterPath = "inventory/cluster.yaml"
-  /// How many of each its inventory names.
+  /// The numbers of servers and agents in the inventory.
   var size = (servers: 3, agents: 4)
 
   init(_ lab: Lab) throws {
@@ -17,7 +17,7 @@ final class WorkingCopy {
     let copied = try run(exampleScript, ["--released", folder.path, lab.folder.path])
     try #require(copied.status == 0, "\(copied.all)")
     try writeSecret("k3s-token", Lab.token)
-    // A minute for the first node of every change would be most of the tests' time.
+    // The default one-minute canary watch would dominate the test time.
     try editClusterFile { $0 = "rollout: { watch: 5s }\n" + $0 }
     // Only tests with `Applications` need DNS.
     try editClusterFile { $0 = $0.replacing("disable: [", with: "disable: [coredns, ") }
@@ -42,76 +42,76 @@ final class WorkingCopy {
 
   deinit { try? FileManager.default.removeItem(at: folder) }
 
-  /// Begins a helix-infra command.
-  func begin(_ arguments: String...) throws -> RunningProcess { try begin(arguments) }
+  /// Starts a helix-infra command.
+  func start(_ arguments: String...) throws -> RunningProcess { try start(arguments) }
 
-  /// Runs any program where the nodes can be reached.
-  func reach(_ program: String, _ arguments: [String]) throws -> ProcessResult {
-    try begin(program, arguments).finish()
+  /// Runs a program in the lab's network, and waits for it to exit.
+  func runInLab(_ program: String, _ arguments: [String]) throws -> ProcessResult {
+    try start(program, arguments).finish()
   }
 
-  func begin(_ arguments: [String]) throws -> RunningProcess {
-    try begin(helixInfra, arguments)
+  func start(_ arguments: [String]) throws -> RunningProcess {
+    try start(helixInfra, arguments)
   }
 
-  func begin(_ program: String, _ arguments: [String]) throws -> RunningProcess {
+  func start(_ program: String, _ arguments: [String]) throws -> RunningProcess {
     let environment = [
-      // The stand-in is another file under a release's name.
+      // Use a separate cache, because the k3s stand-in has the same name as the official binary.
       "XDG_CACHE_HOME=\(lab.folder.path)/cache",
       // `init` creates an age key there.
       "XDG_CONFIG_HOME=\(lab.folder.path)/config",
-      // Ansible shares connections by address, and other labs have the same ones.
+      // Ansible shares SSH connections by address, and all labs use the same addresses.
       "ANSIBLE_SSH_CONTROL_PATH_DIR=\(folder.path)",
     ]
     return try RunningProcess(
-      Lab.script, lab.reaching("/usr/bin/env", environment + [program] + arguments), in: folder)
+      Lab.script, lab.runArguments("/usr/bin/env", environment + [program] + arguments), in: folder)
   }
 
-  /// Runs a helix-infra command to its end.
+  /// Runs a helix-infra command, and waits for it to exit.
   func helix(_ arguments: String...) throws -> ProcessResult {
-    try begin(arguments).finish()
+    try start(arguments).finish()
   }
 
   /// Forms the cluster of this inventory from bare machines.
   func formCluster() throws {
     try lab.install(hosts)
     try apply()
-    try letLastServerLead()
+    try makeLastServerLeader()
   }
 
-  /// Brings up a cluster that several tests begin with, as if it had just been formed.
+  /// Starts a fresh cluster for this inventory.
   ///
-  /// It is formed once; from then on the machines boot from the disks that they had after it.
+  /// The first call provisions the cluster and caches its disks; later calls boot from the cached disks.
   func newCluster() throws {
-    lab.cluster = ""
-    let disks = Lab.all.appending(path: try fingerprint())
+    lab.reusableCluster = ""
+    let disks = Lab.rootFolder.appending(path: try fingerprint())
     let kubeconfig = folder.appending(path: ".helix-infra/kubeconfig")
     let files = FileManager.default
-    // Tests that begin together would all form it, and mix their disks up.
+    // Without the lock, concurrent tests would each provision the cluster and overwrite each other's cached disks.
     let lock = open("\(disks.path).lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
     defer { close(lock) }
     try #require(flock(lock, LOCK_EX) == 0)
     if files.fileExists(atPath: disks.path) {
-      let loaded = try lab.lab("load", disks.path)
+      let loaded = try lab.control("load", disks.path)
       try #require(loaded.status == 0, "\(loaded.all)")
       try files.createDirectory(
         at: kubeconfig.deletingLastPathComponent(), withIntermediateDirectories: true)
       try files.copyItem(at: disks.appending(path: "kubeconfig"), to: kubeconfig)
-      // A copy has a mode of its own, which a plan would want to mend.
+      // Copying does not preserve the file mode, which a plan would report as a change.
       try files.setAttributes([.posixPermissions: 0o600], ofItemAtPath: kubeconfig.path)
     } else {
       try lab.install(hosts)
       try apply()
-      let saved = try lab.lab("save", disks.path)
+      let saved = try lab.control("save", disks.path)
       try #require(saved.status == 0, "\(saved.all)")
       try? files.copyItem(at: kubeconfig, to: disks.appending(path: "kubeconfig"))
     }
-    for host in hosts { _ = try lab.inside(host, "systemctl is-system-running --wait") }
-    try letLastServerLead()
+    for host in hosts { _ = try lab.shell(host, "systemctl is-system-running --wait") }
+    try makeLastServerLeader()
   }
 
-  /// Lets the last server lead etcd, so that the servers have their turns in the order of the inventory.
-  func letLastServerLead() throws {
+  /// Transfers etcd leadership to the last server, so that a rollout restarts the servers in inventory order.
+  func makeLastServerLeader() throws {
     let script = """
       cd /var/lib/rancher/k3s/server/tls/etcd
       api() {
@@ -121,24 +121,26 @@ final class WorkingCopy {
         sed -n 's/^"ID":"\\([0-9]*\\)","name":"master-\(size.servers)-.*/\\1/p')
       api maintenance/transfer-leadership "{\\"targetID\\":\\"$last\\"}"
       """
-    let leads = "curl -fsS http://127.0.0.1:2381/metrics | grep -q '^etcd_server_is_leader 1'"
-    // One that has just come back may not be heard yet.
+    let leaderCheck = "curl -fsS http://127.0.0.1:2381/metrics | grep -q '^etcd_server_is_leader 1'"
+    // Retry, because a server that has just restarted may not be reachable yet.
     let isDone = try waited {
       for server in (1..<size.servers).map({ "master-\($0)" }) {
-        _ = try lab.inside(server, script)
+        _ = try lab.shell(server, script)
       }
-      return try lab.inside("master-\(size.servers)", leads).status == 0
+      return try lab.shell("master-\(size.servers)", leaderCheck).status == 0
     }
-    #expect(isDone, "master-\(size.servers) does not lead etcd")
+    #expect(isDone, "master-\(size.servers) is not the etcd leader")
   }
 
-  /// Brings up a cluster with two agents; what the test before has left is repaired, not formed anew.
-  func cluster(servers: Int = 1) throws {
-    try inventory(servers: servers, agents: 2)
+  /// Provides a cluster with two agents, repairing and reusing the previous test's cluster if possible.
+  func reuseOrCreateCluster(servers: Int = 1) throws {
+    try writeInventory(servers: servers, agents: 2)
     let fingerprint = try fingerprint()
-    if lab.cluster == fingerprint, try helix("apply", "--auto-approve").status == 0 { return }
+    if lab.reusableCluster == fingerprint, try helix("apply", "--auto-approve").status == 0 {
+      return
+    }
     try newCluster()
-    lab.cluster = fingerprint
+    lab.reusableCluster = fingerprint
   }
 
   var hosts: [String] {
@@ -146,16 +148,16 @@ final class WorkingCopy {
   }
 
   /// Runs a shell command as root on every host, and returns each host's output.
-  func onEach(_ command: String) throws -> [String: String] {
-    try Dictionary(uniqueKeysWithValues: hosts.map { ($0, try lab.inside($0, command).output) })
+  func runOnAllHosts(_ command: String) throws -> [String: String] {
+    try Dictionary(uniqueKeysWithValues: hosts.map { ($0, try lab.shell($0, command).output) })
   }
 
   /// Runs a kubectl command that must succeed on the first server, and returns its output.
   @discardableResult
   func kubectl(_ arguments: String) throws -> String {
-    let ran = try lab.inside("master-1", "k3s kubectl \(arguments)")
-    try #require(ran.status == 0, "\(ran.all)")
-    return ran.output
+    let result = try lab.shell("master-1", "k3s kubectl \(arguments)")
+    try #require(result.status == 0, "\(result.all)")
+    return result.output
   }
 
   /// Returns the UID and the pod network of each Node, which change if it is deleted and registers again.
@@ -163,10 +165,10 @@ final class WorkingCopy {
     try kubectl("get nodes -o jsonpath='{.items[*].metadata.uid} {.items[*].spec.podCIDR}'")
   }
 
-  /// Where tests ask: most of them do something to the first server.
-  var witness: String { size.servers > 1 ? "master-2" : "master-1" }
+  /// The server that tests query by default; master-2 if it exists, because most tests disrupt master-1.
+  var queryServer: String { size.servers > 1 ? "master-2" : "master-1" }
 
-  /// Names the cluster that this inventory and this build of helix-infra form.
+  /// Returns a cache key for the cluster, derived from the inventory and the build time of helix-infra.
   private func fingerprint() throws -> String {
     let built = try FileManager.default.attributesOfItem(atPath: helixInfra)[.modificationDate]
     let inventory = try run(
@@ -175,13 +177,13 @@ final class WorkingCopy {
     return "\(Int(date))-\(inventory.output.trimmingCharacters(in: .newlines))"
   }
 
-  /// Applies, and requires that it went well.
+  /// Runs `apply`, and requires it to succeed.
   func apply() throws {
     let applied = try helix("apply", "--auto-approve")
     try #require(applied.status == 0, "\(applied.all)")
   }
 
-  /// Writes a file below the folder.
+  /// Writes a file at a path relative to `folder`.
   func write(_ text: String, to path: String) throws {
     let file = folder.appendingPathComponent(path)
     try FileManager.default.createDirectory(
@@ -189,8 +191,8 @@ final class WorkingCopy {
     try Data(text.utf8).write(to: file)
   }
 
-  /// Requires that Python agrees with assertions; `load` reads a JSON file of the folder.
-  func check(_ assertions: String) throws {
+  /// Runs Python assertions, in which `load` reads a JSON file from the working copy.
+  func assertInPython(_ assertions: String) throws {
     let program = """
       import json, jsonschema
       load = lambda name: json.load(open(name))
@@ -200,31 +202,32 @@ final class WorkingCopy {
     #expect(checked.status == 0, "\(checked.all)")
   }
 
-  /// Writes the JSON Schema of one of our formats beside what is to be judged by it.
+  /// Writes the output of `helix-infra schema NAME` to `NAME.schema`.
   func writeSchema(_ name: String) throws {
     try write(try helix("schema", name).output, to: "\(name).schema")
   }
 
-  /// Reinstalls a machine, and waits until the cluster has noticed that the old one is gone: a node
-  /// that still seems alive under the same name is refused.
+  /// Reinstalls a machine, and waits until its Node is no longer Ready.
+  ///
+  /// helix-infra refuses to join a host while a Node of the same name is still Ready.
   func wipe(_ node: String) throws {
-    let wiped = try lab.lab("wipe", node)
+    let wiped = try lab.control("wipe", node)
     try #require(wiped.status == 0, "\(wiped.all)")
     let isGone = try waited {
       try !nodes().contains { $0.hasPrefix("\(node) ") && $0.contains(" Ready=True") }
     }
-    #expect(isGone, "\(node) still seems alive")
+    #expect(isGone, "\(node) is still Ready")
   }
 
-  /// What a server's kubectl says of the nodes: name, Ready, voter.
+  /// Returns one line per Node with its name and conditions, such as `Ready=True` and `EtcdIsVoter=True`.
   func nodes(from server: String? = nil) throws -> [String] {
     let path =
       #"{range .items[*]}{.metadata.name}{range .status.conditions[*]}{" "}{.type}={.status}{end}{"\n"}{end}"#
-    let ran = try lab.inside(server ?? witness, "k3s kubectl get nodes -o jsonpath='\(path)'")
-    return ran.output.split(separator: "\n").map(String.init).sorted()
+    let result = try lab.shell(server ?? queryServer, "k3s kubectl get nodes -o jsonpath='\(path)'")
+    return result.output.split(separator: "\n").map(String.init).sorted()
   }
 
-  /// Requires that every node is Ready and every server a voter.
+  /// Expects every node to be Ready and every server to be a voting etcd member.
   func expectAllNodesReady(agents: Int? = nil) throws {
     let nodes = try nodes()
     #expect(nodes.count == size.servers + (agents ?? size.agents), "\(nodes)")
@@ -232,18 +235,17 @@ final class WorkingCopy {
     #expect(nodes.count { $0.contains("EtcdIsVoter=True") } == size.servers, "\(nodes)")
   }
 
-  /// Requires that a plan has nothing to do.
-  func expectNothingToDo() throws {
+  func expectEmptyPlan() throws {
     let plan = try helix("plan", "--detailed-exitcode")
     #expect(plan.status == 0, "\(plan.all)")
     let hosts = size.servers + size.agents
     #expect(plan.output.hasSuffix("No changes. \(hosts) hosts match.\n"), "\(plan.all)")
   }
 
-  /// The cluster's identity as a node has it on disk.
-  func identity(on node: String) throws -> String {
+  /// Returns the checksum of the server CA certificate on a node, which identifies the cluster.
+  func caChecksum(on node: String) throws -> String {
     let path =
       "/var/lib/rancher/k3s/\(node.hasPrefix("master") ? "server/tls" : "agent")/server-ca.crt"
-    return try lab.inside(node, "sha256sum < \(path)").output
+    return try lab.shell(node, "sha256sum < \(path)").output
   }
 }

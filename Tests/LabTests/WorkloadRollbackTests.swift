@@ -2,24 +2,24 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Changes that leave a node ready but harm its pods, and trouble that no change has caused.
-extension OnRealMachines {
-  @Suite("rollouts that are judged by workloads")
+/// Changes that leave a node Ready but harm its pods, and pod failures that are unrelated to a change.
+extension EndToEndTests {
+  @Suite("workload health checks during rollouts")
   struct WorkloadRollbackTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
-    /// No disk in use has this much free space.
+    /// An eviction threshold that always triggers, because no disk in use has this much free space.
     private static let eviction = "eviction-hard=nodefs.available<99.9%"
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
     }
 
     @Test("an agent is rolled back when its pods are evicted")
-    func agent() throws {
-      try workingCopy.inventory(servers: 1, agents: 1)
+    func rollsBackAgent() throws {
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.newCluster()
       try deploy("web", on: "worker-1")
       try workingCopy.set(
@@ -28,8 +28,8 @@ extension OnRealMachines {
     }
 
     @Test("a server is rolled back when its pods are evicted, and when a check fails", .long)
-    func server() throws {
-      try workingCopy.inventory(servers: 3, agents: 1)
+    func rollsBackServer() throws {
+      try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.newCluster()
       try deploy("web", on: "master-1")
       let cluster = try workingCopy.clusterText()
@@ -44,13 +44,13 @@ extension OnRealMachines {
             "watch: 5s", with: "watch: 5s, checks: [grep -q =55 /etc/rancher/k3s/config.yaml]")
       }
       try expectRollback(of: "master-1", quoting: /failed three times in a row/)
-      try writer.expectNothingLost()
+      try writer.expectNoLostWrites()
     }
 
     @Test(
       "a slow pod, a crash loop, a rolling Deployment and a failing check cause no rollback", .long)
-    func harmless() throws {
-      try workingCopy.inventory(servers: 1, agents: 1)
+    func ignoresUnrelatedFailures() throws {
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.newCluster()
       try deploy("rolling", on: "worker-1")
       try deploy(
@@ -64,12 +64,12 @@ extension OnRealMachines {
       let cluster = try workingCopy.clusterText()
         .replacing("watch: 5s", with: "watch: 5s, checks: [exit 7]")
       try workingCopy.set("kubelet-arg: [max-pods=80]", of: "agent", in: cluster)
-      let running = try workingCopy.begin("apply", "--auto-approve")
+      let running = try workingCopy.start("apply", "--auto-approve")
       let isActivated = try waited {
-        try lab.inside("worker-1", "grep -q max-pods /etc/rancher/k3s/config.yaml").status == 0
+        try lab.shell("worker-1", "grep -q max-pods /etc/rancher/k3s/config.yaml").status == 0
       }
-      // The slow pod stays unready for longer than the watch and the wait for pressure.
-      _ = try lab.inside(
+      // Keep the slow pod unready for longer than the canary watch and the wait for node pressure conditions.
+      _ = try lab.shell(
         "worker-1",
         """
         for pid in $(grep -alz '^HOSTNAME=slow-' /proc/[0-9]*/environ | cut -d / -f 3); do
@@ -87,27 +87,27 @@ extension OnRealMachines {
 
     @Test("a cluster without a network plugin is not rolled back", .long)
     func withoutNetwork() throws {
-      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.set("flannel-backend: none", of: "server", in: try workingCopy.clusterText())
       try workingCopy.formCluster()
       try deploy("pending", on: "worker-1", waits: false)
       try workingCopy.set(
         "kubelet-arg: [max-pods=80]", of: "agent", in: try workingCopy.clusterText())
       try workingCopy.apply()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
     }
 
     @Test(
       "with another network plugin, a node that is no longer Ready is rolled back", .long,
       .injectsFault)
     func notReadyWithOtherNetwork() throws {
-      try workingCopy.inventory(servers: 1, agents: 1)
+      try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.set("flannel-backend: none", of: "server", in: try workingCopy.clusterText())
       try workingCopy.formCluster()
       let plugin = try String(
         contentsOf: repository.appending(path: "Tests/Lab/programs/network-plugin"), encoding: .utf8
       )
-      _ = try workingCopy.onEach(
+      _ = try workingCopy.runOnAllHosts(
         "cat >/run/plugin <<'END'\n\(plugin)END\nsystemd-run sh /run/plugin max-pods=80")
       try workingCopy.kubectl("wait --for=condition=Ready nodes --all --timeout=10m")
       try workingCopy.set(
@@ -115,19 +115,24 @@ extension OnRealMachines {
       try expectRollback(of: "worker-1", quoting: /worker-1 is no longer Ready/)
     }
 
-    /// Applies, and requires that only one node restarts and that it ends with its previous config and no pressure.
+    /// Applies, and expects that only `node` restarts, its config is rolled back, and no pressure condition remains.
     private func expectRollback(of node: String, quoting evidence: Regex<Substring>) throws {
       let starts = "systemctl show -p ActiveEnterTimestampMonotonic k3s k3s-agent"
       let config = "cat /etc/rancher/k3s/config.yaml"
-      let before = (starts: try workingCopy.onEach(starts), configs: try workingCopy.onEach(config))
+      let before = (
+        starts: try workingCopy.runOnAllHosts(starts),
+        configs: try workingCopy.runOnAllHosts(config)
+      )
       let applied = try workingCopy.helix("apply", "--auto-approve")
       let summary = "\(node) failed its health check; the change was rolled back"
       #expect(applied.status != 0 && applied.all.contains(summary), "\(applied.all)")
       #expect(applied.all.contains(evidence), "\(applied.all)")
       #expect(!applied.all.contains("I/O error"), "\(applied.all)")
-      let restarted = try workingCopy.onEach(starts).filter { before.starts[$0.key] != $0.value }
+      let restarted = try workingCopy.runOnAllHosts(starts).filter {
+        before.starts[$0.key] != $0.value
+      }
       #expect(Array(restarted.keys) == [node], "\(applied.all)")
-      #expect(try workingCopy.onEach(config) == before.configs, "\(applied.all)")
+      #expect(try workingCopy.runOnAllHosts(config) == before.configs, "\(applied.all)")
       let nodes = try workingCopy.nodes()
       #expect(!nodes.contains { $0.contains("Pressure=True") }, "\(nodes)")
       try workingCopy.expectAllNodesReady()

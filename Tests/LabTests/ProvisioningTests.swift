@@ -2,141 +2,141 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("the main job, on real machines")
-  struct MainJobTests {
+extension EndToEndTests {
+  @Suite("cluster provisioning")
+  struct ProvisioningTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
     }
 
-    @Test("bare hosts become seven Ready nodes, and then there is nothing to do")
+    @Test("provisions seven Ready nodes from bare hosts, and the next plan is empty")
     func fromBareHosts() throws {
       try lab.install(workingCopy.hosts)
       let plan = try workingCopy.helix("plan", "--detailed-exitcode")
       #expect(plan.status == 2, "\(plan.all)")
       #expect(
-        try lab.inside("master-1", "ls /etc/rancher /usr/local/bin").output.contains("k3s") == false
+        try lab.shell("master-1", "ls /etc/rancher /usr/local/bin").output.contains("k3s") == false
       )
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
     }
 
     @Test("Debian 12 hosts form a cluster that runs pods", .long)
     func debian12() throws {
-      let workingCopy = try WorkingCopy(Lab.takeDebian12())
-      try workingCopy.inventory(servers: 3, agents: 1)
+      let workingCopy = try WorkingCopy(Lab.acquireDebian12())
+      try workingCopy.writeInventory(servers: 3, agents: 1)
       try workingCopy.formCluster()
       #expect(
-        try workingCopy.lab.inside("worker-1", "cat /etc/debian_version").output.hasPrefix("12."))
+        try workingCopy.lab.shell("worker-1", "cat /etc/debian_version").output.hasPrefix("12."))
       let app = try WebApp(workingCopy)
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
       #expect(try workingCopy.helix("status").status == 0)
-      try app.expectAlwaysAnswered()
+      try app.expectNoDowntime()
       try workingCopy.lab.install([])
     }
 
     @Test(
-      "a wiped agent is planned alone; of two runs at once, one lets it join and the other is told who holds the lock",
+      "plans only a wiped agent; one of two concurrent applies rejoins it, and the other fails on the lock",
       .long)
     func wipedAgent() throws {
-      try workingCopy.cluster(servers: 3)
+      try workingCopy.reuseOrCreateCluster(servers: 3)
       try workingCopy.wipe("worker-2")
       let plan = try workingCopy.helix("plan")
       let headings = plan.output.split(separator: "\n").filter { !$0.hasPrefix(" ") }
       #expect(headings.first == "worker-2", "\(plan.all)")
       #expect(
         !headings.contains { $0.hasPrefix("master") || $0.hasPrefix("worker-1") }, "\(plan.all)")
-      let both = try (1...2).map { _ in try workingCopy.begin("apply", "--auto-approve") }
+      let both = try (1...2).map { _ in try workingCopy.start("apply", "--auto-approve") }
         .map { $0.finish() }
       let refused = try #require(both.first { $0.status == 5 }, "\(both.map(\.all))")
       #expect(refused.errors.contains("another run holds the lock"), "\(refused.all)")
       #expect(both.contains { $0.status == 0 }, "\(both.map(\.all))")
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
     }
 
     @Test(
-      "a server rebuilt from nothing joins through a living peer, never a second cluster",
+      "a reinstalled server joins the existing cluster instead of creating a new one",
       .long)
     func rebuiltServer() throws {
-      try workingCopy.cluster(servers: 3)
-      let identity = try workingCopy.identity(on: "master-2")
+      try workingCopy.reuseOrCreateCluster(servers: 3)
+      let identity = try workingCopy.caChecksum(on: "master-2")
       try workingCopy.wipe("master-1")
       try workingCopy.apply()
-      #expect(try workingCopy.identity(on: "master-1") == identity)
+      #expect(try workingCopy.caChecksum(on: "master-1") == identity)
       #expect(
-        try lab.inside("master-1", "cat /etc/rancher/k3s/config.yaml").output.contains(
+        try lab.shell("master-1", "cat /etc/rancher/k3s/config.yaml").output.contains(
           "cluster-init") == false)
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
     }
 
-    @Test("a server whose etcd data was moved aside rejoins with its Node", .long)
+    @Test("a server that lost its etcd data rejoins and keeps its Node object", .long)
     func lostEtcdData() throws {
-      try workingCopy.cluster(servers: 3)
+      try workingCopy.reuseOrCreateCluster(servers: 3)
       let nodes = try workingCopy.nodeIdentities()
-      let moved = try lab.inside(
+      let moved = try lab.shell(
         "master-3", "systemctl stop k3s && cd /var/lib/rancher/k3s/server/db && mv etcd etcd.old")
       try #require(moved.status == 0, "\(moved.all)")
       try workingCopy.apply()
       try workingCopy.expectAllNodesReady()
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
       #expect(try workingCopy.nodeIdentities() == nodes)
     }
 
     @Test(
-      "an unreachable agent is a warning, an unreachable server a refusal that says why",
+      "defers an unreachable agent, and refuses to apply if a server is unreachable",
       .long)
-    func unreachable() throws {
-      try workingCopy.cluster(servers: 3)
+    func unreachableHosts() throws {
+      try workingCopy.reuseOrCreateCluster(servers: 3)
       try workingCopy.wipe("worker-2")
-      try lab.lab("cut", "worker-1")
-      defer { _ = try? lab.lab("mend", "worker-1") }
+      try lab.control("cut", "worker-1")
+      defer { _ = try? lab.control("mend", "worker-1") }
       let withoutAgent = try workingCopy.helix("plan", "--detailed-exitcode")
       #expect(withoutAgent.status == 2, "\(withoutAgent.all)")
       #expect(withoutAgent.output.contains("deferred"), "\(withoutAgent.all)")
-      try lab.lab("cut", "master-3")
-      defer { _ = try? lab.lab("mend", "master-3") }
+      try lab.control("cut", "master-3")
+      defer { _ = try? lab.control("mend", "master-3") }
       let withoutServer = try workingCopy.helix("apply", "--auto-approve")
       #expect(withoutServer.status == 4, "\(withoutServer.all)")
       #expect(withoutServer.errors.contains("master-3"), "\(withoutServer.all)")
-      #expect(try lab.inside("worker-2", "ls /usr/local/bin").output.contains("k3s") == false)
+      #expect(try lab.shell("worker-2", "ls /usr/local/bin").output.contains("k3s") == false)
     }
 
     @Test(
-      "a plan has the same bytes each time; saved, it is applied exactly, or refused naming the fact that moved",
+      "plans are deterministic, and a saved plan is refused if a fact changed or it was already applied",
       .long)
     func savedPlan() throws {
-      try workingCopy.cluster()
-      _ = try lab.inside("worker-1", "hostnamectl set-hostname elsewhere")
+      try workingCopy.reuseOrCreateCluster()
+      _ = try lab.shell("worker-1", "hostnamectl set-hostname elsewhere")
       let saved = try workingCopy.helix("plan", "--json", "--out", "next.plan")
       #expect(saved.status == 0, "\(saved.all)")
       #expect(try workingCopy.helix("plan", "--json").output == saved.output)
-      _ = try lab.inside("worker-1", "hostnamectl set-hostname somewhere")
+      _ = try lab.shell("worker-1", "hostnamectl set-hostname somewhere")
       let refused = try workingCopy.helix("apply", "--auto-approve", "next.plan")
       #expect(refused.status == 4, "\(refused.all)")
       #expect(refused.errors.contains("hostname changed from \"elsewhere\""), "\(refused.all)")
-      _ = try lab.inside("worker-1", "hostnamectl set-hostname elsewhere")
+      _ = try lab.shell("worker-1", "hostnamectl set-hostname elsewhere")
       let applied = try workingCopy.helix("apply", "--auto-approve", "next.plan")
       #expect(applied.status == 0, "\(applied.all)")
       let again = try workingCopy.helix("apply", "--auto-approve", "next.plan")
       #expect(again.status == 4, "\(again.all)")
       #expect(again.errors.contains("error: this plan has already been applied"), "\(again.all)")
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
     }
 
-    @Test("drift says whether the files or the host changed", .long)
+    @Test("drift reports whether the project files or the host changed", .long)
     func drift() throws {
-      try workingCopy.cluster()
+      try workingCopy.reuseOrCreateCluster()
       try workingCopy.apply()
       #expect(try workingCopy.helix("drift").status == 0)
-      _ = try lab.inside("worker-1", "echo changed >>/etc/motd")
+      _ = try lab.shell("worker-1", "echo changed >>/etc/motd")
       let onHost = try workingCopy.helix("drift")
       #expect(onHost.status == 2, "\(onHost.all)")
       #expect(
@@ -154,41 +154,41 @@ extension OnRealMachines {
     }
 
     @Test(
-      "asking for a plan costs at most two executions per host after login", .long
+      "a plan opens at most two SSH sessions per host", .long
     )
     func roundTrips() throws {
-      try workingCopy.cluster()
+      try workingCopy.reuseOrCreateCluster()
       let count = "journalctl -u ssh -o cat | grep -c '^Starting session' || true"
-      _ = try lab.inside(
+      _ = try lab.shell(
         "worker-2",
         "echo LogLevel VERBOSE > /etc/ssh/sshd_config.d/verbose.conf; systemctl restart ssh")
       let before =
-        Int(try lab.inside("worker-2", count).output.trimmingCharacters(in: .newlines)) ?? -1
-      try workingCopy.expectNothingToDo()
+        Int(try lab.shell("worker-2", count).output.trimmingCharacters(in: .newlines)) ?? -1
+      try workingCopy.expectEmptyPlan()
       let after =
-        Int(try lab.inside("worker-2", count).output.trimmingCharacters(in: .newlines)) ?? -1
+        Int(try lab.shell("worker-2", count).output.trimmingCharacters(in: .newlines)) ?? -1
       #expect((1...2).contains(after - before), "\(before) then \(after)")
     }
 
     @Test("the real kubectl works with the kubeconfig that was fetched", .long, .needsKubectl)
     func kubeconfig() throws {
-      try workingCopy.cluster()
+      try workingCopy.reuseOrCreateCluster()
       let path = workingCopy.folder.appendingPathComponent(".helix-infra/kubeconfig")
       let attributes = try FileManager.default.attributesOfItem(atPath: path.path)
       #expect(attributes[.posixPermissions] as? Int == 0o600)
       let kubectl = try run(
         Lab.script,
-        lab.reaching("kubectl", ["--kubeconfig", path.path, "get", "nodes", "-o", "name"]))
+        lab.runArguments("kubectl", ["--kubeconfig", path.path, "get", "nodes", "-o", "name"]))
       #expect(kubectl.status == 0, "\(kubectl.all)")
       #expect(kubectl.output.split(separator: "\n").count == 3, "\(kubectl.all)")
       let context = try run(
         "/usr/bin/env", ["kubectl", "--kubeconfig", path.path, "config", "current-context"])
       #expect(context.output == "helix\n")
-      try mergeIntoAnotherHome()
+      try expectBackupBeforeMerge()
     }
 
-    /// Merges into a file below `$HOME` in which another cluster has the same name.
-    private func mergeIntoAnotherHome() throws {
+    /// Checks that a kubeconfig in `$HOME` is backed up before a merge replaces an entry of the same name.
+    private func expectBackupBeforeMerge() throws {
       let home = try ScratchFolder()
       let other = "kind: Config\nusers: [{ name: helix, user: { token: the-only-copy } }]\n"
       try home.write(other, to: "lab-kubeconfig")
@@ -198,8 +198,8 @@ extension OnRealMachines {
           with: "kubeconfig: { path: ~/lab-kubeconfig, merge: true }")
       }
       for arguments in [["apply", "--auto-approve"], ["plan", "--detailed-exitcode"]] {
-        let ran = try workingCopy.reach("env", ["HOME=\(home.path)", helixInfra] + arguments)
-        #expect(ran.status == 0, "\(ran.all)")
+        let result = try workingCopy.runInLab("env", ["HOME=\(home.path)", helixInfra] + arguments)
+        #expect(result.status == 0, "\(result.all)")
       }
       let backups = home.files(below: "").filter { $0.hasPrefix("lab-kubeconfig.backup-") }
       #expect(backups.map(home.text) == [other])

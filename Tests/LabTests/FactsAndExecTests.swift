@@ -2,28 +2,28 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
+extension EndToEndTests {
   @Suite("facts and exec", .long)
-  struct AskingTests {
+  struct FactsAndExecTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.cluster()
+      try workingCopy.reuseOrCreateCluster()
     }
 
-    @Test("every host reports its facts, matching the schema, and an unreachable one is named")
+    @Test("facts prints JSON that matches the schema, and reports an unreachable host")
     func facts() throws {
-      try lab.lab("cut", "worker-2")
-      defer { _ = try? lab.lab("mend", "worker-2") }
-      let told = try workingCopy.helix("facts", "--json")
-      #expect(told.status == 1, "\(told.all)")
-      #expect(told.errors.contains("worker-2"), "\(told.all)")
-      try workingCopy.write(told.output, to: "facts.json")
+      try lab.control("cut", "worker-2")
+      defer { _ = try? lab.control("mend", "worker-2") }
+      let json = try workingCopy.helix("facts", "--json")
+      #expect(json.status == 1, "\(json.all)")
+      #expect(json.errors.contains("worker-2"), "\(json.all)")
+      try workingCopy.write(json.output, to: "facts.json")
       try workingCopy.writeSchema("facts")
-      try workingCopy.check(
+      try workingCopy.assertInPython(
         """
         facts = load("facts.json")
         jsonschema.validate(facts, load("facts.schema"))
@@ -45,24 +45,25 @@ extension OnRealMachines {
         assert any("10.77.0.21/24" in all for all in worker["interfaces"].values()), worker
         assert len({host["machineID"] for host in hosts.values()}) == 2
         """)
-      let people = try workingCopy.helix("facts", "master-1")
-      #expect(people.status == 0, "\(people.all)")
-      #expect(people.output.hasPrefix("master-1\n  system  "), "\(people.all)")
-      #expect(people.output.contains("ops, becomes root with sudo\n"), "\(people.all)")
+      let text = try workingCopy.helix("facts", "master-1")
+      #expect(text.status == 0, "\(text.all)")
+      #expect(text.output.hasPrefix("master-1\n  system  "), "\(text.all)")
+      #expect(text.output.contains("ops, becomes root with sudo\n"), "\(text.all)")
     }
 
-    @Test("a command runs once on every host, as the login user, and the highest status counts")
+    @Test("exec runs once on every host as the login user, and exits with the highest status")
     func exec() throws {
-      let ran = try workingCopy.helix(
+      let result = try workingCopy.helix(
         "exec", "worker", "--", "id -un; hostname -I | grep -o 10.77.0.2[0-9]",
         #"; case $(hostname -I) in *10.77.0.22*) echo alas >&2; exit 7;; esac"#)
-      #expect(ran.status == 7, "\(ran.all)")
+      #expect(result.status == 7, "\(result.all)")
       #expect(
-        ran.output.split(separator: "\n").sorted()
+        result.output.split(separator: "\n").sorted()
           == (1...2).flatMap { ["worker-\($0) | 10.77.0.2\($0)", "worker-\($0) | ops"] },
-        "\(ran.all)")
-      #expect(ran.errors.hasPrefix("worker-2 | alas\nworker-2 | exit status 7\n"), "\(ran.all)")
-      #expect(ran.errors.contains("Exec: 1 done, 1 failed in "), "\(ran.all)")
+        "\(result.all)")
+      #expect(
+        result.errors.hasPrefix("worker-2 | alas\nworker-2 | exit status 7\n"), "\(result.all)")
+      #expect(result.errors.contains("Exec: 1 done, 1 failed in "), "\(result.all)")
       let root = try workingCopy.helix("exec", "worker-1", "-b", "--", "id", "-un")
       #expect(root.output == "worker-1 | root\n", "\(root.all)")
       let nobody = try workingCopy.helix(
@@ -72,16 +73,16 @@ extension OnRealMachines {
 
     @Test("piped input reaches every host, and JSON output matches the schema")
     func inputAndJSON() throws {
-      try lab.lab("cut", "worker-2")
-      defer { _ = try? lab.lab("mend", "worker-2") }
+      try lab.control("cut", "worker-2")
+      defer { _ = try? lab.control("mend", "worker-2") }
       let shell =
         #"head -c 3000000 /dev/zero | "$0" exec k3s_cluster --json --stdin -- 'wc -c; exit 2'"#
-      let ran = try workingCopy.reach("/bin/sh", ["-c", shell, helixInfra])
-      #expect(ran.status == 255, "\(ran.all)")
-      let lines = ran.output.split(separator: "\n").joined(separator: ",")
+      let result = try workingCopy.runInLab("/bin/sh", ["-c", shell, helixInfra])
+      #expect(result.status == 255, "\(result.all)")
+      let lines = result.output.split(separator: "\n").joined(separator: ",")
       try workingCopy.write("[\(lines)]", to: "exec.json")
       try workingCopy.writeSchema("exec")
-      try workingCopy.check(
+      try workingCopy.assertInPython(
         """
         hosts = {host["host"]: host for host in load("exec.json")}
         for host in hosts.values(): jsonschema.validate(host, load("exec.schema"))
@@ -96,16 +97,16 @@ extension OnRealMachines {
     func sudoPassword() throws {
       let sudoers = "/etc/sudoers.d/zz-asks"
       for node in ["worker-1", "worker-2"] {
-        let asks = try lab.inside(
+        let configured = try lab.shell(
           node, "echo ops:s3same | chpasswd && echo 'ops ALL=(ALL) PASSWD: ALL' > \(sudoers)")
-        try #require(asks.status == 0, "\(asks.all)")
+        try #require(configured.status == 0, "\(configured.all)")
       }
       defer {
-        for node in ["worker-1", "worker-2"] { _ = try? lab.inside(node, "rm -f \(sudoers)") }
+        for node in ["worker-1", "worker-2"] { _ = try? lab.shell(node, "rm -f \(sudoers)") }
       }
       let refused = try workingCopy.helix("exec", "worker-1", "-b", "--", "id -un")
       #expect(refused.status == 255, "\(refused.all)")
-      let ran = try workingCopy.reach(
+      let result = try workingCopy.runInLab(
         "python3",
         ExpectScript.arguments(
           typing: "s3same\n", at: "password: ",
@@ -113,30 +114,30 @@ extension OnRealMachines {
             helixInfra, "exec", "--color", "never", "worker-1:worker-2", "-bK", "--",
             "id -un",
           ]))
-      #expect(ran.output.contains("worker-1 | root"), "\(ran.all)")
-      #expect(ran.output.contains("worker-2 | root"), "\(ran.all)")
-      #expect(!ran.output.contains("s3same"), "\(ran.all)")
+      #expect(result.output.contains("worker-1 | root"), "\(result.all)")
+      #expect(result.output.contains("worker-2 | root"), "\(result.all)")
+      #expect(!result.output.contains("s3same"), "\(result.all)")
     }
 
-    @Test("Ctrl-C ends the command where it still runs")
+    @Test("Ctrl-C terminates the remote command")
     func interrupted() throws {
-      let running = try workingCopy.begin("exec", "worker-1", "--", "echo begun; sleep 977")
-      defer { _ = try? lab.inside("worker-1", "pkill -f 'sleep 977'") }
-      let runs = { try lab.inside("worker-1", "pgrep -fx 'sleep 977'").status == 0 }
-      #expect(try waited(until: runs), "the command never began")
-      kill(try helixUnder(running.pid), SIGINT)
+      let running = try workingCopy.start("exec", "worker-1", "--", "echo begun; sleep 977")
+      defer { _ = try? lab.shell("worker-1", "pkill -f 'sleep 977'") }
+      let isRunning = { try lab.shell("worker-1", "pgrep -fx 'sleep 977'").status == 0 }
+      #expect(try waited(until: isRunning), "the command never started")
+      kill(try findHelixPID(running.pid), SIGINT)
       #expect(running.finish().status == 130)
-      #expect(try waited { try !runs() }, "it goes on")
+      #expect(try waited { try !isRunning() }, "the command is still running")
     }
 
-    /// The process of helix-infra itself below the lab's wrappers.
-    private func helixUnder(_ pid: Int32) throws -> Int32 {
+    /// Returns the PID of helix-infra, given the PID of the lab's wrapper process.
+    private func findHelixPID(_ pid: Int32) throws -> Int32 {
       let name = try String(contentsOfFile: "/proc/\(pid)/comm", encoding: .utf8)
       guard name != "helix-infra\n" else { return pid }
       let children = try String(
         contentsOfFile: "/proc/\(pid)/task/\(pid)/children", encoding: .utf8)
       let child = try #require(children.split(separator: " ").compactMap { Int32($0) }.first)
-      return try helixUnder(child)
+      return try findHelixPID(child)
     }
   }
 }

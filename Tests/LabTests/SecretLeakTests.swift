@@ -2,10 +2,10 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("secrets are not exposed", .long)
-  struct CanaryTests {
-    /// What all canaries begin with, as it is and inside of anything that is base64.
+extension EndToEndTests {
+  @Suite("secret leaks", .long)
+  struct SecretLeakTests {
+    /// The strings to search for: the Linode token, and the canary prefix as text and at each offset in base64.
     private static let needles: [String] = {
       let canary = Array("canary0f".utf8)
       return ["canary0f", FakeLinode.token]
@@ -16,9 +16,10 @@ extension OnRealMachines {
         }
     }()
 
-    /// A play of Ansible and one of ours that write secrets of vault and SOPS to worker-1, whose sudo wants
-    /// a password.
-    private func write(_ workingCopy: WorkingCopy) throws {
+    /// Writes the canary secrets, and a delegated and a native play that copy Vault and SOPS values to worker-1.
+    ///
+    /// The vault also holds the sudo password of worker-1.
+    private func writeCanaries(_ workingCopy: WorkingCopy) throws {
       try workingCopy.writeSecret("s3-key", "canary0f-s3")
       try workingCopy.writeSecret("registry", "canary0f-registry")
       try workingCopy.editClusterFile { text in
@@ -39,7 +40,7 @@ extension OnRealMachines {
         to: "inventory/group_vars/worker/vault.yaml")
       try workingCopy.write(
         "sops_password: canary0f-sops\n", to: "inventory/group_vars/worker/own.sops.yaml")
-      let made = try workingCopy.reach(
+      let encrypted = try workingCopy.runInLab(
         "/bin/sh",
         [
           "-ec",
@@ -50,7 +51,7 @@ extension OnRealMachines {
           ansible-vault encrypt inventory/group_vars/worker/vault.yaml
           """, helixInfra,
         ])
-      try #require(made.status == 0, "\(made.all)")
+      try #require(encrypted.status == 0, "\(encrypted.all)")
       try workingCopy.write(
         """
         - hosts: worker
@@ -71,25 +72,25 @@ extension OnRealMachines {
     }
 
     @Test(
-      "the token and secrets of vault, SOPS, registries, S3, sudo and Linode are nowhere else, in no encoding"
+      "leaks no cluster token and no Vault, SOPS, registry, S3, sudo or Linode secret, as text or base64"
     )
-    func everyKind() throws {
-      let lab = try Lab.take()
+    func noSecretLeaks() throws {
+      let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)
       try workingCopy.copySnapshotsToS3()
-      try workingCopy.inventory(servers: 3, agents: 1)
+      try workingCopy.writeInventory(servers: 3, agents: 1)
       try lab.install(workingCopy.hosts)
-      try write(workingCopy)
+      try writeCanaries(workingCopy)
       let linode = try LabLinode(lab)
       try workingCopy.writeSecret("linode-token", FakeLinode.token)
       let sudoers = "/etc/sudoers.d/zz-asks"
-      let asks = try lab.inside(
+      let configured = try lab.shell(
         "worker-1",
         "echo ops:canary0f-sudo | chpasswd && echo 'ops ALL=(ALL) PASSWD: ALL' > \(sudoers)")
-      try #require(asks.status == 0, "\(asks.all)")
-      defer { _ = try? lab.inside("worker-1", "rm -f \(sudoers)") }
-      func typing(_ arguments: String...) throws -> ProcessResult {
-        try workingCopy.reach(
+      try #require(configured.status == 0, "\(configured.all)")
+      defer { _ = try? lab.shell("worker-1", "rm -f \(sudoers)") }
+      func runWithTypedPassword(_ arguments: String...) throws -> ProcessResult {
+        try workingCopy.runInLab(
           "python3",
           ExpectScript.arguments(
             typing: "canary0f-sudo\n", at: "password: ",
@@ -98,8 +99,8 @@ extension OnRealMachines {
             ]))
       }
 
-      /// By the layout that Ansible recommends, nobody has to type it.
-      func applied() throws -> ProcessResult {
+      /// Applies with the sudo password from the vault, in the layout that Ansible recommends.
+      func applyWithVaultPassword() throws -> ProcessResult {
         try workingCopy.write(
           "ansible_become_password: \"{{ vault_become }}\"\n",
           to: "inventory/group_vars/worker/main.yaml")
@@ -108,37 +109,38 @@ extension OnRealMachines {
       }
 
       let watch = ProcessWatch(for: Self.needles)
-      let said = [
-        try typing("plan", "-v", "--out", "next.plan"), try typing("plan", "--json"),
-        try applied(),
-        try workingCopy.begin("/usr/bin/env", linode.environment(["list"])).finish(),
+      let results = [
+        try runWithTypedPassword("plan", "-v", "--out", "next.plan"),
+        try runWithTypedPassword("plan", "--json"),
+        try applyWithVaultPassword(),
+        try workingCopy.start("/usr/bin/env", linode.poolCommand(["list"])).finish(),
       ]
       watch.end()
-      for one in said[..<2] { #expect(one.output.hasSuffix(" 0\n"), "\(one.all)") }
-      #expect(said[2].status == 0, "\(said[2].all)")
-      #expect(said[3].status == 0, "\(said[3].all)")
-      // Who types the password here has it in its arguments.
+      for result in results[..<2] { #expect(result.output.hasSuffix(" 0\n"), "\(result.all)") }
+      #expect(results[2].status == 0, "\(results[2].all)")
+      #expect(results[3].status == 0, "\(results[3].all)")
+      // The script that types the sudo password has it in its arguments, which is the only allowed match.
       #expect(watch.looks > 3)
-      #expect(!watch.seen.isEmpty, "the watch must see it, or it proves nothing")
+      #expect(!watch.seen.isEmpty, "the process watch missed the typed password")
       #expect(watch.seen.allSatisfy { $0.contains("pty.fork") }, "\(watch.seen)")
       for needle in Self.needles {
-        for one in said { #expect(!one.all.contains(needle), "\(one.all)") }
+        for result in results { #expect(!result.all.contains(needle), "\(result.all)") }
         let grep = try run(
           "/bin/grep",
           ["-rlF", needle, "--exclude-dir=secrets", "--exclude-dir=.lab", "."],
           in: workingCopy.folder)
         #expect(grep.output.isEmpty, "\(grep.output)")
         for node in ["master-1", "master-3", "worker-1"] {
-          let journal = try lab.inside(node, "journalctl --no-pager -o cat | grep -cF \(needle)")
+          let journal = try lab.shell(node, "journalctl --no-pager -o cat | grep -cF \(needle)")
           #expect(journal.output == "0\n", "\(node): \(journal.all)")
         }
       }
-      // The canaries must have got there, or this test proves nothing.
+      // The test is only meaningful if the secrets reached the hosts.
       for node in workingCopy.hosts {
-        let token = try lab.inside(node, "grep -lF \(Lab.token) /etc/rancher/k3s/* | wc -l")
+        let token = try lab.shell(node, "grep -lF \(Lab.token) /etc/rancher/k3s/* | wc -l")
         #expect(token.output == "1\n", "\(node): \(token.all)")
       }
-      let written = try lab.inside(
+      let written = try lab.shell(
         "worker-1", "grep -c canary0f-vault /root/vault /root/native; base64 -d /root/sops")
       #expect(
         written.output == "/root/vault:1\n/root/native:1\nme:canary0f-sops", "\(written.all)")

@@ -2,29 +2,29 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("next to other tools", .long)
-  struct NeighbourTests {
+extension EndToEndTests {
+  @Suite("interoperability with other tools", .long)
+  struct InteroperabilityTests {
     private let workingCopy: WorkingCopy
 
     init() throws {
-      workingCopy = try WorkingCopy(try Lab.take())
-      try workingCopy.cluster()
+      workingCopy = try WorkingCopy(try Lab.acquire())
+      try workingCopy.reuseOrCreateCluster()
     }
 
     @Test("the tasks of the released example call helix-infra")
     func task() throws {
-      let plan = try workingCopy.reach("task", ["plan", "HELIX=\(helixInfra)"])
+      let plan = try workingCopy.runInLab("task", ["plan", "HELIX=\(helixInfra)"])
       #expect(plan.status == 0, "\(plan.all)")
       #expect(plan.output.hasSuffix("No changes. 3 hosts match.\n"), "\(plan.all)")
-      let apply = try workingCopy.reach(
+      let apply = try workingCopy.runInLab(
         "task", ["apply", "HELIX=\(helixInfra)", "--", "--auto-approve"])
       #expect(apply.status == 0, "\(apply.all)")
     }
 
-    @Test("Ansible finds nothing to change after we applied the same playbook")
+    @Test("Ansible reports no changes after helix-infra applied the same playbook")
     func ansible() throws {
-      // With the packages, which other tests' clusters do without.
+      // Use the example's inventory, because it lists the packages that other tests omit.
       let hosts = try String(
         contentsOf: releasedExample.appending(path: "inventory/hosts.yaml"), encoding: .utf8)
       try workingCopy.write(
@@ -32,7 +32,7 @@ extension OnRealMachines {
       let applied = try workingCopy.helix(
         "apply", "--auto-approve", "--limit", "worker-2", "playbooks/prepare.yaml")
       try #require(applied.status == 0, "\(applied.all)")
-      let ran = try workingCopy.reach(
+      let result = try workingCopy.runInLab(
         "ansible-playbook",
         [
           "-i", "inventory/hosts.yaml", "playbooks/prepare.yaml", "--check", "--diff", "--limit",
@@ -40,13 +40,13 @@ extension OnRealMachines {
           // Ansible's modprobe reads /proc/modules, which a kernel without loadable modules lacks.
           "-e", #"{"kernel_modules": []}"#,
         ])
-      #expect(ran.status == 0, "\(ran.all)")
-      #expect(ran.output.contains("changed=0"), "\(ran.all)")
+      #expect(result.status == 0, "\(result.all)")
+      #expect(result.output.contains("changed=0"), "\(result.all)")
     }
 
-    @Test("plan and events are what their schemas say")
+    @Test("the JSON plan and events match their schemas")
     func schemas() throws {
-      _ = try workingCopy.lab.inside("worker-1", "hostnamectl set-hostname elsewhere")
+      _ = try workingCopy.lab.shell("worker-1", "hostnamectl set-hostname elsewhere")
       let plan = try workingCopy.helix("plan", "--json")
       try workingCopy.write(plan.output, to: "plan.json")
       let apply = try workingCopy.helix("apply", "--auto-approve", "--json")
@@ -54,7 +54,7 @@ extension OnRealMachines {
       let events = apply.output.split(separator: "\n").joined(separator: ",")
       try workingCopy.write("[\(events)]", to: "events.json")
       for name in ["plan", "events"] { try workingCopy.writeSchema(name) }
-      try workingCopy.check(
+      try workingCopy.assertInPython(
         """
         jsonschema.validate(load("plan.json"), load("plan.schema"))
         assert load("plan.json")["summary"]["update"] >= 1

@@ -2,22 +2,24 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("commands around nodes' turns", .long, .needsKubectl)
-  struct TurnCommandTests {
-    @Test("stop further turns when they fail or hang, run for two agents at once, and stay owed")
-    func commands() throws {
-      let workingCopy = try WorkingCopy(Lab.take())
-      try workingCopy.inventory(servers: 1, agents: 3)
+extension EndToEndTests {
+  @Suite("rollout hooks", .long, .needsKubectl)
+  struct RolloutHookTests {
+    @Test(
+      "hooks stop the rollout on failure or timeout, run concurrently, and stay pending after a killed run"
+    )
+    func hooks() throws {
+      let workingCopy = try WorkingCopy(Lab.acquire())
+      try workingCopy.writeInventory(servers: 1, agents: 3)
       try workingCopy.formCluster()
       let log = workingCopy.folder.appending(path: "log")
-      let told = {
+      let takeHookLog = {
         defer { try? FileManager.default.removeItem(at: log) }
         return (try? String(contentsOf: log, encoding: .utf8))?.split(separator: "\n").map(
           String.init)
           ?? []
       }
-      try workingCopy.upgrade("  strategy: ssh\n  plans: { agents: { concurrency: 2 } }")
+      try workingCopy.setUpgradeSection("  strategy: ssh\n  plans: { agents: { concurrency: 2 } }")
       try workingCopy.editClusterFile { text in
         text = text.replacingOccurrences(
           of: "rollout: { watch: 5s }\n",
@@ -39,7 +41,7 @@ extension OnRealMachines {
 
             """)
       }
-      // The operator works on another cluster just now.
+      // Switch the kubeconfig to another context; hooks must still use this cluster.
       try workingCopy.editClusterFile { text in
         text = text.replacingOccurrences(
           of: "kubeconfig: .helix-infra/kubeconfig",
@@ -52,57 +54,57 @@ extension OnRealMachines {
         #expect(done.status == 0, "\(done.all)")
       }
       let before = try workingCopy.clusterText()
-      try workingCopy.expectNothingToDo()
-      #expect(told().isEmpty)
+      try workingCopy.expectEmptyPlan()
+      #expect(takeHookLog().isEmpty)
       try workingCopy.set("kubelet-arg: [max-pods=101]", of: "agent", in: before)
 
-      // The first one's command fails, and then hangs: no node is touched.
-      for trouble in ["fails", "hangs"] {
-        try workingCopy.write("", to: trouble)
+      // The first node's `before` hook fails in one run and times out in the next; neither run changes a node.
+      for fault in ["fails", "hangs"] {
+        try workingCopy.write("", to: fault)
         let stopped = try workingCopy.helix("apply", "--auto-approve")
         #expect(stopped.status != 0 && stopped.all.contains("run echo"), "\(stopped.all)")
-        #expect(told() == ["helix", "before worker-1", "after worker-1", "after-all"])
-        let untouched = try workingCopy.lab.inside(
+        #expect(takeHookLog() == ["helix", "before worker-1", "after worker-1", "after-all"])
+        let untouched = try workingCopy.lab.shell(
           "worker-1", "! grep max-pods=101 /etc/rancher/k3s/config.yaml* && [ ! -e /run/away ]")
         #expect(untouched.status == 0, "\(untouched.all)")
-        try FileManager.default.removeItem(at: workingCopy.folder.appending(path: trouble))
+        try FileManager.default.removeItem(at: workingCopy.folder.appending(path: fault))
       }
 
       try workingCopy.apply()
-      let lines = told()
+      let lines = takeHookLog()
       #expect(lines.first == "helix" && lines.last == "after-all", "\(lines)")
       #expect(lines[1...2] == ["before worker-1", "after worker-1"], "\(lines)")
       #expect(Set(lines[3...4]) == ["before worker-2", "before worker-3"], "\(lines)")
-      #expect(try workingCopy.lab.inside("worker-2", "cat /run/away").output == "worker-2\n")
-      try workingCopy.expectNothingToDo()
+      #expect(try workingCopy.lab.shell("worker-2", "cat /run/away").output == "worker-2\n")
+      try workingCopy.expectEmptyPlan()
 
-      // Dies while a node is away.
+      // Kill the run while a node restarts, which leaves the `after` and `after-all` hooks pending.
       try workingCopy.set("kubelet-arg: [max-pods=102]", of: "agent", in: before)
       try workingCopy.apply(killedAt: "worker-1/k3s-service#restart")
-      #expect(told() == ["helix", "before worker-1"])
+      #expect(takeHookLog() == ["helix", "before worker-1"])
       let status = try workingCopy.helix("status")
       #expect(status.all.contains("rollout.hooks.after-all has not run yet"), "\(status.all)")
       #expect(
         status.all.contains("rollout.hooks.after has not run yet for worker-1"), "\(status.all)")
-      // While it fails, this run and the next leave the others alone.
+      // As long as the pending `after` hook fails, no run continues to the other nodes.
       try workingCopy.write("", to: "after-fails")
       for _ in 1...2 {
         #expect(try workingCopy.helix("apply", "--auto-approve").status != 0)
-        let lines = told()
+        let lines = takeHookLog()
         #expect(lines.contains("after worker-1") && !lines.contains("before worker-2"), "\(lines)")
       }
       try FileManager.default.removeItem(at: workingCopy.folder.appending(path: "after-fails"))
       try workingCopy.apply()
-      let rest = told()
+      let rest = takeHookLog()
       #expect(rest.contains("after worker-1") && rest.last == "after-all", "\(rest)")
-      try workingCopy.expectNothingToDo()
+      try workingCopy.expectEmptyPlan()
       let healthy = try workingCopy.helix("status")
       #expect(!healthy.all.contains("not run yet"), "\(healthy.all)")
 
-      // A change that is taken back.
+      // The `after` and `after-all` hooks also run after a rollback.
       try workingCopy.set("kubelet-arg: [max-pods=many]", of: "agent", in: before)
       #expect(try workingCopy.helix("apply", "--auto-approve").status != 0)
-      #expect(told() == ["helix", "before worker-1", "after worker-1", "after-all"])
+      #expect(takeHookLog() == ["helix", "before worker-1", "after worker-1", "after-all"])
     }
   }
 }

@@ -2,30 +2,30 @@ import Foundation
 import TestSupport
 import Testing
 
-extension OnRealMachines {
-  @Suite("a week's work")
-  struct WeekTests {
+extension EndToEndTests {
+  @Suite("routine maintenance")
+  struct MaintenanceTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
     init() throws {
-      lab = try Lab.take()
+      lab = try Lab.acquire()
       workingCopy = try WorkingCopy(lab)
-      try workingCopy.inventory(servers: 3, agents: 2)
+      try workingCopy.writeInventory(servers: 3, agents: 2)
       try workingCopy.newCluster()
     }
 
-    /// Only what happens to machines is done on machines; all work is helix-infra's.
+    /// The test modifies machines directly only to simulate incidents; helix-infra performs all maintenance.
     @Test(
-      "is done from the files alone, and each evening there is nothing to do",
+      "performs a series of maintenance tasks from the project files, with an empty plan after each",
       .long)
-    func week() throws {
+    func routineTasks() throws {
       let summary = try workingCopy.helix("apply", "--auto-approve", "--summary")
       #expect(summary.output == "No changes. 5 hosts match.\n", "\(summary.all)")
-      // The example's clouds are quiet until somebody switches them on.
+      // The example's cloud files cause no diagnostics until a user enables them.
       let status = try workingCopy.helix("status")
       #expect(status.status == 0 && !status.output.contains(".yaml:"), "\(status.all)")
-      try applied("a setting and a label") {
+      try expectConvergence("a setting and a label") {
         try workingCopy.editClusterFile {
           $0 = $0.replacing("image-gc-high-threshold=55", with: "image-gc-high-threshold=60")
         }
@@ -33,33 +33,35 @@ extension OnRealMachines {
           "k3s_config: { node-label+: [example.org/rack=a1] }\n",
           to: "inventory/host_vars/worker-1.yaml")
       }
-      let label = try lab.inside(
+      let label = try lab.shell(
         "master-2", "k3s kubectl get nodes -l example.org/rack=a1 -o name")
       #expect(label.output == "node/worker-1\n", "\(label.all)")
-      try applied("a package") {
+      try expectConvergence("a package") {
         try workingCopy.write("packages: [sudo, jq]\n", to: "inventory/group_vars/worker.yaml")
       }
-      #expect(try lab.inside("worker-2", "echo '{}' | jq .").output == "{}\n")
+      #expect(try lab.shell("worker-2", "echo '{}' | jq .").output == "{}\n")
 
-      _ = try lab.inside("worker-1", "echo changed >>/etc/motd")
+      _ = try lab.shell("worker-1", "echo changed >>/etc/motd")
       let drift = try workingCopy.helix("drift")
       #expect(
         drift.output == "worker-1/file:/etc/motd  file differs  (changed on the host)\n",
         "\(drift.all)")
-      try applied("what somebody has changed", isDrift: true) {}
+      try expectConvergence("drift on a host", isDrift: true) {}
 
       let release = Lab.patchRelease
-      try applied("an upgrade") {
+      try expectConvergence("an upgrade") {
         try workingCopy.setRelease(release)
-        try workingCopy.upgrade("  strategy: ssh")
+        try workingCopy.setUpgradeSection("  strategy: ssh")
       }
-      try workingCopy.expectEverywhere(release)
-      try applied("a worker that is replaced") { try workingCopy.wipe("worker-2") }
+      try workingCopy.expectAllNodesRun(release)
+      try expectConvergence("a worker that is replaced") { try workingCopy.wipe("worker-2") }
 
       try workingCopy.powerOff("master-3")
-      let without = try workingCopy.helix("apply", "--auto-approve", "--lost", "master-3")
-      try #require(without.status == 0, "\(without.all)")
-      try applied("another machine for a lost server") { try lab.lab("wipe", "master-3") }
+      let removed = try workingCopy.helix("apply", "--auto-approve", "--lost", "master-3")
+      try #require(removed.status == 0, "\(removed.all)")
+      try expectConvergence("another machine for a lost server") {
+        try lab.control("wipe", "master-3")
+      }
 
       let saved = try workingCopy.helix("etcd", "save", "--name", "friday", "--copy", "backups")
       try #require(saved.status == 0, "\(saved.all)")
@@ -72,7 +74,7 @@ extension OnRealMachines {
         restored.errors.hasSuffix(
           "The other servers are stopped. To rejoin them, run: helix-infra apply\n"),
         "\(restored.all)")
-      try applied("a cluster that went back") {}
+      try expectConvergence("a restored cluster") {}
       try workingCopy.expectAllNodesReady()
 
       let history = try workingCopy.helix("history")
@@ -84,17 +86,17 @@ extension OnRealMachines {
       }
     }
 
-    /// Plans, shows who has changed what, applies, and requires that nothing is left to do.
-    private func applied(
-      _ work: String, isDrift: Bool = false, after change: () throws -> Void
+    /// Makes a change, applies, and expects an empty plan, no warnings, and a drift report only if `isDrift` is set.
+    private func expectConvergence(
+      _ label: String, isDrift: Bool = false, after change: () throws -> Void
     ) throws {
       try change()
-      let ran = try workingCopy.helix("apply", "--auto-approve")
-      try #require(ran.status == 0, "\(work): \(ran.all)")
+      let result = try workingCopy.helix("apply", "--auto-approve")
+      try #require(result.status == 0, "\(label): \(result.all)")
       let plan = try workingCopy.helix("plan", "-v")
-      #expect(plan.output.contains("No changes"), "\(work): \(plan.all)")
-      #expect(ran.output.contains("changed on the host") == isDrift, "\(work): \(ran.all)")
-      #expect(!ran.errors.contains("warning"), "\(work): \(ran.all)")
+      #expect(plan.output.contains("No changes"), "\(label): \(plan.all)")
+      #expect(result.output.contains("changed on the host") == isDrift, "\(label): \(result.all)")
+      #expect(!result.errors.contains("warning"), "\(label): \(result.all)")
     }
   }
 }
