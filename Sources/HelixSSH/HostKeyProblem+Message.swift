@@ -1,16 +1,16 @@
 package import HelixModel
 
 extension SSHShellProvider {
-  /// Whether a host, or a jump host before it, presented an untrusted key: retrying does not help.
+  /// Returns whether a host or its jump host presented an untrusted key, in which case retrying does not help.
   ///
-  /// Recognised by the messages below, which are the same for both transports.
+  /// This matches the messages below, which are the same for both transports.
   package static func isAboutHostKey(_ diagnostic: Diagnostic) -> Bool {
     diagnostic.summary.contains("the host key ")
   }
 }
 
 extension HostKeyProblem {
-  /// The message for the user.
+  /// Returns the user-facing message.
   func message(_ settings: SSHSettings) -> SSHError.Message {
     switch self {
     case .unknown(let key, let name, let file): Self.unknownMessage(key.label, name, file)
@@ -50,7 +50,7 @@ extension HostKeyProblem {
     }
   }
 
-  /// The message for a key that no file has.
+  /// Returns the message for a key that is not in known_hosts.
   static func unknownMessage(_ shown: String, _ name: String, _ file: String?) -> SSHError.Message {
     .init(
       summary: "the host key of \(name) is unknown",
@@ -58,7 +58,7 @@ extension HostKeyProblem {
       remedy: UnknownHostKey.remedy)
   }
 
-  /// The message for a key that differs from the known ones.
+  /// Returns the message for a key that does not match known_hosts.
   static func changedMessage(
     _ shown: String, _ name: String, _ known: [KnownHosts.Known]
   ) -> SSHError.Message {
@@ -69,7 +69,7 @@ extension HostKeyProblem {
       remedy: "if the host was reinstalled, remove the old key with: \(removal(name, known))")
   }
 
-  /// The message for a key that differs from the inventory's.
+  /// Returns the message for a key that does not match the key pinned in the inventory.
   static func pinnedMessage(_ shown: String, _ name: String, _ pinned: HostKey) -> SSHError.Message
   {
     .init(
@@ -80,7 +80,6 @@ extension HostKeyProblem {
         + " then update host_key in the inventory")
   }
 
-  /// The message for a revoked key.
   static func revokedMessage(_ shown: String, at place: String) -> SSHError.Message {
     .init(
       summary: "the host key is revoked", reason: "\(place) marks \(shown) as @revoked",
@@ -98,12 +97,12 @@ extension HostKeyProblem {
 }
 
 extension HostKey {
-  /// `ED25519 SHA256:…`.
+  /// The key type and fingerprint, such as `ED25519 SHA256:…`.
   var label: String { "\(typeName) \(fingerprint)" }
 }
 
 extension HostKeyProblem {
-  /// What the system's `ssh` would be needed for; nil when it could do no better.
+  /// The reason to fall back to the system's `ssh`, or nil if a fallback would not help.
   var openSSHReason: String? {
     switch self {
     case .onlyAuthority(let name, let place):

@@ -1,7 +1,7 @@
 import HelixModel
 
 extension KeyFileProblem {
-  /// The same in one line, for lists of what was tried.
+  /// A one-line description for the list of skipped keys.
   var summary: String {
     switch self {
     case .missing(let path): "\(path): no such file"
@@ -80,7 +80,7 @@ extension KeyFileProblem {
 }
 
 extension LoginAttempts {
-  /// The server refused the login.
+  /// Returns the message for a rejected login.
   func refusedMessage(_ settings: SSHSettings) -> SSHError.Message {
     var reasons: [String] = []
     if !accepted.isEmpty {
@@ -95,7 +95,7 @@ extension LoginAttempts {
       reason: (reasons + rest).joined(separator: "; "), remedy: remedy(settings))
   }
 
-  /// There was no key or password to try.
+  /// Returns the message for a login that had no key or password to try.
   func noKeysMessage(_ settings: SSHSettings) -> SSHError.Message {
     .init(
       summary: "no usable SSH key for \(settings.target)",

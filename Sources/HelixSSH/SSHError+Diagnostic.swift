@@ -2,7 +2,7 @@ import HelixModel
 import HelixSystem
 
 extension SSHError {
-  /// The message for the user: where it happened, what was tried, why it failed and how to go on.
+  /// Returns the user-facing diagnostic, with the host, command, cause and fix.
   func diagnostic(_ settings: SSHSettings, command: String? = nil) -> Diagnostic {
     let message = message(settings)
     var diagnostic = Diagnostic(
@@ -26,7 +26,7 @@ extension SSHError {
     }
   }
 
-  /// The three sentences of a diagnostic.
+  /// The text of a diagnostic.
   struct Message {
     var summary: String
     var reason: String?
@@ -204,7 +204,7 @@ extension SSHError {
       remedy: remedy)
   }
 
-  /// The message for an error at a jump host.
+  /// Returns the message for an error at a jump host.
   private func message(throughJumpHost jumpHost: SSHSettings) -> Message {
     if case .jumpHost(let further, let error) = self {
       return error.message(throughJumpHost: further)
@@ -222,7 +222,7 @@ extension SSHError.Message {
 }
 
 extension SSHError.Stage {
-  /// What a server failed to do in time.
+  /// The action that timed out, for error messages.
   fileprivate var expectedAction: String {
     switch self {
     case .resolve: "resolve"
@@ -245,7 +245,7 @@ extension SSHError.Stage {
 }
 
 extension SSHSettings {
-  /// `admin@10.0.0.7`, with the port where it is not the usual one.
+  /// The login target, such as `admin@10.0.0.7`; includes the port unless it is 22.
   var target: String {
     "\(user)@\(port == 22 ? address : KnownHosts.name(host: address, port: port))"
   }

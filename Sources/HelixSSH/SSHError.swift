@@ -1,15 +1,15 @@
 import HelixSystem
 
-/// Errors of connecting to a host and running a command there.
+/// An error from connecting to a host or running a remote command.
 ///
-/// `SSHError+Diagnostic` holds the words for people; here are only the values to decide by.
+/// The user-facing messages are in `SSHError+Diagnostic`.
 indirect enum SSHError: Error, Hashable, Sendable {
-  /// A stage of the way, for errors about time and cut connections.
+  /// The connection stage in which a timeout or disconnect occurred.
   enum Stage: String, Hashable, Sendable {
     case resolve, dial, greet, exchangeKeys, logIn, open, run
   }
 
-  /// One address and why it could not be reached.
+  /// A failed connection attempt to one address.
   struct Attempt: Hashable, Sendable {
     var address: String
     var reason: String
@@ -28,7 +28,7 @@ indirect enum SSHError: Error, Hashable, Sendable {
   case flooded(bytes: Int)
   /// A jump host could not be reached, or refused to forward.
   case jumpHost(SSHSettings, SSHError)
-  /// The program that should have led to the host did not.
+  /// The `ProxyCommand` failed to connect to the host.
   case proxyFailed(command: String, status: Int?, lines: [String])
   /// A jump host refused to forward to the next host.
   case tunnelRefused(to: String, detail: String)
@@ -38,76 +38,76 @@ indirect enum SSHError: Error, Hashable, Sendable {
   case agent(path: String, reason: String)
   case loginRefused(LoginAttempts)
   case noKeys(LoginAttempts)
-  /// The server wants a new password before anything else.
+  /// The server requires a password change before login.
   case passwordExpired
-  /// Only the system's `ssh` can do it; the reason in words.
+  /// The connection requires the system's `ssh`, for the given reason.
   case needsOpenSSH(String)
   case channelRefused(detail: String)
   case commandTimedOut(after: Duration)
   case commandTooLong(Int)
   case inputUnreadable(path: String, reason: String)
-  /// The command did not start; what the far side said instead.
+  /// The command did not start; `lines` holds the login shell's output.
   case notStarted(status: Int, lines: [String])
   /// The command started, but its standard output did not arrive.
   case outputLost
   case escalation(PrivilegeEscalation, BecomeProblem)
   /// The channel closed, and it is unknown whether the command finished.
   case missingExitStatus
-  /// A program of this machine that should help, such as a `ProxyCommand` or `ssh` itself.
+  /// A local helper, such as a `ProxyCommand` or `ssh`, failed to start.
   case cannotStart(program: String, reason: String)
   case upload(UploadProblem)
-  /// What the system's `ssh` said.
+  /// The system's `ssh` reported an error.
   case openSSH(OpenSSHProblem)
   case libssh2(operation: String, code: Int32, detail: String)
   case closed
 }
 
-/// Why a host's key is not trusted.
+/// The reason that a host key is not trusted.
 enum HostKeyProblem: Error, Hashable, Sendable {
   case unknown(HostKey, name: String, file: String?)
   case changed(HostKey, name: String, known: [KnownHosts.Known])
   case revoked(HostKey, at: KnownHosts.Place)
   case onlyAuthority(name: String, at: KnownHosts.Place)
   case onlyUnsupported(name: String, known: [KnownHosts.Known])
-  /// The inventory names another key.
+  /// The key does not match the key pinned in the inventory.
   case notPinned(HostKey, name: String, pinned: HostKey)
   case pinUnsupported(HostKey, name: String)
   case unreadable(path: String, reason: String)
   case unwritable(path: String, reason: String)
 }
 
-/// Why a private key file cannot be used.
+/// The reason that a private key file cannot be used.
 enum KeyFileProblem: Error, Hashable, Sendable {
   case missing(path: String)
   case unreadable(path: String, reason: String)
   case tooOpen(path: String, mode: UInt32)
-  /// It has a passphrase, which was not given.
+  /// The key requires a passphrase, but none was entered.
   case encrypted(path: String, PromptFailure)
   case wrongPassphrase(path: String, tries: Int)
-  /// It is encrypted with an unsupported cipher.
+  /// The key is encrypted with an unsupported cipher.
   case cipher(path: String, name: String?)
-  /// An RSA key of too few bits.
+  /// The RSA key is too short.
   case weak(path: String, bits: Int)
   case unsupported(path: String, algorithm: String?)
   case malformed(path: String)
 }
 
-/// What was tried with a server that refused the login.
+/// The authentication attempts of a failed login.
 struct LoginAttempts: Hashable, Sendable {
-  /// What the server refused, keys and the password, each in words.
+  /// The names of the credentials that the server rejected.
   var refused: [String] = []
-  /// What it found good but not enough.
+  /// The names of the credentials that the server accepted with partial success.
   var accepted: [String] = []
-  /// Keys and places that could not be used, each with its reason.
+  /// A message for each key or key source that could not be used.
   var skipped: [String] = []
-  /// The methods the server would take.
+  /// The authentication methods that the server allows.
   var allowedMethods: [String] = []
-  /// What the server said when it hung up.
+  /// The server's disconnect message.
   var disconnectMessage: String?
 }
 
 extension SSHError {
-  /// The connection is gone, so that trying on a new one makes sense.
+  /// Whether the connection was lost, so that a retry on a new connection may succeed.
   var isConnectionLoss: Bool {
     switch self {
     case .disconnected, .keepaliveTimeout: true
@@ -115,7 +115,7 @@ extension SSHError {
     }
   }
 
-  /// The server has too many logins under way: OpenSSH closes some at once, with or without a word.
+  /// Whether sshd appears to have dropped the connection, with or without a message, because of `MaxStartups`.
   var isMaxStartupsRejection: Bool {
     switch self {
     case .disconnected(.greet, _): true

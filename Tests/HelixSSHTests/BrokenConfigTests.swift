@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("broken configurations of ssh")
+@Suite("invalid SSH config files")
 struct BrokenConfigTests {
   private let folder: ScratchFolder
   private let local: LocalUser
@@ -23,7 +23,7 @@ struct BrokenConfigTests {
     return ConnectionCheck.problems(of: [host, host], local: local)
   }
 
-  @Test("two names of one machine are an error where one run changes both")
+  @Test("two hosts with the same address are an error if the run changes both")
   func names() throws {
     try folder.write("Host alias\n  HostName 10.0.0.2\n", to: ".ssh/config", mode: 0o600)
     let place = SourceLocation(file: "hosts.yaml", line: 3, column: 5)
@@ -83,7 +83,7 @@ struct BrokenConfigTests {
     #expect(told.joined(separator: "\n") == expected)
   }
 
-  @Test("a configuration that others can write is not read")
+  @Test("rejects a config file that other users can write")
   func unsafe() throws {
     let path = try folder.write("User ops\n", to: ".ssh/config", mode: 0o602)
     #expect(problems().map(\.summary) == ["the SSH config file \(path) is writable by other users"])
@@ -100,7 +100,7 @@ struct BrokenConfigTests {
     #expect(problems().map(\.summary) == ["\(folder.file(".ssh/config")) is nested too deeply"])
   }
 
-  @Test("a folder instead of the file is an error, a missing file is not")
+  @Test("rejects a config path that is a directory, and ignores a missing file")
   func noFile() throws {
     #expect(problems().isEmpty)
     try runLocally("/bin/mkdir", folder.file(".ssh/config"))
@@ -109,7 +109,7 @@ struct BrokenConfigTests {
         == ["cannot read the SSH config file \(folder.file(".ssh/config"))"])
   }
 
-  @Test("random bytes are read or refused, and harm nothing")
+  @Test("random input does not crash the parser")
   func randomBytes() throws {
     var random = SeededGenerator(seed: 3)
     let words = [

@@ -35,7 +35,7 @@ struct BrokenPeerTests {
     )
   }
 
-  @Test("an unresponsive peer times out with the login, and the stage is named")
+  @Test("times out in the banner stage when the peer sends nothing")
   func silence() async throws {
     let listener = try Listener { waitForEnd(of: $0) }
     defer { listener.stop() }
@@ -45,7 +45,7 @@ struct BrokenPeerTests {
         == .timedOut(.greet, after: limit))
   }
 
-  @Test("silence after the greeting is another stage")
+  @Test("times out in the key exchange stage when the peer stalls after its banner")
   func lateSilence() async throws {
     let listener = try Listener { peer in
       say("SSH-2.0-Test_1.0\r\n", to: peer)
@@ -58,7 +58,7 @@ struct BrokenPeerTests {
         == .timedOut(.exchangeKeys, after: limit))
   }
 
-  @Test("a peer that disconnects at once is reported without a reason")
+  @Test("reports an immediate disconnect without a server message")
   func hangUp() async throws {
     let listener = try Listener { _ in }
     defer { listener.stop() }
@@ -66,7 +66,7 @@ struct BrokenPeerTests {
       try await failure(peerSettings(port: listener.port)) == .disconnected(.greet, said: nil))
   }
 
-  @Test("random bytes instead of packets are harmless", arguments: [0, 1, 5, 100, 20_000])
+  @Test("fails cleanly when the peer sends garbage instead of packets", arguments: [0, 1, 5, 100, 20_000])
   func noise(count: Int) async throws {
     let listener = try Listener { peer in
       say("SSH-2.0-Test_1.0\r\n", to: peer)
@@ -94,7 +94,7 @@ struct BrokenPeerTests {
     _ = try await peerLink(settings).liveSession()
   }
 
-  @Test("a cancelled wait ends at once, and closing ends the attempt")
+  @Test("cancellation returns immediately, and closing the link aborts the connection attempt")
   func cancel() async throws {
     let open = OpenPeers()
     let listener = try Listener { peer in open.during { waitForEnd(of: peer) } }
@@ -109,7 +109,7 @@ struct BrokenPeerTests {
     #expect(open.most == 1)
   }
 
-  @Test("no descriptor is left behind")
+  @Test("failed connections do not leak descriptors")
   func descriptors() async throws {
     let listener = try Listener { say("hello\n", to: $0) }
     defer { listener.stop() }
@@ -123,7 +123,7 @@ struct BrokenPeerTests {
   }
 }
 
-/// The port at the other end of a socket.
+/// Returns the remote port of a socket.
 private func peerPort(of descriptor: Int32) -> Int? {
   var address = sockaddr_in()
   var size = socklen_t(MemoryLayout<sockaddr_in>.size)
@@ -133,20 +133,20 @@ private func peerPort(of descriptor: Int32) -> Int? {
   return code == 0 ? Int(in_port_t(bigEndian: address.sin_port)) : nil
 }
 
-/// Sends text; false when the other side is gone.
+/// Sends text; returns false if the peer has disconnected.
 @discardableResult
 func say(_ text: String, to peer: Int32) -> Bool {
   let bytes = Array(text.utf8)
   return send(peer, bytes, bytes.count, Int32(MSG_NOSIGNAL)) == bytes.count
 }
 
-/// Reads until the other side hangs up.
+/// Reads until the peer disconnects.
 func waitForEnd(of peer: Int32) {
   var buffer = [UInt8](repeating: 0, count: 4096)
   while recv(peer, &buffer, buffer.count, 0) > 0 {}
 }
 
-/// How many connections are open at the same time.
+/// Tracks the current and peak number of open connections.
 private final class OpenPeers: Sendable {
   private let counts = Mutex((now: 0, most: 0))
 

@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("programs of this machine", .timeLimit(.minutes(1)))
+@Suite("child processes", .timeLimit(.minutes(1)))
 struct ChildProcessTests {
   let loop = EventLoop.next()
 
@@ -15,23 +15,23 @@ struct ChildProcessTests {
       output: open("/dev/null", O_WRONLY | O_CLOEXEC), loop: loop)
   }
 
-  @Test("a program's status and last output are available at its end")
+  @Test("reports the exit status and the last lines of stderr")
   func ending() async throws {
     let child = try start("echo first >&2; printf 'a\\033[31mb\\n' >&2; exit 7")
     #expect(await child.ended(within: .seconds(30)) == 7)
     #expect(child.standardErrorTail == ["first", "a\u{FFFD}[31mb"])
-    // Reaped: it is nobody's child any more.
+    // The process has been reaped.
     #expect(kill(child.id, 0) == -1)
     #expect(await child.ended(within: .seconds(30)) == 7)
   }
 
-  @Test("a program ended by a signal gives 128 and the signal's number")
+  @Test("reports 128 plus the signal number for a killed process")
   func signal() async throws {
     let child = try start("kill -KILL $$")
     #expect(await child.ended(within: .seconds(30)) == 128 + 9)
   }
 
-  @Test("a program that goes on is not waited for, and is ended with all it has started")
+  @Test("waiting times out for a running process, and termination kills its process group")
   func end() async throws {
     let mark = "33\(UInt16.random(in: 1000...9999))"
     let child = try start("trap '' TERM; sleep \(mark) & sleep \(mark); wait")
@@ -39,12 +39,12 @@ struct ChildProcessTests {
     child.end()
     child.end()
     #expect(await child.ended(within: .seconds(30)) == 128 + 9)
-    // Nobody but the kernel sees when the others are gone that were killed with it.
+    // Poll, because there is no exit notification for grandchildren.
     #expect(
       try await eventually { try runLocally("/usr/bin/pgrep", "-f", "slee[p] \(mark)").isEmpty })
   }
 
-  @Test("of very long output, the end is kept")
+  @Test("keeps only the last lines of long output")
   func flood() async throws {
     let child = try start("yes word | head -n 500000 >&2; echo end >&2")
     #expect(await child.ended(within: .seconds(30)) == 0)
@@ -59,7 +59,7 @@ struct ChildProcessTests {
     #expect(child.standardErrorTail == ["done"])
   }
 
-  @Test("a shell's command talks over one socket, and no stranger's descriptor reaches it")
+  @Test("connects a command to a socket without leaking other descriptors")
   func connected() async throws {
     let stranger = open("/dev/null", O_RDONLY)
     defer { close(stranger) }
@@ -70,7 +70,7 @@ struct ChildProcessTests {
     #expect(fcntl(descriptor, F_GETFD) & FD_CLOEXEC != 0)
     #expect(write(descriptor, "hello\n", 6) == 6)
     #expect(await child.ended(within: .seconds(30)) == 0)
-    // The fourth is ls's own, for the folder.
+    // Descriptor 3 is the directory that ls has opened.
     #expect(child.standardErrorTail == ["0", "1", "2", "3"])
     var buffer = [UInt8](repeating: 0, count: 100)
     let count = read(descriptor, &buffer, 100)
@@ -78,7 +78,7 @@ struct ChildProcessTests {
     #expect(read(descriptor, &buffer, 100) == 0)
   }
 
-  @Test("a program that is not there is an error with its name")
+  @Test("names a missing program in the error")
   func missing() {
     #expect(throws: SSHError.cannotStart(program: "/no/such", reason: "no such file or directory"))
     {

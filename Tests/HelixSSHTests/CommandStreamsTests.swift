@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("what a command says before it starts, and what it may be told")
+@Suite("command streams and sudo prompts")
 struct CommandStreamsTests {
   private func streams(password: String?) -> CommandStreams {
     let escalation = PrivilegeEscalation(
@@ -17,12 +17,12 @@ struct CommandStreamsTests {
     Array(text.utf8).withUnsafeBytes { take($0) }
   }
 
-  @Test("without a password, input may flow at once")
+  @Test("allows input immediately when no password is set")
   func withoutPassword() {
     #expect(streams(password: nil).mayWriteInput)
   }
 
-  @Test("a password is sent once, at the prompt, and input only to the command itself")
+  @Test("sends the password once at the prompt, and withholds input until the command starts")
   func password() {
     var streams = streams(password: "secret")
     #expect(!streams.mayWriteInput)
@@ -51,7 +51,7 @@ struct CommandStreamsTests {
     #expect(!streams.mayWriteInput)
   }
 
-  @Test("the command's last line has its status, and without it the command failed")
+  @Test("reads the exit status from the end marker, and rejects success without the marker")
   func ending() throws {
     var streams = streams(password: nil)
     say("helix-x 42\nout\n") { streams.output.take($0) }
@@ -65,7 +65,7 @@ struct CommandStreamsTests {
     #expect(result.output.text == "out\n")
   }
 
-  @Test("the password is in no command line")
+  @Test("the password does not appear in the command line")
   func argv() {
     let streams = streams(password: "hunter2")
     #expect(!streams.script.line.contains("hunter2"))
@@ -82,7 +82,7 @@ struct CommandStreamsTests {
   }
 
   @Test(
-    "the refusals of sudo and doas are told apart",
+    "classifies the error messages of sudo and doas",
     arguments: zip(
       [
         "sudo: a password is required",

@@ -5,13 +5,13 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("when and how a file is compressed")
+@Suite("upload compression")
 struct CompressionTests {
   private func sample(_ level: Int, _ ratio: Double, _ rate: Double) -> Compression.Sample {
     Compression.Sample(level: level, ratio: ratio, rate: rate)
   }
 
-  @Test("the slower of compression and network decides")
+  @Test("chooses the level from the compression speed and the network speed")
   func choice() {
     let text = [sample(1, 3.5, 120e6), sample(6, 4.5, 40e6)]
     let rest = 200_000_000
@@ -21,7 +21,7 @@ struct CompressionTests {
     #expect(Compression.level(line: 1e9, rest: rest, text) == nil)
   }
 
-  @Test("what does not pack, or is nearly there, travels as it is")
+  @Test("skips compression for incompressible data and nearly complete uploads")
   func plain() {
     let program = [sample(1, 1.02, 40e6), sample(6, 1.03, 20e6)]
     #expect(Compression.level(line: 1e5, rest: 200_000_000, program) == nil)
@@ -32,7 +32,7 @@ struct CompressionTests {
     #expect(Compression.level(line: 10e6, rest: 200_000_000, []) == nil)
   }
 
-  @Test("members in a row are what gzip unpacks in a row", arguments: Compression.levels)
+  @Test("gzip decompresses concatenated members", arguments: Compression.levels)
   func members(level: Int) throws {
     let folder = try ScratchFolder()
     let parts = [[], Array("hello\n".utf8), [UInt8](repeating: 7, count: 300_000)]
@@ -44,7 +44,7 @@ struct CompressionTests {
     #expect(packed.count < 2000)
   }
 
-  @Test("what cannot be packed fits all the same")
+  @Test("handles incompressible data that grows when compressed")
   func noise() {
     var generator = SystemRandomNumberGenerator()
     let bytes = (0..<SharedFile.pieceSize).map { _ in UInt8.random(in: 0...255, using: &generator) }
@@ -52,9 +52,9 @@ struct CompressionTests {
   }
 }
 
-@Suite("what transfers remember")
+@Suite("upload state")
 struct TransferStateTests {
-  @Test("retrying ends after tries that bring nothing, and is new after a block that got through")
+  @Test("retries are limited, and progress resets the limit")
   func retryPolicy() {
     var retryPolicy = RetryPolicy()
     let pauses = (0..<10).compactMap { _ in retryPolicy.pause() }
@@ -68,7 +68,7 @@ struct TransferStateTests {
     #expect(retryPolicy.pause() == .milliseconds(1000))
   }
 
-  @Test("a host's answer selects known programs, never its own commands")
+  @Test("ignores unknown program names in the host's response")
   func readState() {
     let state = UploadState(
       "checksummer openssl\nunpacker zstd\nblock aa\nblock bb\nunpacker reboot\n")
@@ -78,7 +78,7 @@ struct TransferStateTests {
     #expect(UploadState("noise\n\n").unpacker == nil)
   }
 
-  @Test("a few pieces are kept, and one that is gone is read again")
+  @Test("caches recent pieces and rereads evicted pieces")
   func keptPieces() async throws {
     let folder = try ScratchFolder()
     let size = 64 * SharedFile.pieceSize
@@ -94,7 +94,7 @@ struct TransferStateTests {
     #expect(await file.readCount == 66)
   }
 
-  @Test("a file that was replaced is another file")
+  @Test("does not reuse the cache for a replaced file")
   func replaced() async throws {
     let folder = try ScratchFolder()
     let path = try folder.write("one", to: "file")

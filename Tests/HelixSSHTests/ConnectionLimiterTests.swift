@@ -3,10 +3,10 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("connections that have not logged in")
+@Suite("connection limiter")
 struct ConnectionLimiterTests {
   @Test(
-    "are never more than the limit at one address and over all, and all get their turn",
+    "admits every connection within the per-address and total limits",
     arguments: [(3, 100), (100, 3), (2, 3)])
   func limits(atAddress: Int, total: Int) async {
     let limiter = ConnectionLimiter(limit: atAddress, total: total, handshakeTimeout: .seconds(600))
@@ -33,7 +33,7 @@ struct ConnectionLimiterTests {
     #expect(counts.withLock { $0.all } == 40)
   }
 
-  @Test("at one address do not delay another")
+  @Test("an address at its limit does not delay other addresses")
   func otherAddress() async {
     let limiter = ConnectionLimiter(limit: 1)
     let first = await limiter.enter("a")
@@ -42,7 +42,7 @@ struct ConnectionLimiterTests {
     #expect(await admits("a", limiter))
   }
 
-  @Test("that never finish do not block later ones")
+  @Test("stalled handshakes do not block later connections")
   func stallers() async {
     let limiter = ConnectionLimiter(limit: 10, total: 2, handshakeTimeout: .milliseconds(50))
     _ = await limiter.enter("silent-1")
@@ -50,7 +50,7 @@ struct ConnectionLimiterTests {
     #expect(await admits("good", limiter))
   }
 
-  /// `enter` cannot be cancelled, so it runs in a task that the test does not await.
+  /// Returns whether the limiter issues a permit; uses a separate task, because `enter` cannot be cancelled.
   private func admits(_ address: String, _ limiter: ConnectionLimiter) async -> Bool {
     let hasEntered = Lock(false)
     Task {

@@ -4,14 +4,14 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("several addresses behind one name", .tags(.live), .timeLimit(.minutes(1)))
+@Suite("connecting to a host with multiple addresses", .tags(.live), .timeLimit(.minutes(1)))
 struct DialerTests {
   private func address(_ digits: String, _ port: Int) throws -> SocketAddress {
     try #require(
       SocketAddress.resolve(digits, port: port, family: .any, flags: AI_NUMERICHOST).get().first)
   }
 
-  /// A listener that takes no further call: its queue is full, so callers hear nothing.
+  /// Returns a listener with a full backlog, so that connection attempts hang.
   private func silent() throws -> (listener: Listener, callers: [Int32]) {
     let listener = try Listener(on: "127.0.0.2")
     listen(listener.descriptor, 0)
@@ -44,7 +44,7 @@ struct DialerTests {
       try address("127.0.0.2", mute.port), try address("127.0.0.3", refusing),
       try address("127.0.0.4", open.port),
     ]
-    // The silent one would take all of its ten minutes.
+    // Sequential attempts would wait ten minutes for the unresponsive address.
     let reached = try await Dialer(loop: .next()).dial(addresses, limit: .seconds(600))
     close(reached.descriptor)
     #expect(reached.address.text.hasPrefix("127.0.0.4"))

@@ -52,7 +52,7 @@ struct HostKeyReviewTests {
       prompts: prompts.withLock { $0 }, remaining: remaining.map(\.host), errors: errors)
   }
 
-  @Test("one prompt has all keys, and yes stores them", arguments: TransportChoice.both)
+  @Test("lists all unknown keys in one prompt and stores them when confirmed", arguments: TransportChoice.both)
   func accepted(transport: TransportChoice) async throws {
     let other = try SSHServer()
     let outcome = try await review([
@@ -63,7 +63,7 @@ struct HostKeyReviewTests {
     #expect(stored == entry(server) + entry(other))
   }
 
-  @Test("a declined key is not stored, and gets no credentials", arguments: TransportChoice.both)
+  @Test("does not store a declined key or send credentials to its host", arguments: TransportChoice.both)
   func declined(transport: TransportChoice) async throws {
     let outcome = try await review([server.host(knownHosts: file, transport: transport)]) { false }
     #expect(outcome.remaining == ["h1"] && stored.isEmpty)
@@ -71,7 +71,7 @@ struct HostKeyReviewTests {
     #expect(!server.log.contains("publickey"))
   }
 
-  @Test("the key that was shown is stored without contacting the host again")
+  @Test("stores the confirmed key without contacting the host again")
   func shownKey() async throws {
     _ = try await review([server.host(knownHosts: file, transport: .ssh)]) {
       server.stop()
@@ -81,7 +81,7 @@ struct HostKeyReviewTests {
   }
 
   @Test(
-    "options forbid the prompt, but the key is listed",
+    "reports an unknown key without prompting when SSH options disable prompts",
     arguments: ["StrictHostKeyChecking=yes", "BatchMode=yes"])
   func forbidden(option: String) async throws {
     let outcome = try await review([server.host(knownHosts: file, options: [option])])
@@ -130,7 +130,7 @@ struct HostKeyReviewTests {
     #expect(stored == entry(gate) + entry(server))
   }
 
-  @Test("a failed login is no sign of a lost host, unlike a failed connection")
+  @Test("classifies login failures, but not connection failures, as access denied")
   func accessDenied() {
     let settings = SSHSettings(host: "a", address: "192.0.2.1", port: 22, user: "ops")
     let logins: [SSHError] = [

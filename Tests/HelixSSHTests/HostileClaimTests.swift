@@ -9,7 +9,7 @@ import Testing
   .enabled(if: HostileServer.isAvailable, "python3 with cryptography is not installed"),
   .timeLimit(.minutes(2)))
 struct HostileClaimTests {
-  @Test("a command that ends without a status is no success")
+  @Test("does not report success when the server omits the exit status")
   func noStatus() async throws {
     let link = peerLink(try HostileServer.shared.get().settings("closed-without-status"))
     do {
@@ -19,7 +19,7 @@ struct HostileClaimTests {
     await link.close()
   }
 
-  @Test("closing ends a command that waits for its turn, and no connection is made for it")
+  @Test("closing the link fails a waiting command without reconnecting")
   func closeWhileWaiting() async throws {
     let link = peerLink(try HostileServer.shared.get().settings("silent-after-login"))
     _ = try await link.liveSession()
@@ -33,7 +33,7 @@ struct HostileClaimTests {
   }
 
   @Test(
-    "memory stays bounded whatever packets come that nobody asked for",
+    "memory stays bounded during a flood of unsolicited packets",
     arguments: ["kexinit-flood", "banner-flood", "stranger-flood"])
   func strangerFlood(_ scenario: String) async {
     await #expect(processExitsWith: .success) { [scenario] in
@@ -41,7 +41,7 @@ struct HostileClaimTests {
     }
   }
 
-  @Test("memory stays bounded when the end of an answer never ends")
+  @Test("memory stays bounded when a query's end marker line is never terminated")
   func endlessEnding() async {
     await #expect(processExitsWith: .success) {
       let server = try SSHServer()

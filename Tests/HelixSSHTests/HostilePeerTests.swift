@@ -5,10 +5,10 @@ import Testing
 
 @testable import HelixSSH
 
-/// A way to break the rules, and the error it has to end with.
+/// A protocol violation and the error that it must cause.
 struct HostileCase: Sendable, CustomTestStringConvertible {
   let scenario: String
-  /// How long the command may take: long, where it must end by itself.
+  /// The command timeout, which is long for scenarios that must fail without timing out.
   var limit = Duration.seconds(60)
   let isExpected: @Sendable (SSHError) -> Bool
   var testDescription: String { scenario }
@@ -21,12 +21,12 @@ struct HostileCase: Sendable, CustomTestStringConvertible {
     self.isExpected = isExpected
   }
 
-  /// The login's time ends in one stage.
+  /// Expects the login to time out in the given stage.
   static func silent(_ scenario: String, _ stage: SSHError.Stage) -> HostileCase {
     HostileCase(scenario) { $0 == .timedOut(stage, after: login) }
   }
 
-  /// The command's time ends.
+  /// Expects the command to time out.
   static func slow(_ scenario: String) -> HostileCase {
     var slow = HostileCase(scenario) {
       [.commandTimedOut(after: command), .timedOut(.open, after: command)].contains($0)
@@ -35,7 +35,7 @@ struct HostileCase: Sendable, CustomTestStringConvertible {
     return slow
   }
 
-  /// libssh2 finds the fault, or takes the rest for nonsense and hangs up.
+  /// Expects a libssh2 error, or a disconnect in one of the given stages.
   static func broken(_ scenario: String, _ stages: Set<SSHError.Stage>) -> HostileCase {
     HostileCase(scenario) { error in
       switch error {
@@ -52,7 +52,7 @@ struct HostileCase: Sendable, CustomTestStringConvertible {
   .enabled(if: HostileServer.isAvailable, "python3 with cryptography is not installed"),
   .timeLimit(.minutes(2)))
 struct HostilePeerTests {
-  /// What a command with some input comes to; the link stays for more.
+  /// Runs a command and returns its result or error, leaving the link open.
   private func outcome(
     _ link: HostLink, _ command: String = "echo in", input: RemoteInput = .nothing,
     limit: Duration = HostileCase.command
@@ -69,7 +69,7 @@ struct HostilePeerTests {
     peerLink(try HostileServer.shared.get().settings(scenario, login: HostileCase.login))
   }
 
-  @Test("it works as a normal server by default", arguments: ["honest", "other-channel"])
+  @Test("runs commands when the test server behaves normally", arguments: ["honest", "other-channel"])
   func honest(_ scenario: String) async throws {
     let link = try link(scenario)
     let input = [UInt8](repeating: 7, count: 3_000_000)
@@ -114,7 +114,7 @@ struct HostilePeerTests {
     },
   ]
 
-  @Test("each protocol violation ends in time, with its own error", arguments: cases)
+  @Test("each protocol violation fails with the expected error", arguments: cases)
   func broken(_ one: HostileCase) async throws {
     let link = try link(one.scenario)
     do {
@@ -131,7 +131,7 @@ struct HostilePeerTests {
     await link.close()
   }
 
-  /// No word of a stranger reaches a terminal as it came.
+  /// Expects that no control characters from the server appear in a diagnostic.
   private func expectClean(_ diagnostic: Diagnostic) {
     let words =
       [diagnostic.summary, diagnostic.reason, diagnostic.remedy].compactMap(\.self)
@@ -160,7 +160,7 @@ struct HostilePeerTests {
     await link.close()
   }
 
-  @Test("input for a window that never opens ends with the command's time, and the link goes on")
+  @Test("times out when the channel window never opens, and keeps the link usable")
   func windowNeverOpened() async throws {
     let link = try link("window-never-opened")
     let input = RemoteInput.bytes([UInt8](repeating: 1, count: 8_000_000))
@@ -173,7 +173,7 @@ struct HostilePeerTests {
     await link.close()
   }
 
-  @Test("a request without an answer holds the host up for a time only, and others not at all")
+  @Test("an unanswered request times out without delaying other hosts")
   func unansweredRequest() async throws {
     let (stuck, good) = (try link("silent-after-open"), try link("honest"))
     let first = Task { try await outcome(stuck, limit: .seconds(3)) }
@@ -188,7 +188,7 @@ struct HostilePeerTests {
   }
 
   @Test(
-    "closing ends a command under way at once, whatever the server keeps back",
+    "closing the link aborts a running command even if the server has stalled",
     arguments: ["silent-after-open", "silent-after-exec", "window-never-opened"])
   func close(_ scenario: String) async throws {
     let events = EventLog()

@@ -5,15 +5,14 @@ import Testing
 
 @testable import HelixSSH
 
-// Every test here runs in a process of its own: nobody else's memory, threads and descriptors are
-// counted.
+// Each test runs in its own process, so that the memory, threads and descriptors of other tests are not counted.
 @Suite(
   "resource limits with malicious peers", .tags(.live), .serialized,
   .enabled(if: HostileServer.isAvailable, "python3 with cryptography is not installed"),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(3)))
 struct HostileResourceTests {
   @Test(
-    "memory stays bounded whatever a server says without end",
+    "memory stays bounded when the server sends endless data",
     arguments: cases(
       ["window-ignored"], long: ["ignore-flood", "question-flood", "noise-flood", "crumb-flood"]))
   func flood(_ scenario: String) async {
@@ -22,7 +21,7 @@ struct HostileResourceTests {
     }
   }
 
-  @Test("memory stays bounded whatever a command prints", .long, arguments: [false, true])
+  @Test("memory stays bounded for very large command output", .long, arguments: [false, true])
   func output(_ isQuery: Bool) async {
     await #expect(processExitsWith: .success) { [isQuery] in
       let server = try SSHServer()
@@ -42,7 +41,7 @@ struct HostileResourceTests {
     }
   }
 
-  @Test("memory stays bounded whatever login shells print beforehand", .long)
+  @Test("memory stays bounded for very large login shell output", .long)
   func noise() async {
     await #expect(processExitsWith: .success) {
       let noise = "head -c 40000000 /dev/zero; head -c 40000000 /dev/zero >&2"
@@ -77,7 +76,7 @@ struct HostileResourceTests {
   }
 }
 
-/// Meets a server that floods, and counts what it could make this process hold.
+/// Runs a flooding scenario and expects bounded memory growth.
 func expectBounded(_ scenario: String) async throws {
   let hostile = try HostileServer()
   let honest = peerLink(try hostile.settings("honest"))
@@ -91,19 +90,19 @@ func expectBounded(_ scenario: String) async throws {
   await link.close()
 }
 
-/// Compares the most memory ever used with what was used before.
+/// Expects peak memory use to have grown by less than `limit` bytes.
 func expectGrowth(since before: Int, below limit: Int) {
   let growth = Footprint.peak - before
   #expect(growth < limit, "\(growth / 1_000_000) MB")
 }
 
-/// The memory of a process that has used SSH already.
+/// Runs a warm-up command and returns the peak memory use as a baseline.
 func warmed(_ link: HostLink) async throws -> Int {
   _ = try await link.run(RemoteRequest(command: "true", limit: .seconds(60)))
   return Footprint.peak
 }
 
-/// Breaks so many connections, in all ways in turn.
+/// Opens `count` connections that fail, cycling through the failure scenarios.
 private func breakConnections(
   _ hostile: HostileServer, _ server: SSHServer, count: Int
 ) async throws {
@@ -130,7 +129,7 @@ private func breakConnections(
   }
 }
 
-/// What is held once everything has come to rest.
+/// Returns the process's resource usage after it has stabilized.
 private func settledFootprint(atMost descriptors: Int) async throws -> Footprint {
   var last = Footprint.now
   for _ in 0..<100 {

@@ -2,9 +2,9 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("the inventory's own arguments for the system's ssh")
+@Suite("inventory arguments for OpenSSH")
 struct InventoryArgumentsTests {
-  @Test("keep their order, without those that would speak against ours")
+  @Test("removes conflicting arguments and preserves the order of the rest")
   func filtering() {
     let call = [
       "-o", "ProxyJump=a", "-J", "b", "-Jc", "-qv", "-Cq", "-i", "q", "-p22", "-4qlops", "--",

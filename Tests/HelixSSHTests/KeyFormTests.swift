@@ -33,7 +33,7 @@ struct KeyFormTests {
     HostKey(line: try String(contentsOfFile: path + ".pub", encoding: .utf8))
   }
 
-  @Test("Blowfish starts from pi")
+  @Test("Blowfish's initial state matches the digits of pi")
   func pi() {
     #expect(Bcrypt.start.count == 4 * (18 + 4 * 256))
     // Machin's formula in 32-bit digits, 64 bits more than are compared.
@@ -76,7 +76,7 @@ struct KeyFormTests {
     #expect(Array(Bcrypt.start.prefix(fraction.count)) == fraction)
   }
 
-  @Test("ssh-keygen's locked keys open at any cost and with any of its ciphers")
+  @Test("decrypts ssh-keygen keys with each supported cipher and various round counts")
   func locked() async throws { try await aside { try lockedForms() } }
 
   private func lockedForms() throws {
@@ -102,7 +102,7 @@ struct KeyFormTests {
     }
   }
 
-  @Test("an unsupported cipher is named")
+  @Test("names an unsupported cipher in the error")
   func foreignCipher() throws {
     let path = folder.file("key")
     try keygen(
@@ -115,7 +115,7 @@ struct KeyFormTests {
   }
 
   @Test(
-    "PEM and PKCS#8, plain and locked, give the key that ssh-keygen wrote",
+    "parses encrypted and unencrypted PEM and PKCS#8 keys",
     arguments: ["ecdsa:256", "ecdsa:384", "ecdsa:521", "rsa:2048", "ed25519:256"],
     ["PEM", "PKCS8"])
   func pem(type: String, form: String) async throws {
@@ -124,7 +124,7 @@ struct KeyFormTests {
 
   private func pemForms(_ type: String, _ form: String) throws {
     let kind = type.split(separator: ":").map(String.init)
-    // ssh-keygen knows no other form of ed25519 than its own; openssl does.
+    // ssh-keygen writes ed25519 keys only in OpenSSH format, so use openssl.
     guard kind[0] != "ed25519" else { return try ed25519() }
     for (number, passphrase) in ["", "secret"].enumerated() {
       let path = folder.file("\(kind[0])-\(form)-\(number)")
@@ -142,7 +142,7 @@ struct KeyFormTests {
     }
   }
 
-  @Test("a wrong passphrase is always reported as one")
+  @Test("never reports a wrong passphrase as a different error")
   func manyWrong() async throws {
     try await aside {
       let (plain, path) = (folder.file("plain"), folder.file("cheap"))
@@ -153,7 +153,7 @@ struct KeyFormTests {
         "/usr/bin/openssl", "pkcs8", "-topk8", "-iter", "1", "-in", plain, "-out", path,
         "-passout", "pass:secret")
       let text = try text(path)
-      // One of 256 leaves a padding that looks right.
+      // One in 256 wrong passphrases produces valid padding.
       for number in 0..<2000 {
         #expect(throws: KeyText.Refusal.wrongPassphrase) {
           try text.key(passphrase: SecretValue("wrong\(number)"))
@@ -163,7 +163,7 @@ struct KeyFormTests {
     }
   }
 
-  @Test("a PEM key that is locked with what libcrypto has given up is no wrong passphrase")
+  @Test("reports a legacy PEM cipher as unsupported rather than as a wrong passphrase")
   func legacyLock() async throws {
     try await aside {
       let (plain, path) = (folder.file("plain"), folder.file("legacy"))

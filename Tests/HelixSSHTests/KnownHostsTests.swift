@@ -18,7 +18,7 @@ struct KnownHostsTests {
   }
 
   @Test(
-    "a name finds the keys of its lines",
+    "finds the entries that match a hostname",
     arguments: zip(
       [
         "alpha.example.com", "ALPHA.example.com", "10.0.0.1", "[alpha.example.com]:2222",
@@ -33,7 +33,7 @@ struct KnownHostsTests {
     #expect(known.answer(for: name, portless: nil).keys.map(\.place.line) == lines)
   }
 
-  @Test("markers are kept apart from keys")
+  @Test("separates @revoked and @cert-authority entries from trusted keys")
   func markers() {
     let old = known.answer(for: "old.example.com", portless: nil)
     #expect(old.keys.isEmpty)

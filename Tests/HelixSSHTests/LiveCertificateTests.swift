@@ -23,7 +23,7 @@ struct LiveCertificateTests {
     try server.folder.write("", to: "authorized_keys")
   }
 
-  /// A key with a certificate beside it.
+  /// Creates a key and its `-cert.pub` certificate, and returns the key's path.
   private func certified(
     _ name: String, _ type: String, validity: String = "+1h", bits: String = "256"
   ) async throws -> String {
@@ -38,7 +38,7 @@ struct LiveCertificateTests {
   }
 
   @Test(
-    "an ecdsa certificate logs in: beside its key, named, and held by an agent",
+    "logs in with an ECDSA certificate from a -cert.pub file, an agent or CertificateFile",
     arguments: ["256", "384", "521"])
   func ecdsa(bits: String) async throws {
     let key = try await certified("user-ca", "ecdsa", bits: bits)
@@ -46,7 +46,7 @@ struct LiveCertificateTests {
     let agent = try LocalAgent(in: server.folder)
     try agent.add(key)
     #expect(try await bench.logIn(bench.settings { $0.agentSocket = agent.socket }) == "in\n")
-    // A certificate that stands elsewhere, for a key that only the agent holds.
+    // Use a certificate at another path, with the private key only in the agent.
     let other = folder.file("elsewhere.pub")
     try FileManager.default.moveItem(atPath: key + "-cert.pub", toPath: other)
     try runLocally(
@@ -59,7 +59,7 @@ struct LiveCertificateTests {
     #expect(try await bench.logIn(named) == "in\n")
   }
 
-  @Test("an expired certificate is named as one")
+  @Test("reports that a rejected certificate has expired")
   func expired() async throws {
     let key = try await certified("late", "ecdsa", validity: "20200101:20210101")
     let error = try await bench.refusal(bench.settings { $0.identityFiles = [key] })
@@ -72,7 +72,7 @@ struct LiveCertificateTests {
   }
 
   @Test(
-    "a certificate that libssh2 cannot show asks for the system's ssh, once the key is refused",
+    "falls back to OpenSSH for an unsupported certificate after the plain key is rejected",
     arguments: ["ed25519", "rsa"])
   func beyond(type: String) async throws {
     let key = try await certified("beyond", type, bits: "2048")
@@ -91,16 +91,16 @@ struct LiveCertificateTests {
       return
     }
     #expect(attempts.skipped.contains(reason))
-    // The key itself is good enough where it is authorized.
+    // No fallback is needed if the plain key is authorized.
     try bench.authorize(key)
     settings.transport = .auto
     #expect(try await bench.logInAnyhow(settings) == ("in\n", nil))
-    // A certificate that was named comes before all keys.
+    // A configured certificate is tried before all keys.
     settings.certificateFiles = [key + "-cert.pub"]
     #expect(try await bench.logInAnyhow(settings) == ("in\n", reason))
   }
 
-  @Test("a key in hardware asks for the system's ssh")
+  @Test("falls back to OpenSSH for a hardware key")
   func hardware() async throws {
     var blob: [UInt8] = []
     for field in ["sk-ssh-ed25519@openssh.com", String(repeating: "k", count: 32), "ssh:"] {
@@ -149,7 +149,7 @@ struct LiveCertificateTests {
         == .hostKey(.revoked(shown, at: .init(file: server.folder.file("known"), line: 2))))
   }
 
-  @Test("what only the system's ssh can check is left to it, or refused with words")
+  @Test("falls back to OpenSSH for host keys that libssh2 cannot verify, unless libssh2 is forced")
   func uncheckable() async throws {
     let server = try await aside { try SSHServer(hostKeys: ["rsa"]) }
     let bench = LoginBench(server)

@@ -6,7 +6,7 @@ import Testing
 @testable import HelixSSH
 
 @Suite(
-  "commands on a real sshd, whoever speaks ssh", .tags(.live),
+  "commands on a real sshd with both transports", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct LiveCommandTests {
   let server: SSHServer
@@ -18,7 +18,7 @@ struct LiveCommandTests {
     provider = SSHShellProvider(local: server.local, report: events.add)
   }
 
-  @Test("a command gives its status, output and errors", arguments: TransportChoice.both)
+  @Test("returns a command's exit status, stdout and stderr", arguments: TransportChoice.both)
   func statusAndStreams(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
     let output = try await shell.run(Command("echo out; echo err >&2; exit 3", become: .never))
@@ -28,7 +28,7 @@ struct LiveCommandTests {
   }
 
   @Test(
-    "a command ended by a signal gives 128 and the signal's number", arguments: TransportChoice.both
+    "returns 128 plus the signal number for a killed command", arguments: TransportChoice.both
   )
   func signal(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
@@ -49,7 +49,7 @@ struct LiveCommandTests {
   }
 
   @Test(
-    "8 MiB of input and output pass unchanged, the kept part being the first",
+    "transfers 8 MiB of input unchanged, and truncates output at the limit",
     arguments: TransportChoice.both)
   func bigStreams(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
@@ -68,7 +68,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("a command that does not read its input still ends", arguments: TransportChoice.both)
+  @Test("a command that does not read its input still completes", arguments: TransportChoice.both)
   func unreadInput(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
     let text = String(repeating: "x", count: 8 * 1024 * 1024)
@@ -80,7 +80,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("a command may close its output and go on reading", arguments: TransportChoice.both)
+  @Test("a command can close its output and continue to read input", arguments: TransportChoice.both)
   func closedOutput(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
     let path = server.folder.file("late")
@@ -92,7 +92,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("a missing input file is found before anything runs", arguments: TransportChoice.both)
+  @Test("detects a missing input file before running the command", arguments: TransportChoice.both)
   func missingInput(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
     let error = await #expect(throws: Diagnostic.self) {
@@ -103,7 +103,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("twenty commands at once share one session, whatever its limit of channels")
+  @Test("twenty concurrent commands share one session despite the channel limit")
   func manyCommands() async throws {
     let shell = try await provider.shell(to: server.host())
     let outputs = try await withThrowingTaskGroup(of: String.self) { group in
@@ -136,7 +136,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("fifty hosts are connected at once")
+  @Test("connects to fifty hosts concurrently")
   func manyHosts() async throws {
     let hosts = try (1...50).map { try server.host("h\($0)") }
     let outputs = try await withThrowingTaskGroup(of: String.self) { group in
@@ -153,7 +153,7 @@ struct LiveCommandTests {
   }
 
   @Test(
-    "a command over its time is ended on the host, and the session goes on",
+    "kills a command that times out, and keeps the session open",
     arguments: TransportChoice.both)
   func timeout(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
@@ -169,7 +169,7 @@ struct LiveCommandTests {
   }
 
   @Test(
-    "a cancelled command is ended on the host, and the session goes on",
+    "kills a cancelled command, and keeps the session open",
     arguments: TransportChoice.both)
   func cancellation(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
@@ -183,7 +183,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("a command that was given up is ended on the host even when the session ends at once")
+  @Test("kills a timed-out command even if the session is closed immediately")
   func givenUpAndClosed() async throws {
     let shell = try await provider.shell(to: server.host())
     let nap = MarkedSleep()
@@ -197,7 +197,7 @@ struct LiveCommandTests {
   }
 
   @Test(
-    "a flood of output keeps neither memory nor other commands", arguments: TransportChoice.both)
+    "a command with endless output does not block other commands", arguments: TransportChoice.both)
   func flood(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
     let flood = Task {
@@ -229,7 +229,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("a long command that still fits runs")
+  @Test("runs a long command that is within the length limit")
   func fittingCommand() async throws {
     let shell = try await provider.shell(to: server.host())
     let line = "echo " + String(repeating: "x", count: 29_000)

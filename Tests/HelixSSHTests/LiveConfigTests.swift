@@ -4,9 +4,9 @@ import Testing
 
 @testable import HelixSSH
 
-/// Hosts that the inventory knows by a name only: all else stands in the user's configuration.
+/// Tests hosts that have only a name in the inventory, and all other settings in ~/.ssh/config.
 @Suite(
-  "hosts of ssh's configuration", .tags(.live),
+  "hosts defined in ssh_config", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"),
   .timeLimit(.minutes(1)))
 struct LiveConfigTests {
@@ -41,7 +41,7 @@ struct LiveConfigTests {
     }
   }
 
-  @Test("such a host is reached with the key, the port and the known hosts of its Host lines")
+  @Test("connects with the key, port and known_hosts file from ssh_config")
   func reached() async throws {
     let server = try SSHServer()
     try configure(server, ["IdentityFile \(server.userKey)"])
@@ -52,7 +52,7 @@ struct LiveConfigTests {
     #expect(error?.summary == "cannot resolve \"elsewhere.invalid\"")
   }
 
-  @Test("a key that only a file names may be missing, one that the inventory names may not")
+  @Test("a missing key file is ignored in ssh_config but is an error in the inventory")
   func missingKeys() async throws {
     let server = try SSHServer()
     try configure(server, ["IdentityFile ~/nowhere", "IdentityFile \(server.userKey)"])
@@ -64,7 +64,7 @@ struct LiveConfigTests {
     #expect(error?.summary == "the private key \(server.folder.file("nowhere")) does not exist")
   }
 
-  @Test("the algorithms that a file leaves are the only ones that are offered")
+  @Test("offers only the algorithms that ssh_config allows")
   func algorithms() async throws {
     let server = try SSHServer(config: ["Ciphers aes128-ctr"])
     try configure(server, ["IdentityFile \(server.userKey)", "Ciphers aes256-ctr,aes192-ctr"])

@@ -9,7 +9,7 @@ import Testing
   "hosts behind jump hosts", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct LiveJumpTests {
-  /// Links that share their jump hosts, as a provider's do.
+  /// A cache of links that shares jump host connections, like `SSHShellProvider`.
   private actor JumpHosts {
     let keyStore = KeyStore()
     private(set) var links: [SSHSettings: HostLink] = [:]
@@ -31,7 +31,7 @@ struct LiveJumpTests {
     try SSHSettings(server.host(name), local: server.local, policy: .strict)
   }
 
-  @Test("are reached through one connection to each host on the way, however many they are")
+  @Test("all targets share one connection to each jump host")
   func chain() async throws {
     let (first, second, end) = (try SSHServer(), try SSHServer(), try SSHServer())
     let jumpHosts = JumpHosts()
@@ -54,7 +54,7 @@ struct LiveJumpTests {
     await jumpHosts.close()
   }
 
-  @Test("transfer large data unchanged, in both directions")
+  @Test("transfers large data unchanged in both directions")
   func bigStreams() async throws {
     let (first, end) = (try SSHServer(), try SSHServer())
     let jumpHosts = JumpHosts()
@@ -67,7 +67,7 @@ struct LiveJumpTests {
     await jumpHosts.close()
   }
 
-  @Test("a jump host that cannot connect is named")
+  @Test("names the failing jump host in the error")
   func refusals() async throws {
     let (first, end) = (try SSHServer(), try SSHServer())
     let closed = try SSHServer(config: ["AllowTcpForwarding no"])
@@ -95,7 +95,7 @@ struct LiveJumpTests {
     await jumpHosts.close()
   }
 
-  @Test("reconnect after the jump host was restarted")
+  @Test("reconnects after the jump host connection is lost")
   func brokenGate() async throws {
     let (first, end) = (try SSHServer(), try SSHServer())
     let jumpHosts = JumpHosts()
@@ -126,7 +126,7 @@ struct LiveProxyTests {
     return HostLink(settings, keyStore: KeyStore(), limiter: ConnectionLimiter()) { _ in }
   }
 
-  /// Carries bytes between its own streams and a port, and ends with either.
+  /// Writes a script that relays stdin and stdout to a port until either side closes.
   private func carrier(_ folder: ScratchFolder, to port: Int) throws -> String {
     try folder.write(
       """
@@ -142,7 +142,7 @@ struct LiveProxyTests {
       """, to: "carrier.py")
   }
 
-  @Test("run commands like any other, and the program ends with the connection")
+  @Test("runs commands through the proxy, and stops the proxy when the connection closes")
   func works() async throws {
     let server = try SSHServer()
     let folder = try ScratchFolder()
@@ -150,7 +150,7 @@ struct LiveProxyTests {
     let link = try link(server, "python3 \(path)")
     let result = try await link.run(RemoteRequest(command: "echo in", limit: .seconds(20)))
     #expect(result.output.text == "in\n")
-    // The brackets keep the search from finding itself.
+    // The brackets prevent the pattern from matching the search command itself.
     let search = folder.file("[c]arrier.py")
     #expect(try runLocally("/usr/bin/pgrep", "-f", search) != "")
     await link.close()

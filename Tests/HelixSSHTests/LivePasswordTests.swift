@@ -21,7 +21,7 @@ struct LivePasswordTests {
 
   private func bench(_ config: [String]) async throws -> LoginBench {
     let server = try await aside { try SSHServer(config: config) }
-    // sshd reads them as the user.
+    // sshd reads authorized_keys with the login user's permissions.
     chmod(server.folder.path, 0o711)
     chmod(server.folder.file("authorized_keys"), 0o644)
     return LoginBench(server)
@@ -45,7 +45,7 @@ struct LivePasswordTests {
     #expect(try await bench.logIn(settings(bench, password: user.password)) == "in\n")
   }
 
-  @Test("a wrong password is refused, listed, and never shown")
+  @Test("reports a wrong password without revealing it")
   func wrong() async throws {
     for config in [Self.password, Self.pam] {
       let bench = try await bench(config)
@@ -67,7 +67,7 @@ struct LivePasswordTests {
     }
   }
 
-  @Test("without a password the error says that one would be taken")
+  @Test("suggests --ask-pass when the server accepts passwords and none is set")
   func none() async throws {
     let bench = try await bench(Self.password)
     let settings = try settings(bench, password: nil)
@@ -80,7 +80,7 @@ struct LivePasswordTests {
   }
 
   @Test(
-    "a server that requires two methods gets both, in its order",
+    "completes two required authentication methods in the server's order",
     arguments: [
       "publickey,password", "password,publickey", "publickey,keyboard-interactive",
       "keyboard-interactive,publickey",
@@ -91,7 +91,7 @@ struct LivePasswordTests {
       $0.identityFiles = [bench.server.userKey]
     }
     #expect(try await bench.logIn(settings) == "in\n")
-    // With half of it, the error tells what was good and what is missing.
+    // With only one credential, the error lists the accepted credential and the missing method.
     settings.password = nil
     guard case .loginRefused(let attempts) = try await bench.refusal(settings) else {
       if methods.hasSuffix("publickey") { return }
@@ -110,7 +110,7 @@ struct LivePasswordTests {
     #expect(wrong.refused == ["the password"])
   }
 
-  @Test("a server that requires two keys gets both")
+  @Test("logs in to a server that requires two keys")
   func twoKeys() async throws {
     let bench = try await bench(["AuthenticationMethods publickey,publickey"])
     let folder = bench.server.folder
@@ -124,7 +124,7 @@ struct LivePasswordTests {
     #expect(try await bench.logIn(settings) == "in\n")
   }
 
-  @Test("the methods' order is obeyed, and what is not among them is not tried")
+  @Test("tries only the configured authentication methods, in order")
   func order() async throws {
     let bench = try await bench(Self.password)
     let settings = try settings(bench, password: user.password) {
@@ -142,7 +142,7 @@ struct LivePasswordTests {
     }
   }
 
-  @Test("an expired password is named")
+  @Test("reports an expired password")
   func expired() async throws {
     try runLocally("/usr/bin/chage", "-d", "0", user.name)
     let bench = try await bench(Self.pam)
@@ -150,7 +150,7 @@ struct LivePasswordTests {
     #expect(try await bench.refusal(settings) == .passwordExpired)
   }
 
-  @Test("only what asks for the password gets it, and only once")
+  @Test("sends the password only for the first password prompt")
   func questions() {
     let keyboardInteractive = KeyboardInteractive(password: SecretValue("x"))
     #expect(keyboardInteractive.answer("Verification code: ", isShown: false) == nil)
@@ -164,7 +164,7 @@ struct LivePasswordTests {
   }
 }
 
-/// A user of this machine who is gone when the test is over.
+/// A temporary local user account that is deleted after the test.
 final class ThrowawayUser: Sendable {
   let name = "helix-\(UInt32.random(in: 0 ... .max))"
   let password = "Pw-\(UInt64.random(in: 0 ... .max))"

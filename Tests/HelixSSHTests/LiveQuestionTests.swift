@@ -13,12 +13,12 @@ struct LiveQuestionTests {
     Command(line, input: input, become: .never, effect: .query, timeout: .seconds(30))
   }
 
-  /// How many commands the server was asked to start.
+  /// Returns the number of command sessions in the server's log.
   private func sessions(_ server: SSHServer) -> Int {
     server.log.components(separatedBy: "Starting session: command").count - 1
   }
 
-  @Test("share one shell on the host, which keeps no state between them")
+  @Test("sequential queries share one shell but no state")
   func oneShell() async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
@@ -32,7 +32,7 @@ struct LiveQuestionTests {
     await provider.closeAll()
   }
 
-  @Test("at once get a shell each, as far as the server lets us", arguments: [10, 2, 1])
+  @Test("runs concurrent queries and commands within MaxSessions", arguments: [10, 2, 1])
   func atOnce(sessions: Int) async throws {
     let server = try SSHServer(config: ["MaxSessions \(sessions)"])
     let provider = SSHShellProvider(local: server.local)
@@ -53,7 +53,7 @@ struct LiveQuestionTests {
     await provider.closeAll()
   }
 
-  @Test("may bring input, read or not, and answer at length")
+  @Test("handles large input, unread input and large output")
   func streams() async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
@@ -68,7 +68,7 @@ struct LiveQuestionTests {
     await provider.closeAll()
   }
 
-  @Test("over their time are ended on the host, and the next one is answered")
+  @Test("kills a query that times out, and runs the next query")
   func timeout() async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
@@ -82,7 +82,7 @@ struct LiveQuestionTests {
     await provider.closeAll()
   }
 
-  @Test("survive the end of their shell, and of their connection")
+  @Test("retries a query after its shell or connection is killed")
   func killed() async throws {
     let server = try SSHServer()
     let events = EventLog()
@@ -90,7 +90,7 @@ struct LiveQuestionTests {
     let shell = try await provider.shell(to: server.host())
     let process = try await shell.run(question("echo $$")).output
     _ = try await shell.run(Command("kill -9 \(process)", become: .never))
-    // What is left of the shell answers until its end has come through.
+    // The killed shell's children may still answer until its exit is detected.
     var again = process
     _ = try await eventually {
       again = try await shell.run(question("echo $$")).output
@@ -98,7 +98,7 @@ struct LiveQuestionTests {
     }
     #expect(again != process && Int(again.trimmingCharacters(in: .newlines)) != nil)
     let file = server.folder.file("once")
-    // The first time it is asked, the question ends its own connection.
+    // The query kills its own connection on the first attempt.
     let output = try await shell.run(
       question(
         """
@@ -113,11 +113,11 @@ struct LiveQuestionTests {
     await provider.closeAll()
   }
 
-  @Test("and commands that change become another user, with a password that only sudo reads")
+  @Test("queries and commands pass the password only to sudo")
   func password() async throws {
     let folder = try ScratchFolder()
     let server = try SSHServer(environment: ["PATH=\(folder.path):/usr/bin:/bin"])
-    // Asks as sudo does: the prompt on the errors, the answer from the input.
+    // Like sudo, the script prompts on stderr and reads the password from stdin.
     try folder.program(
       """
       #!/bin/sh

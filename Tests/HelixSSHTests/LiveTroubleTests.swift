@@ -21,7 +21,7 @@ struct LiveTroubleTests {
     await provider.closeAll()
   }
 
-  @Test("a forced command, or a shell that lets nobody in, is told from the command's own failure")
+  @Test("distinguishes a forced command or nologin shell from a command failure")
   func forcedCommand() async throws {
     let server = try SSHServer(config: ["ForceCommand echo 'This account is not available'; exit 1"]
     )
@@ -38,7 +38,7 @@ struct LiveTroubleTests {
     await provider.closeAll()
   }
 
-  @Test("sudo runs the command as written, and its refusals are named")
+  @Test("runs a command unchanged through sudo, and reports sudo errors")
   func sudo() async throws {
     let folder = try ScratchFolder()
     let server = try SSHServer(environment: ["PATH=\(folder.path):/usr/bin:/bin"])
@@ -63,7 +63,7 @@ struct LiveTroubleTests {
     await link.close()
   }
 
-  @Test("a server that dies during a command shows as an error, and the next command reconnects")
+  @Test("reports an error when sshd dies during a command, and reconnects for the next command")
   func killedServer() async throws {
     let server = try SSHServer()
     let events = EventLog()
@@ -84,7 +84,7 @@ struct LiveTroubleTests {
     await provider.closeAll()
   }
 
-  @Test("a connection that ended unnoticed is made again before the next command")
+  @Test("reconnects after an idle connection is lost")
   func idleEnd() async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
@@ -114,7 +114,7 @@ struct LiveTroubleTests {
     await provider.closeAll()
   }
 
-  @Test("no channel at all is an error with the setting to look at")
+  @Test("suggests checking MaxSessions when no channel can be opened")
   func noChannels() async throws {
     let server = try SSHServer(config: ["MaxSessions 0"])
     let provider = SSHShellProvider(local: server.local)
@@ -127,7 +127,7 @@ struct LiveTroubleTests {
   }
 
   @Test(
-    "a server that stops answering is noticed by keepalives", arguments: TransportChoice.both)
+    "keepalives detect an unresponsive server", arguments: TransportChoice.both)
   func keepAlive(through transport: TransportChoice) async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
@@ -145,7 +145,7 @@ struct LiveTroubleTests {
     await provider.closeAll()
   }
 
-  @Test("rekeying in the middle of a stream is not noticed")
+  @Test("rekeying does not interrupt a transfer")
   func rekey() async throws {
     let server = try SSHServer(config: ["RekeyLimit 1M"])
     let provider = SSHShellProvider(local: server.local)

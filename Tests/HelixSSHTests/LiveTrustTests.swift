@@ -75,7 +75,7 @@ struct LiveTrustTests {
   @Test("an unreadable known_hosts file is an error")
   func unreadableKnownHosts() async throws {
     let line = "[127.0.0.1]:\(server.port) \(server.publicKey())\n"
-    // As PowerShell writes what ssh-keyscan prints.
+    // PowerShell saves the output of ssh-keyscan as UTF-16.
     let units: [UInt8] = line.utf16.flatMap { unit -> [UInt8] in
       [UInt8(unit & 0xFF), UInt8(unit >> 8)]
     }
@@ -100,7 +100,7 @@ struct LiveTrustTests {
     #expect(error.reason?.hasPrefix("\(file):1 is a @cert-authority line") == true)
   }
 
-  @Test("a new key is accepted on request, written down, and checked from then on")
+  @Test("accept-new stores an unknown key, which later connections trust")
   func acceptNew() async throws {
     let file = server.folder.file("new/known_hosts")
     let host = try server.host(knownHosts: file)
@@ -115,7 +115,7 @@ struct LiveTrustTests {
     #expect(try await connect(host) == "in\n")
   }
 
-  @Test("of several host keys the server shows the one that is known")
+  @Test("negotiates the known key type when the server has several host keys")
   func severalKeys() async throws {
     let server = try SSHServer(hostKeys: ["ecdsa", "ed25519", "rsa"])
     for type in ["ed25519", "ecdsa"] {
@@ -129,7 +129,7 @@ struct LiveTrustTests {
     } else {
       #expect(try await refusal(onlyRSA).summary.contains("cannot be verified"))
     }
-    // As ssh does, it passes over a type whose known key is revoked; RSA is for the system's ssh.
+    // Like ssh, the client skips a key type whose known key is revoked. RSA may require the system's ssh.
     for good in ["ecdsa", "rsa"] {
       let known = try String(contentsOfFile: server.knownHosts(["ed25519", good]), encoding: .utf8)
       let file = try server.folder.write(
@@ -146,7 +146,7 @@ struct LiveTrustTests {
     #expect(try await connect(server.host(knownHosts: file)) == "in\n")
   }
 
-  @Test("a key the server does not have is named in the refusal, with what it would take")
+  @Test("a login error lists the rejected key and the allowed methods")
   func wrongKey() async throws {
     let key = try makeKey(in: server.folder, "stranger")
     let error = try await refusal(server.host(key: key))
@@ -159,13 +159,13 @@ struct LiveTrustTests {
     #expect(error.reason?.contains("allowed methods: publickey") == true)
   }
 
-  @Test("a user that the server does not have is refused in the same words")
+  @Test("reports an unknown user as a refused login")
   func unknownUser() async throws {
     let error = try await refusal(server.host(user: "nobody-here"))
     #expect(error.summary == "nobody-here@[127.0.0.1]:\(server.port) refused the login")
   }
 
-  @Test("keys of each supported form log in", arguments: ["ecdsa", "ed25519"])
+  @Test("logs in with each supported key format", arguments: ["ecdsa", "ed25519"])
   func keyForms(type: String) async throws {
     let key = try makeKey(in: server.folder, "form", type: type)
     try server.folder.write(server.folder.text(of: "form.pub"), to: "authorized_keys")
@@ -178,7 +178,7 @@ struct LiveTrustTests {
     }
   }
 
-  @Test("keys that cannot be used are refused with the fix")
+  @Test("reports key files that are missing, malformed or readable by other users")
   func unusableKeys() async throws {
     let open = try makeKey(in: server.folder, "open")
     chmod(open, 0o644)
@@ -191,7 +191,7 @@ struct LiveTrustTests {
         == "the private key \(missing) does not exist")
   }
 
-  @Test("an agent's keys log in, whatever their type", arguments: ["ed25519", "ecdsa", "rsa"])
+  @Test("logs in with agent keys of each type", arguments: ["ed25519", "ecdsa", "rsa"])
   func agent(type: String) async throws {
     let agent = try LocalAgent(in: server.folder)
     let key = try makeKey(in: server.folder, "held", type: type)
@@ -200,11 +200,11 @@ struct LiveTrustTests {
     try agent.add(key)
     let host = try server.host(key: key)
     #expect(try await connect(host, agent: agent.socket) == "in\n")
-    // Without a key named for the host, every key of the agent is shown.
+    // Without a configured key, all agent keys are offered.
     var any = host
     any.connection.privateKeyFile = nil
     #expect(try await connect(any, agent: agent.socket) == "in\n")
-    // An agent can be named, and switched off.
+    // IdentityAgent selects or disables the agent.
     any.connection.sshArguments = [
       Located("-oIdentityAgent=\(agent.socket)", at: host.location)
     ]
@@ -243,7 +243,7 @@ struct LiveTrustTests {
     }
   }
 
-  @Test("when nothing is in common, both sides' algorithms are shown")
+  @Test("lists both sides' algorithms when negotiation fails")
   func noCommonAlgorithm() async throws {
     // helix-infra never requests these algorithms, whichever version of libssh2 it uses.
     let server = try SSHServer(config: ["Ciphers aes256-cbc"])
@@ -262,7 +262,7 @@ struct LiveTrustTests {
         == "no host key algorithm in common with the server")
   }
 
-  @Test("a refused connection and an unknown host name")
+  @Test("reports a refused connection and an unresolvable hostname")
   func unreachable() async throws {
     var host = try server.host()
     server.stop()
@@ -279,14 +279,14 @@ extension Algorithms {
 }
 
 extension HostKey {
-  /// From the text of a public key file.
+  /// Parses the contents of a public key file.
   init(line: String) {
     let fields = line.split(separator: " ")
     self.init(blob: fields.count > 1 ? Base64.decode(fields[1].filter { $0 != "\n" }) ?? [] : [])
   }
 }
 
-/// An ssh-agent of the test's own.
+/// A private ssh-agent for one test.
 final class LocalAgent: Sendable {
   let socket: String
   private let process: LocalProcess
@@ -295,7 +295,7 @@ final class LocalAgent: Sendable {
     socket = folder.file("agent-\(UInt16.random(in: 0 ... .max))")
     process = try LocalProcess(
       ["/usr/bin/ssh-agent", "-D", "-a", socket], log: folder.file("agent-log"))
-    // The socket is there a moment before anybody listens to it.
+    // The socket file exists shortly before the agent starts listening.
     _ = try waited { try !said("-l").contains("Error connecting") }
   }
 

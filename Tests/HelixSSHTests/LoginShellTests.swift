@@ -60,7 +60,7 @@ struct LoginShellTests {
   }
 
   @Test(
-    "a failure names its real cause",
+    "distinguishes lost output from a command that did not start",
     arguments: [
       (#"exec sh -c "$SSH_ORIGINAL_COMMAND" >/dev/null"#, Become.never, "the command ran, but"),
       ("no-such-program", .user("other"), "the host did not run the command"),

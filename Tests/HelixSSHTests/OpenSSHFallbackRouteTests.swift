@@ -5,11 +5,11 @@ import Testing
 @testable import HelixSSH
 
 @Suite(
-  "ways that the system's ssh takes", .tags(.live),
+  "jump hosts and proxies with OpenSSH", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct OpenSSHFallbackRouteTests {
   @Test(
-    "a host behind others is reached through them, by the same rules for each",
+    "connects through jump hosts, and verifies and authenticates each hop",
     .timeLimit(.minutes(1)))
   func jumps() async throws {
     let (first, second) = (try SSHServer(), try SSHServer())
@@ -55,7 +55,7 @@ struct OpenSSHFallbackRouteTests {
     #expect(try await failure().summary.hasSuffix("refused the login"))
   }
 
-  @Test("others are reached through a host that only the system's ssh can serve")
+  @Test("tunnels through a jump host that requires OpenSSH")
   func gate() async throws {
     let gate = try SSHServer(config: ["Ciphers aes128-ctr", "MACs umac-128-etm@openssh.com"])
     let end = try SSHServer()
@@ -83,7 +83,7 @@ struct OpenSSHFallbackRouteTests {
     await door.close()
   }
 
-  @Test("a ProxyCommand leads the system's ssh too, and is blamed when it does not")
+  @Test("reports a failing ProxyCommand with its output")
   func proxyCommand() async throws {
     let server = try SSHServer()
     var settings = try SSHSettings(

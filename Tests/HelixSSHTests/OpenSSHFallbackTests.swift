@@ -6,10 +6,10 @@ import Testing
 @testable import HelixSSH
 
 @Suite(
-  "hosts that only the system's ssh can serve", .tags(.live),
+  "OpenSSH fallback", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct OpenSSHFallbackTests {
-  /// Runs a command on a host; the output, and why the system's ssh was used.
+  /// Runs a command on a host, and returns its output and the connection events.
   private func ask(
     _ server: SSHServer, _ host: HelixModel.Host, _ command: String = "echo in",
     policy: HostKeyPolicy = .strict
@@ -37,7 +37,7 @@ struct OpenSSHFallbackTests {
       })
   }
 
-  /// Nil with a newer libssh2, which needs no help.
+  /// Returns the connection error, or nil if the linked libssh2 is new enough to connect.
   private func nativeRefusal(_ server: SSHServer, _ host: HelixModel.Host) async throws
     -> Diagnostic?
   {
@@ -54,7 +54,7 @@ struct OpenSSHFallbackTests {
   }
 
   @Test(
-    "a server with newer algorithms only is served, with one line that says why",
+    "falls back and reports the reason when libssh2 lacks the server's algorithms",
     arguments: [
       ("Ciphers chacha20-poly1305@openssh.com", "cipher"),
       (
@@ -73,7 +73,7 @@ struct OpenSSHFallbackTests {
     #expect(reasons(events) == ["libssh2 has no \(purpose) algorithm in common with the host"])
   }
 
-  @Test("a host that accepts Kerberos tickets gets one, if there is one")
+  @Test("falls back for Kerberos only if GSSAPIAuthentication is enabled")
   func ticket() async throws {
     let server = try SSHServer(config: ["GSSAPIAuthentication yes"])
     try server.folder.write("", to: "authorized_keys")
@@ -105,7 +105,7 @@ struct OpenSSHFallbackTests {
     #expect(reasons(events).first?.contains("cannot verify the known host key") == true)
   }
 
-  @Test("a host certificate is checked, and one of another authority refused")
+  @Test("verifies a host certificate, and rejects an unknown authority or a wrong hostname")
   func hostCertificate() async throws {
     let authority = try ScratchFolder()
     let key = try makeKey(in: authority, "ca")
@@ -129,7 +129,7 @@ struct OpenSSHFallbackTests {
     #expect(mismatch.summary.hasPrefix("the host certificate of "))
   }
 
-  @Test("a user certificate logs in")
+  @Test("logs in with a user certificate")
   func userCertificate() async throws {
     let authority = try ScratchFolder()
     let key = try makeKey(in: authority, "ca")
@@ -222,7 +222,7 @@ struct OpenSSHFallbackTests {
     }
   }
 
-  @Test("a refused key is named, with what the server would take")
+  @Test("a login error lists the rejected key and the allowed methods")
   func refusedKey() async throws {
     let server = try SSHServer()
     let stranger = try makeKey(in: server.folder, "stranger")
@@ -249,7 +249,7 @@ struct OpenSSHFallbackTests {
     #expect(try await refusal(server, host).summary.hasSuffix("is not an SSH server"))
   }
 
-  @Test("an unresponsive server times out with the login")
+  @Test("the login times out when the server is unresponsive")
   func silence() async throws {
     let server = try SSHServer()
     let silent = try Listener { descriptor in
@@ -268,7 +268,7 @@ struct OpenSSHFallbackTests {
     await session.close()
   }
 
-  @Test("what the inventory's arguments ask of ssh, and only ssh can do, is done")
+  @Test("applies inventory options that only OpenSSH supports")
   func arguments() async throws {
     let server = try SSHServer(config: ["AcceptEnv HELIX_*"])
     let agent = try LocalAgent(in: server.folder)
@@ -285,7 +285,7 @@ struct OpenSSHFallbackTests {
     #expect(reasons(forwarded.events).count == 1)
   }
 
-  @Test("the passphrase of a key is asked for by us, and a person may take their time")
+  @Test("prompts for a key passphrase without triggering the login timeout")
   func passphrase() async throws {
     let server = try SSHServer()
     let key = try makeKey(in: server.folder, "locked", passphrase: "it's \\ $HOME")
@@ -325,7 +325,7 @@ struct OpenSSHFallbackTests {
     await session.close()
   }
 
-  @Test("a password and the system's ssh do not go together")
+  @Test("rejects password login with OpenSSH")
   func password() async throws {
     let server = try SSHServer()
     var settings = try SSHSettings(

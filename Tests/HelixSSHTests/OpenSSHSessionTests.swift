@@ -7,7 +7,7 @@ import Testing
 @testable import HelixSSH
 
 @Suite(
-  "the system's ssh as a session", .tags(.live),
+  "OpenSSH sessions", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct OpenSSHSessionTests {
   let server: SSHServer
@@ -23,14 +23,14 @@ struct OpenSSHSessionTests {
     try await provider.shell(to: (server ?? self.server).host(transport: .ssh))
   }
 
-  @Test("a command's own 255 is a status like any other")
+  @Test("treats exit status 255 as an ordinary command status")
   func status255() async throws {
     let output = try await shell().run(Command("exit 255", become: .never))
     #expect(output.status == 255)
     await provider.closeAll()
   }
 
-  @Test("twenty commands at once share one master", arguments: [10, 2])
+  @Test("twenty concurrent commands share one master", arguments: [10, 2])
   func manyCommands(sessions: Int) async throws {
     let server = try SSHServer(config: ["MaxSessions \(sessions)"])
     let shell = try await shell(server)
@@ -47,7 +47,7 @@ struct OpenSSHSessionTests {
     await provider.closeAll()
   }
 
-  @Test("no session at all is an error with the setting to look at")
+  @Test("suggests checking MaxSessions when no session can be opened")
   func noSessions() async throws {
     let server = try SSHServer(config: ["MaxSessions 0"])
     let shell = try await shell(server)
@@ -58,10 +58,10 @@ struct OpenSSHSessionTests {
     await provider.closeAll()
   }
 
-  @Test("sudo gets its password at its prompt, and the input afterwards")
+  @Test("sends the sudo password at the prompt, before the command's input")
   func sudoPassword() async throws {
     let folder = try ScratchFolder()
-    // Asks as sudo does, on its errors, and reads the answer from its input.
+    // Like sudo, the script prompts on stderr and reads the password from stdin.
     try folder.program(
       """
       #!/bin/sh
@@ -91,7 +91,7 @@ struct OpenSSHSessionTests {
     }
   }
 
-  @Test("a master that is killed is an error, and the next command gets a new one")
+  @Test("reports a killed master, and starts a new master for the next command")
   func killedMaster() async throws {
     let shell = try await shell()
     let mark = server.folder.file("begun")
@@ -108,7 +108,7 @@ struct OpenSSHSessionTests {
     await provider.closeAll()
   }
 
-  @Test("nothing is left of a session: no process, folder or descriptor")
+  @Test("a closed session leaks no processes, directories or descriptors")
   func leftovers() async throws {
     let folder = try ScratchFolder()
     let settings = try SSHSettings(
@@ -126,12 +126,12 @@ struct OpenSSHSessionTests {
       await session.close()
       #expect(try masters(server).isEmpty)
       #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path).isEmpty)
-      // A socket or a pipe of the session would show here; other tests come and go.
+      // Filter by path, because concurrent tests also open and close sockets.
       #expect(try openSockets(named: folder.path).isEmpty)
     }
   }
 
-  @Test("a master ends, and its folder is removed, when its parent is killed")
+  @Test("the master exits and its directory is removed when its parent is killed")
   func orphan() async throws {
     let folder = try ScratchFolder()
     let settings = try SSHSettings(
@@ -147,13 +147,13 @@ struct OpenSSHSessionTests {
     await session.close()
   }
 
-  /// The processes of masters that connect to a server.
+  /// Returns the PIDs of the masters that are connected to a server.
   private func masters(_ server: SSHServer) throws -> [Int32] {
     try runLocally("/usr/bin/pgrep", "-f", "^[^ ]*ssh -M .* Port=\(server.port) ")
       .split(separator: "\n").compactMap { Int32($0) }
   }
 
-  /// Lines of the system's table of local sockets that name a path.
+  /// Returns the lines of /proc/net/unix that contain a path.
   private func openSockets(named path: String) throws -> [Substring] {
     try String(contentsOfFile: "/proc/net/unix", encoding: .utf8).split(separator: "\n")
       .filter { $0.contains(path) }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("what a command says")
+@Suite("command output collection")
 struct OutputCollectorTests {
   private func collect(_ pieces: [String], limit: Int = 100) -> OutputCollector {
     var collector = OutputCollector(marker: "mark", limit: limit)
@@ -11,7 +11,7 @@ struct OutputCollectorTests {
     return collector
   }
 
-  @Test("begins after the marker's line, however the pieces fall")
+  @Test("collects the output after the marker line, regardless of chunk boundaries")
   func anySplit() {
     let text = "noise\nmore mark 42\nout\nput"
     for first in 0...text.count {
@@ -24,14 +24,14 @@ struct OutputCollectorTests {
     #expect(collect(text.map(String.init)).text == "out\nput")
   }
 
-  @Test("is cut at the limit, and says so")
+  @Test("truncates output at the limit and flags the truncation")
   func limit() {
     #expect(collect(["mark 1\nabc", "def"], limit: 4).text == "abcd")
     #expect(collect(["mark 1\nabc", "def"], limit: 4).isTruncated)
     #expect(!collect(["mark 1\nabcd"], limit: 4).isTruncated)
   }
 
-  @Test("is nothing without a marker, and noise is bounded")
+  @Test("collects no output without a marker, and limits the stored noise")
   func noise() {
     let flood = collect(Array(repeating: String(repeating: "x", count: 1000) + "\n", count: 200))
     #expect(flood.announcement == nil)

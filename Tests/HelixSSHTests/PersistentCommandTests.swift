@@ -22,13 +22,13 @@ struct PersistentCommandTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("the commands of a run are killed when it ends, and no others", arguments: [false, true])
+  @Test("ending a run kills only that run's commands", arguments: [false, true])
   func endWithRun(hasInput: Bool) async throws {
     let (ending, staying) = (runs.start(server), runs.start(server))
     let host = try server.host()
     let (first, second) = (try await ending.shell(to: host), try await staying.shell(to: host))
     let (killed, spared) = (MarkedSleep(), MarkedSleep())
-    // It ignores SIGTERM.
+    // The script ignores SIGTERM.
     let script = "trap '' TERM; \(killed.command); true"
     let command = Command(
       hasInput ? "sh -s" : script, input: hasInput ? .text(script) : .nothing, become: .never)

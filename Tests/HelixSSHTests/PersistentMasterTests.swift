@@ -34,7 +34,7 @@ struct PersistentMasterTests {
     #expect(await eventually { server.log.contains("Disconnected from user") })
   }
 
-  @Test("runs that start at once share one login")
+  @Test("concurrent runs share one login")
   func concurrentStart() async throws {
     let host = try server.host()
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -76,7 +76,7 @@ struct PersistentMasterTests {
     }
   }
 
-  @Test("a master expires after its run and not during it, even if it is listed all the time")
+  @Test("a master expires only after its run, and listing does not keep it alive")
   func expiry() async throws {
     let run = runs.start(server, keep: .seconds(3))
     let shell = try await run.shell(to: server.host())
@@ -113,7 +113,7 @@ struct PersistentMasterTests {
     #expect(error?.summary == "the host key is revoked")
   }
 
-  @Test("a login that would be refused does not get through the master of another")
+  @Test("a login with invalid credentials or host keys cannot reuse an existing master")
   func refusedLogins() async throws {
     let good = try server.host()
     try await runs.complete(runs.start(server), on: good)
@@ -130,7 +130,7 @@ struct PersistentMasterTests {
       }
     }
     #expect(try await runs.complete(runs.start(server), on: good) == 0)
-    // Another key under the same name.
+    // Replace the key file with a different key.
     try #require(rename(otherKey, server.userKey) == 0)
     await #expect(throws: Diagnostic.self) { try await runs.complete(runs.start(server), on: good) }
     try await runs.connections().closeAll()
@@ -194,7 +194,7 @@ struct PersistentMasterTests {
   }
 
   @Test(
-    "a key's passphrase is asked for until it fits, for all hosts at once, and not for a running master",
+    "shares passphrase prompts between hosts, and does not prompt for a running master",
     arguments: [["sesame"], ["mistyped", "sesame"]])
   func passphrase(answers: [String]) async throws {
     let key = try makeKey(in: server.folder, "locked", passphrase: "sesame")
@@ -207,7 +207,7 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("a ProxyCommand can log after the run that started it")
+  @Test("a ProxyCommand can still write to stderr after its run has ended")
   func proxyLogsLater() async throws {
     let directory = server.folder.path
     let proxy = try server.folder.write(
@@ -240,7 +240,7 @@ struct PersistentMasterTests {
     #expect(!server.log.contains("Accepted"))
   }
 
-  @Test("closing sends the daemon of an earlier release its stop request")
+  @Test("closing all connections also stops the daemon of an earlier release")
   func earlierDaemon() async throws {
     let path = try runs.connections().prepareDirectory() + "/0123456789abcdef.sock"
     let listener = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)

@@ -4,9 +4,9 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("a shell that answers question after question")
+@Suite("persistent query shell")
 struct PersistentShellScriptTests {
-  /// Feeds the loop with questions on this machine; its output and errors.
+  /// Runs the query loop locally, and returns its stdout and stderr.
   private func answers(_ questions: [UInt8]) throws -> (output: String, errors: String) {
     let folder = try ScratchFolder()
     try folder.write(PersistentShellScript.loop, to: "loop")
@@ -18,7 +18,7 @@ struct PersistentShellScriptTests {
     return (folder.text(of: "out"), folder.text(of: "err"))
   }
 
-  @Test("gives each its status, and lets none disturb the next")
+  @Test("isolates queries and reports each exit status")
   func sequence() throws {
     let questions = [
       ("echo one; echo two >&2", ""), ("exit 3", ""), ("(((", ""), ("cat; echo", "in put"),
@@ -41,7 +41,7 @@ struct PersistentShellScriptTests {
     #expect(errors.hasPrefix("two\n\nm0\n\nm1\n"))
   }
 
-  @Test("says so when a start-up file has read what was meant for it", arguments: [true, false])
+  @Test("reports a startup file that consumes stdin", arguments: [true, false])
   func swallowed(isEaten: Bool) throws {
     let question = ShellQuery("sh -s", input: Array("echo answer".utf8))
     let arguments = PersistentShellScript.arguments(for: question, mark: "m")
@@ -60,7 +60,7 @@ struct PersistentShellScriptTests {
     #expect(said.contains("reads standard input") == isEaten)
   }
 
-  @Test("takes scripts of any length and shape", arguments: [1, 511, 512, 513, 5000, 100_000])
+  @Test("runs multiline scripts of any length", arguments: [1, 511, 512, 513, 5000, 100_000])
   func lengths(count: Int) throws {
     let text = "printf %s '" + String(repeating: "ab\n c\\", count: count / 6 + 1) + "'"
     let bytes =
@@ -70,7 +70,7 @@ struct PersistentShellScriptTests {
     #expect(output == text.dropFirst(11).dropLast() + "\nm 0\ndone\nn 0\n")
   }
 
-  @Test("an answer is told from its end wherever the stream is cut", arguments: 1...12)
+  @Test("finds the end marker regardless of chunk boundaries", arguments: 1...12)
   func pieces(size: Int) {
     let stream = Array("\nhelix-\nhelix-x\n\n\nhelix-mark 17\n".utf8)
     var reader = AnswerReader(mark: "helix-mark", limit: 1000)
@@ -82,7 +82,7 @@ struct PersistentShellScriptTests {
     #expect(reader.collector.text == "\nhelix-\nhelix-x\n\n")
   }
 
-  @Test("does not scan a block again when the line of the mark never ends")
+  @Test("does not rescan data when the marker line is never terminated")
   func endlessEnding() {
     var reader = AnswerReader(mark: "m", limit: 100)
     Array("\nm ".utf8).withUnsafeBytes { reader.take($0) }
@@ -94,7 +94,7 @@ struct PersistentShellScriptTests {
     #expect(rescanned < 1024 && reader.ending == "")
   }
 
-  @Test("of an answer without end only the first part is kept")
+  @Test("truncates query output at the limit")
   func endless() {
     var reader = AnswerReader(mark: "m", limit: 100)
     let block = [UInt8](repeating: 10, count: 64 * 1024)

@@ -10,7 +10,7 @@ import Testing
 struct PrompterTests {
   private static let noProgram = AskPass { _ in nil }
 
-  @Test("what is typed on a terminal is not shown, and the terminal is as before")
+  @Test("disables echo during a prompt and restores it afterwards")
   func terminal() async throws {
     let terminal = try PseudoTerminal()
     let before = terminal.isEchoing
@@ -24,7 +24,7 @@ struct PrompterTests {
     #expect(before && terminal.isEchoing)
   }
 
-  @Test("Ctrl-C gives the terminal back and then interrupts; Ctrl-D answers nothing")
+  @Test("Ctrl-C restores the terminal before interrupting, and Ctrl-D declines the prompt")
   func interrupted() async throws {
     let terminal = try PseudoTerminal()
     let wasEchoing = Lock<Bool?>(nil)
@@ -42,7 +42,7 @@ struct PrompterTests {
     }
   }
 
-  @Test("a question ends with the task that asked, and the terminal is as before")
+  @Test("cancelling the task closes the prompt and restores the terminal")
   func cancelled() async throws {
     let terminal = try PseudoTerminal()
     let prompter = TerminalPrompter(terminal: terminal.path, askpass: Self.noProgram)
@@ -53,7 +53,7 @@ struct PrompterTests {
     #expect(terminal.isEchoing)
   }
 
-  @Test("two questions are asked one after the other")
+  @Test("serializes concurrent prompts")
   func inTurn() async throws {
     let terminal = try PseudoTerminal()
     let prompter = TerminalPrompter(terminal: terminal.path, askpass: Self.noProgram)
@@ -90,7 +90,7 @@ struct PrompterTests {
     #expect(askpass.program(hasTerminal: hasTerminal) == (isUsed ? "/bin/ask" : nil))
   }
 
-  @Test("the program gets the question, and its first line is the answer")
+  @Test("passes the prompt to the askpass program and returns its first output line")
   func program() async throws {
     let folder = try ScratchFolder()
     let program = try folder.program(
@@ -114,7 +114,7 @@ struct PrompterTests {
   }
 }
 
-/// Both ends of a terminal that nobody sits at.
+/// A pseudo-terminal that a test can type into and read from.
 final class PseudoTerminal: Sendable {
   let path: String
   private let keyboard: Int32
@@ -124,12 +124,12 @@ final class PseudoTerminal: Sendable {
     keyboard = open("/dev/ptmx", O_RDWR | O_NOCTTY)
     var locked: Int32 = 0
     var number: UInt32 = 0
-    // TIOCSPTLCK and TIOCGPTN: what unlockpt and ptsname do, which Glibc's module lacks.
+    // TIOCSPTLCK and TIOCGPTN replace unlockpt and ptsname, which the Glibc module lacks.
     guard keyboard >= 0, ioctl(keyboard, 0x4004_5431, &locked) == 0,
       ioctl(keyboard, 0x8004_5430, &number) == 0
     else { throw Diagnostic("no terminal is free") }
     path = "/dev/pts/\(number)"
-    // Held open, so that its settings outlive each question.
+    // Keep the terminal open, so that its settings persist between prompts.
     screen = open(path, O_RDWR | O_NOCTTY)
   }
 
@@ -146,7 +146,7 @@ final class PseudoTerminal: Sendable {
 
   func type(_ keys: String) { _ = write(keyboard, keys, keys.utf8.count) }
 
-  /// What the terminal shows, up to some text or until nothing comes for long.
+  /// Reads terminal output until it ends with `end` or the read times out.
   func read(until end: String) async -> String { await blocking { self.shown(until: end) } }
 
   private func shown(until end: String) -> String {

@@ -6,12 +6,12 @@ import Testing
 @testable import HelixSSH
 
 @Suite(
-  "round trips over a long line", .tags(.live),
+  "round trips on a high-latency connection", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct RoundTripTests {
-  /// sshd takes no input for a command before it has begun it.
+  /// Input costs an extra round trip, because sshd accepts no input until the command has started.
   @Test(
-    "a question costs two round trips, or three with input; further ones one",
+    "the first query takes two round trips (three with input), and later queries take one",
     arguments: [false, true])
   func question(hasInput: Bool) async throws {
     let most = [7, hasInput ? 3 : 2, 1, 1]
@@ -38,9 +38,8 @@ struct RoundTripTests {
     #expect(zip(waits, most).allSatisfy { $0 <= $1 }, "\(waits) and not \(most)")
   }
 
-  /// The script of a plan travels on standard input, as it holds a key that argv must not show; the
-  /// round trip that this costs is one that the login has saved.
-  @Test("a plan's question costs no more round trips than ssh's login and two")
+  /// A plan's script contains a key, so it is sent on stdin; the shorter login offsets the extra round trip.
+  @Test("a login and a plan query take no more round trips than one OpenSSH command")
   func againstSSH() async throws {
     let ours = try await fewest([8]) {
       let server = try SSHServer()
@@ -54,13 +53,12 @@ struct RoundTripTests {
       await link.close()
       return [relay.traffic.waits]
     }
-    // Under load what ssh says in two breaths may arrive as one, now and then.
+    // Use the maximum of several runs, because under load two of ssh's writes may be counted as one.
     let theirs = try (0..<4).map { _ in try waitsOfSSH() }
     #expect(ours[0] <= theirs.max() ?? 0, "\(ours), and of ssh \(theirs)")
   }
 
-  /// What a command costs by the system's ssh: opening a channel and asking for the command are two
-  /// round trips behind the login.
+  /// Counts the round trips of an OpenSSH command: the login, plus two to open a channel and start the command.
   private func waitsOfSSH() throws -> Int {
     let server = try SSHServer()
     let relay = try FaultRelay(to: server.address, port: server.port, .delay(.milliseconds(50)))
@@ -73,10 +71,9 @@ struct RoundTripTests {
     return relay.traffic.waits
   }
 
-  /// The fewest waits of up to six goes, each count by itself.
+  /// Returns the element-wise minimum of up to six measurements.
   ///
-  /// Who must hear before it speaks is counted every time; a machine under load can only add waits,
-  /// when it splits what belongs together, and never take one away.
+  /// Real round trips are always counted. System load can only add to the count, by splitting a batch of writes.
   private func fewest(
     _ enough: [Int], of measure: () async throws -> [Int]
   ) async throws -> [Int] {

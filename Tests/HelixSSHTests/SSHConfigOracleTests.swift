@@ -4,11 +4,11 @@ import Testing
 
 @testable import HelixSSH
 
-/// The real `ssh -G` is the oracle: what it makes of a configuration, ours makes of it, too.
+/// Compares our evaluation of SSH config files with the output of `ssh -G`.
 @Suite(
-  "ssh's configuration", .tags(.live), .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
+  "ssh_config compatibility with OpenSSH", .tags(.live), .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
 struct SSHConfigOracleTests {
-  @Test("is read as ssh reads it", arguments: SSHConfigCase.all)
+  @Test("each fixture resolves to the same settings as ssh -G", arguments: SSHConfigCase.all)
   func cases(one: SSHConfigCase) throws {
     let folder = try ScratchFolder()
     let config = try one.write(to: folder)
@@ -18,12 +18,12 @@ struct SSHConfigOracleTests {
     }
   }
 
-  @Test("at least sixty of them are compared")
+  @Test("loads at least 130 fixture cases")
   func enough() {
     #expect(SSHConfigCase.all.count >= 130)
   }
 
-  @Test("random values with quotation marks and escapes are cut as ssh cuts them")
+  @Test("tokenizes random quoted and escaped values like OpenSSH")
   func randomWords() throws {
     var random = SeededGenerator(seed: 92)
     let folder = try ScratchFolder()
@@ -35,7 +35,7 @@ struct SSHConfigOracleTests {
     }
   }
 
-  @Test("random files with hosts and criteria are followed as ssh follows them")
+  @Test("evaluates random Host and Match blocks like OpenSSH")
   func randomFiles() throws {
     var random = SeededGenerator(seed: 7)
     let folder = try ScratchFolder()
@@ -58,7 +58,7 @@ struct SSHConfigOracleTests {
   }
 }
 
-/// Lines that mean something together.
+/// Generates random config lines that refer to the same few hosts.
 private enum RandomConfig {
   static func line(_ random: inout SeededGenerator) -> String {
     let host = ["web-1", "web-*", "!web-1", "db-?", "*", "real", "Web-3"]

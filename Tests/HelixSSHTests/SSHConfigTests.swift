@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixSSH
 
-/// Settings that come from files of our own, with a home folder of our own.
+/// Tests settings from config files in a temporary home directory.
 @Suite("settings from ssh_config")
 struct SSHConfigTests {
   private let folder: ScratchFolder
@@ -35,7 +35,7 @@ struct SSHConfigTests {
     try folder.write(lines, to: ".ssh/config")
   }
 
-  @Test("the user's file comes before the system's, and arguments before both")
+  @Test("arguments override the user's config, which overrides the system config")
   func order() throws {
     try user("Host web-*\n  User mine\n  IdentityFile ~/.ssh/%n\n")
     try folder.write("User all\nPort 2200\nConnectTimeout 3\nIdentityFile /all\n", to: "system")
@@ -48,7 +48,7 @@ struct SSHConfigTests {
     #expect(try self.settings(name: "db-1").user == "all")
   }
 
-  @Test("ansible_ssh_args come before the variables, and those before ansible_ssh_common_args")
+  @Test("ansible_ssh_args overrides host variables, which override ansible_ssh_common_args")
   func ansible() throws {
     try user("User file\nPort 1\n")
     let place = SourceLocation(file: "hosts.yaml", line: 9, column: 5)
@@ -70,7 +70,7 @@ struct SSHConfigTests {
   }
 
   @Test(
-    "the system's ssh understands the arguments we would give it as we do",
+    "OpenSSH resolves the generated arguments to the same settings",
     .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
   func openSSHArguments() throws {
     let key = try folder.write("", to: "a \"50% key\\")
@@ -87,7 +87,7 @@ struct SSHConfigTests {
     #expect(theirs["identityfile"] == [settings.identityFiles[0].replacing("%", with: "%%")])
   }
 
-  @Test("included files are looked for beside the user's own")
+  @Test("resolves relative Include paths against ~/.ssh")
   func includes() throws {
     try runLocally("/bin/mkdir", folder.file(".ssh/config.d"))
     try folder.write("Port 2201\n", to: ".ssh/config.d/b.conf")
@@ -96,7 +96,7 @@ struct SSHConfigTests {
     #expect(try settings().port == 2202)
   }
 
-  @Test("-F names the only file, and none reads nothing")
+  @Test("-F replaces the default config files, and -F none disables them")
   func onlyFile() throws {
     try user("Port 1\n")
     try folder.write("Port 2\n", to: "system")
@@ -108,7 +108,7 @@ struct SSHConfigTests {
     #expect(error?.all.first?.location?.file == "hosts.yaml")
   }
 
-  @Test("files cannot switch the check of host keys off, but accept new ones or forbid it")
+  @Test("config files can select strict or accept-new host key checking but cannot disable it")
   func policies() throws {
     try user(
       """
@@ -129,7 +129,7 @@ struct SSHConfigTests {
     }
   }
 
-  @Test("the agent is found by path, by variable or not at all")
+  @Test("IdentityAgent accepts a path, an environment variable or none")
   func agents() throws {
     #expect(try settings("-oIdentityAgent=none").agentSocket == nil)
     #expect(try settings("-oIdentityAgent=SSH_AUTH_SOCK").agentSocket == "/run/agent")
@@ -138,7 +138,7 @@ struct SSHConfigTests {
     #expect(try settings("-oIdentityAgent=~/a-%r").agentSocket == "\(folder.path)/a-me")
   }
 
-  @Test("ways to log in keep the order that is preferred, without those that are switched off")
+  @Test("follows PreferredAuthentications and omits disabled methods")
   func methods() throws {
     #expect(try settings().methods == LoginMethod.allCases)
     let preferred = try settings(
@@ -153,7 +153,7 @@ struct SSHConfigTests {
     #expect(off.needsOpenSSH == ["public key and password logins are disabled"])
   }
 
-  @Test("secrets and choices of the inventory are passed on, and a pinned key is read")
+  @Test("applies the inventory's password, transport, become method and pinned key")
   func inventory() throws {
     let key = try makePublicKey()
     let place = SourceLocation(file: "hosts.yaml", line: 7, column: 9)
@@ -185,11 +185,11 @@ struct SSHConfigTests {
   }
 }
 
-// MARK: - What only the system's ssh can do
+// MARK: - Options that require OpenSSH
 
 extension SSHConfigTests {
   @Test(
-    "what only the system's ssh can do is a reason in words",
+    "reports each option that requires OpenSSH",
     arguments: [
       ("BindAddress 10.0.0.1", "BindAddress 10.0.0.1"),
       ("BindInterface eth0", "BindInterface eth0"),
@@ -217,7 +217,7 @@ extension SSHConfigTests {
     #expect(settings.port == 22)
   }
 
-  @Test("the first word about them counts, and arguments may ask for more")
+  @Test("arguments override and extend the OpenSSH-only options from config files")
   func reasonsInArguments() throws {
     try user("VerifyHostKeyDNS yes\nBindAddress 10.0.0.1\n")
     #expect(
@@ -252,7 +252,7 @@ extension SSHConfigTests {
     #expect(try settings().port == 2)
   }
 
-  @Test("a choice of algorithms leaves ours in its own order")
+  @Test("configured algorithm lists filter and reorder the defaults")
   func algorithms() throws {
     let choice = try settings(
       "-oCiphers=aes256-ctr,aes128-*;-oMACs=-*-512*;-oKexAlgorithms=^ecdh-*"
@@ -271,11 +271,11 @@ extension SSHConfigTests {
   }
 }
 
-// MARK: - The way to a host
+// MARK: - Jump hosts and proxies
 
 extension SSHConfigTests {
   @Test(
-    "each jump host is looked up by its own name, and has nothing of the first host's arguments")
+    "resolves each jump host by its own name, without the target's arguments")
   func jumps() throws {
     try user(
       """
@@ -305,7 +305,7 @@ extension SSHConfigTests {
       ])
   }
 
-  @Test("a jump host's own way is followed")
+  @Test("follows a jump host's own ProxyJump")
   func jumpsOfJumps() throws {
     try user(
       """
@@ -339,7 +339,7 @@ extension SSHConfigTests {
         == "a is reached through b is reached through c is reached through a")
   }
 
-  @Test("a proxy command gets its tokens, and none switches it off")
+  @Test("expands ProxyCommand tokens, and treats the value none as no proxy")
   func proxyCommands() throws {
     try user("Host db\n  ProxyCommand none\nHost *\n  ProxyCommand nc -x '%h:%p' %% %r %n %k\n")
     #expect(

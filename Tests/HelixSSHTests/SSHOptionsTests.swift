@@ -26,7 +26,7 @@ struct SSHOptionsTests {
     return try SSHSettings(host, local: local, policy: policy)
   }
 
-  @Test("without options the defaults of OpenSSH count")
+  @Test("uses OpenSSH's defaults when no options are set")
   func defaults() throws {
     let settings = try settings("")
     #expect(settings.target == "me@10.0.0.7")
@@ -41,7 +41,7 @@ struct SSHOptionsTests {
     #expect(settings.knownHostsName == ("10.0.0.7", nil))
   }
 
-  @Test("options are understood in every way of writing")
+  @Test("parses every option syntax")
   func ways() throws {
     let settings = try settings(
       "-o;User=root;-oPort=2222;-i;~/.ssh/a;-o;IdentityFile %d/b;-oIdentitiesOnly=yes"
@@ -62,7 +62,7 @@ struct SSHOptionsTests {
     #expect(settings.knownHostsName == ("[10.0.0.7]:2222", "10.0.0.7"))
   }
 
-  @Test("the inventory's own variables come before options, and first options before later ones")
+  @Test("inventory variables override options, and the first value of an option wins")
   func precedence() throws {
     let settings = try settings("-oUser=a;-lb;-oPort=1;-oHostKeyAlias=node") {
       $0.user = "deploy"
@@ -78,7 +78,7 @@ struct SSHOptionsTests {
     #expect(try self.settings("-la;-lb").user == "a")
   }
 
-  @Test("user and home are the user database's; HOME counts only where Ansible reads a path")
+  @Test("reads the user and home from passwd, and uses HOME only for Ansible paths")
   func localUser() throws {
     let variables = ["USER": "alice", "LOGNAME": "alice", "HOME": "/github/home"]
     let user = LocalUser.of { variables[$0] }
@@ -90,7 +90,7 @@ struct SSHOptionsTests {
     #expect(user.expandAsAnsible("~root/key") == user.expand("~root/key"))
   }
 
-  @Test("new host keys are accepted where the user or the host says so")
+  @Test("accepts new host keys if the command line or the host's options allow it")
   func policies() throws {
     #expect(try settings("", policy: .acceptNew).hostKeyPolicy == .acceptNew)
     #expect(try settings("-oStrictHostKeyChecking=accept-new").hostKeyPolicy == .acceptNew)
@@ -103,7 +103,7 @@ struct SSHOptionsTests {
   }
 
   @Test(
-    "what is wrong is refused by name",
+    "rejects each invalid option with a specific error",
     arguments: zip(
       [
         "-oStrictHostKeyChecking=no", "-oLocalForward=1:b:2", "-J;a@", "-oProxyComand=x",
@@ -135,7 +135,7 @@ struct SSHOptionsTests {
     return reader.problems
   }
 
-  @Test("all errors are reported at once, with the nearest name")
+  @Test("reports all errors together and suggests similar option names")
   func severalMistakes() {
     let problems = problems(of: "-oUsr=a;-oPort=x;-oProxyJump=a,,b")
     #expect(problems.map(\.location?.column) == [1, 2, 3])

@@ -2,9 +2,9 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("an attempt that several callers share", .timeLimit(.minutes(1)))
+@Suite("shared tasks", .timeLimit(.minutes(1)))
 struct SharedTaskTests {
-  /// Makes numbers when it is told to.
+  /// Produces sequential numbers from a shared task that waits until `open` is called.
   private actor Maker {
     struct Broken: Error {}
 
@@ -34,7 +34,7 @@ struct SharedTaskTests {
     return tasks
   }
 
-  @Test("is made once for all of them, and whoever comes later gets a new one")
+  @Test("runs once for concurrent callers, and again for a later caller")
   func once() async throws {
     let maker = Maker()
     let tasks = try await ask(maker, 10)
@@ -43,7 +43,7 @@ struct SharedTaskTests {
     #expect(try await maker.number() == 2)
   }
 
-  @Test("fails for all of them")
+  @Test("propagates an error to all callers")
   func failure() async throws {
     let maker = Maker()
     let tasks = try await ask(maker, 10)
@@ -52,7 +52,7 @@ struct SharedTaskTests {
     #expect(await maker.made == 1)
   }
 
-  @Test("goes on without one who gives up, and ends when it is cancelled itself")
+  @Test("continues when one caller is cancelled, and stops when the task is cancelled")
   func cancellation() async throws {
     let maker = Maker()
     let tasks = try await ask(maker, 2)

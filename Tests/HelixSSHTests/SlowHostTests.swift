@@ -6,7 +6,7 @@ import Testing
 @testable import HelixSSH
 
 @Suite(
-  "slow hosts beside good ones", .tags(.live),
+  "isolation of slow hosts", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct SlowHostTests {
   @Test("a hundred unresponsive hosts do not delay the others")
@@ -50,7 +50,7 @@ struct SlowHostTests {
   func flooding(_ scenario: String) async throws {
     let server = try SSHServer()
     let ended = Lock(0)
-    // As many as there are event loops, so that the good host shares its own with one of them.
+    // Use one flooding host per event loop, so that the healthy host shares a loop with a flooding host.
     let hostile = try HostileServer()
     let links = try (0..<min(4, max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))))).map { _ in
       peerLink(try hostile.settings(scenario))

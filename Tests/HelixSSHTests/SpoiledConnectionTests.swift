@@ -5,13 +5,13 @@ import Testing
 @testable import HelixSSH
 
 @Suite(
-  "connections to a real sshd that are cut, fall silent or are spoiled at any byte", .tags(.live),
+  "dropped, stalled and corrupted connections to a real sshd", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(3)))
 struct SpoiledConnectionTests {
-  /// A command whose every byte is known, and which fails in its own way.
+  /// A command with known output and a distinctive exit status.
   private static let command = "head -c 60000 /dev/zero | tr '\\0' x; echo said >&2; exit 7"
 
-  /// What passes in a session that nobody disturbs.
+  /// The byte offsets at which each stage ends in a session without faults.
   private struct Course {
     var greetingEnd = 0
     var keysEnd = 0
@@ -32,7 +32,7 @@ struct SpoiledConnectionTests {
     let relay = try relay(.none)
     let link = peerLink(try server.settings(through: relay.port))
     _ = try await link.liveSession()
-    // sshd tells more about itself right after the login.
+    // Wait for the additional messages that sshd sends right after the login.
     try await Task.sleep(for: .milliseconds(500))
     var course = Course()
     course.loginEnd = relay.traffic.toClient
@@ -45,7 +45,7 @@ struct SpoiledConnectionTests {
     return course
   }
 
-  /// Where the packet ends that starts encryption.
+  /// Returns the offset after the NEWKEYS packet, where encryption starts.
   private func endOfPlainPackets(_ bytes: [UInt8], from start: Int) throws -> Int {
     let newKeys: UInt8 = 21
     var place = start
@@ -62,7 +62,7 @@ struct SpoiledConnectionTests {
     RemoteRequest(command: Self.command, isQuery: isQuery, limit: limit)
   }
 
-  /// What logging in through a fault comes to; nil when it works.
+  /// Logs in through a faulty connection; returns the error, or nil on success.
   private func login(_ fault: FaultRelay.Fault, limit: Duration) async throws -> SSHError? {
     let relay = try relay(fault)
     let link = peerLink(try server.settings(through: relay.port, login: limit))
@@ -76,7 +76,7 @@ struct SpoiledConnectionTests {
     }
   }
 
-  /// What the known command comes to through a fault.
+  /// Runs the test command through a faulty connection.
   private func run(
     _ fault: FaultRelay.Fault, limit: Duration = .seconds(30), isQuery: Bool = false
   ) async throws -> Result<RemoteResult, SSHError> {
@@ -97,7 +97,7 @@ struct SpoiledConnectionTests {
       && result.errors.text == "said\n"
   }
 
-  @Test("a login cut after any of two hundred numbers of bytes names the stage it was in")
+  @Test("a disconnect at any point of the login reports the correct stage")
   func cutLogin() async throws {
     let course = try await course()
     let outcomes = Lock<[Int: SSHError?]>([:])
@@ -108,7 +108,7 @@ struct SpoiledConnectionTests {
     try expectStages(outcomes.withLock { $0 }, course, atLeast: 200) { stageOfLoss($0) }
   }
 
-  /// Every place in the login fails in its stage, and places beyond its end do not.
+  /// Expects a fault at each offset within the login to report its stage, and later faults not to fail the login.
   private func expectStages(
     _ outcomes: [Int: SSHError?], _ course: Course, atLeast count: Int,
     _ stage: (SSHError) -> SSHError.Stage?
@@ -131,7 +131,7 @@ struct SpoiledConnectionTests {
     }
   }
 
-  /// The stage in which a connection was lost.
+  /// Returns the stage in which a connection was lost.
   private func stageOfLoss(_ error: SSHError?) -> SSHError.Stage? {
     switch error {
     case .disconnected(let stage, _): stage
@@ -140,7 +140,7 @@ struct SpoiledConnectionTests {
     }
   }
 
-  @Test("a command cut after any of two hundred numbers of bytes is never taken for complete")
+  @Test("a disconnect during a command never returns partial output as success")
   func cutCommand() async throws {
     let course = try await course()
     let rest = course.end - course.loginEnd
@@ -159,7 +159,7 @@ struct SpoiledConnectionTests {
     #expect(losses.withLock { $0 } > 150)
   }
 
-  @Test("a cut on the way to the server shows as well")
+  @Test("detects a disconnect while sending to the server")
   func cutTowardsServer() async throws {
     let course = try await course()
     try await concurrently((0..<60).map { course.clientEnd * $0 / 60 }, atOnce: 32) { place in
@@ -170,7 +170,7 @@ struct SpoiledConnectionTests {
     }
   }
 
-  @Test("silence after any number of bytes ends with the login's time, and names its stage")
+  @Test("a stall at any point of the login times out and reports the correct stage")
   func silence() async throws {
     let course = try await course()
     let limit = Duration.seconds(10)
@@ -184,7 +184,7 @@ struct SpoiledConnectionTests {
     }
   }
 
-  @Test("silence in the middle of a command ends with the command's time")
+  @Test("a stall during a command triggers the command timeout")
   func silenceInUse() async throws {
     let course = try await course()
     let rest = course.end - course.loginEnd
@@ -199,7 +199,7 @@ struct SpoiledConnectionTests {
   }
 
   @Test(
-    "a bit that turns over is never let through", arguments: [FaultRelay.Way.toClient, .toServer])
+    "a flipped bit never produces a wrong result", arguments: [FaultRelay.Way.toClient, .toServer])
   func corruption(_ way: FaultRelay.Way) async throws {
     let course = try await course()
     let end = way == .toClient ? course.end : course.clientEnd
@@ -210,7 +210,7 @@ struct SpoiledConnectionTests {
     }
   }
 
-  @Test("a server that says a byte at a time is given up with the login's time")
+  @Test("the login times out when the server sends one byte at a time")
   func trickle() async throws {
     let limit = Duration.seconds(2)
     let error = try await login(.trickle(every: .milliseconds(20)), limit: limit)
@@ -220,7 +220,7 @@ struct SpoiledConnectionTests {
     }
   }
 
-  @Test("a command that says a byte at a time is given up with its own time")
+  @Test("a command times out even if it keeps producing output")
   func slowCommand() async throws {
     let link = peerLink(try server.settings(through: server.port))
     let limit = Duration.seconds(1)

@@ -47,7 +47,7 @@ struct SudoTests {
     }
   }
 
-  @Test("a wrong password counts once, on one host", arguments: TransportChoice.both)
+  @Test("a wrong password causes only one failed attempt across all hosts", arguments: TransportChoice.both)
   func wrongPassword(transport: TransportChoice) async throws {
     let machines = try [nil, "right", "right", "right"].map { try Machine(password: $0) }
     let provider = SSHShellProvider(local: machines[0].server.local)
@@ -56,7 +56,7 @@ struct SudoTests {
       shells.append(
         try await machine.shell("h\(number)", password: "wrong", provider, transport: transport))
     }
-    // The host without a password goes first, and must not count as proof.
+    // Run the NOPASSWD host first: its success must not mark the password as valid.
     #expect(await run(on: [shells[0]]) == ["ran", "ran"])
     for _ in 0..<2 {
       let results = await run(on: shells)
@@ -68,7 +68,7 @@ struct SudoTests {
     await provider.closeAll()
   }
 
-  @Test("a missing password counts once, and blocks no other user", arguments: TransportChoice.both)
+  @Test("a missing password causes one failed attempt and does not block other become users", arguments: TransportChoice.both)
   func missingPassword(transport: TransportChoice) async throws {
     let machine = try Machine(password: "right", countsNonInteractive: true)
     let provider = SSHShellProvider(local: machine.server.local)
@@ -113,7 +113,7 @@ struct SudoTests {
     }
   }
 
-  @Test("a penalty of sshd is not reported as a wrong port")
+  @Test("a PerSourcePenalties rejection is not reported as a wrong port")
   func penalty() throws {
     let server = try SSHServer()
     let settings = try SSHSettings(server.host(), local: server.local, policy: .strict)

@@ -15,7 +15,7 @@ struct TransportSwitchTests {
     return settings
   }
 
-  @Test("the inventory's choice comes first, then what the configuration needs")
+  @Test("an explicit transport overrides the automatic choice")
   func beginning() throws {
     #expect(try TransportSwitch(settings { _ in }) == .libssh2)
     #expect(try TransportSwitch(settings { $0.transport = .ssh }) == .openSSH(nil))
@@ -29,7 +29,7 @@ struct TransportSwitchTests {
         }) == .libssh2)
   }
 
-  @Test("only what libssh2 cannot do goes on with the system's ssh, and only by itself")
+  @Test("falls back to OpenSSH only for libssh2 limitations, and only with transport auto")
   func taking() throws {
     let mismatch = SSHError.noCommonAlgorithm(
       AlgorithmMismatch(purpose: "cipher", offered: ["a"], ours: ["b"]))

@@ -10,7 +10,7 @@ private let mebibyte = 1024 * 1024
 private let block = SharedFile.blockSize
 
 @Suite(
-  "files on their way to a real sshd", .tags(.live),
+  "uploads to a real sshd", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct UploadTests {
   private func send(_ transfer: FileTransfer, to server: SSHServer) async throws {
@@ -30,7 +30,7 @@ struct UploadTests {
     }
   }
 
-  /// A server that finds only some of this machine's programs, and whatever else is in the folder.
+  /// Starts a server whose `PATH` contains only the given programs and the other files in `folder`.
   private func server(
     with programs: [String], in folder: ScratchFolder
   ) throws -> SSHServer {
@@ -44,7 +44,7 @@ struct UploadTests {
   private let needed = ["cat", "cp", "dd", "mkdir", "mv", "rm", "sh", "sha256sum", "tr", "wc"]
 
   @Test(
-    "a file arrives whole, into folders that were not there",
+    "uploads a file and creates missing directories",
     arguments: [0, 1, block - 1, block, block + 1, 3 * block + 4711])
   func whole(size: Int) async throws {
     let cargo = try Cargo(random: size)
@@ -56,8 +56,7 @@ struct UploadTests {
     #expect(mode as? Int == 0o600)
   }
 
-  /// sshd holds at most a window of 2 MiB that the host has not written yet, so that a block is
-  /// surely whole there when 3 MiB more have passed.
+  /// sshd buffers at most a 2 MiB window, so a block is fully written once another 3 MiB have been sent.
   @Test(
     "an interrupted transfer resumes after the last complete block",
     arguments: [300_000, block + 3 * mebibyte, 2 * block + 3 * mebibyte, 3 * block + 3 * mebibyte])
@@ -86,7 +85,7 @@ struct UploadTests {
     #expect(relay.passed.count >= 3)
   }
 
-  @Test("an upload resumes from what an earlier run left")
+  @Test("resumes a partial upload from an earlier run")
   func leftover() async throws {
     let cargo = try Cargo(random: 3 * block + 5)
     try cargo.leave(cargo.bytes.prefix(2 * block + 1000))
@@ -98,7 +97,7 @@ struct UploadTests {
     #expect(relay.passed[0] < block + 300_000)
   }
 
-  @Test("garbage, a longer file, lost blocks in the middle: what is no beginning is replaced")
+  @Test("replaces a remote file that is not a prefix of the source")
   func noBeginning() async throws {
     let cargo = try Cargo(random: 2 * block + 5)
     let server = try SSHServer()
@@ -123,7 +122,7 @@ struct UploadTests {
     #expect(cargo.arrived == cargo.bytes)
   }
 
-  @Test("progress only rises, and ends at the whole")
+  @Test("progress increases monotonically up to the file size")
   func progress() async throws {
     let cargo = try Cargo(random: 5 * block)
     let server = try SSHServer()
@@ -142,7 +141,7 @@ struct UploadTests {
     #expect(sent.count > 2)
   }
 
-  @Test("a file that is not the one asked for is told from one that arrived damaged")
+  @Test("distinguishes a wrong source checksum from corruption in transit")
   func wrongChecksum() async throws {
     let cargo = try Cargo(random: block + 1)
     let wrong = String(repeating: "0", count: 64)
@@ -162,7 +161,7 @@ struct UploadTests {
     #expect(cargo.namesThere == [])
   }
 
-  @Test("a source that is missing, a folder or a pipe is found before anything is sent")
+  @Test("rejects a missing file, a directory or a pipe as the source before sending")
   func noSource() async throws {
     let cargo = try Cargo(random: 1)
     let server = try SSHServer()
@@ -177,7 +176,7 @@ struct UploadTests {
     #expect(cargo.namesThere == [])
   }
 
-  @Test("a source that changes meanwhile is an error")
+  @Test("fails if the source changes during the upload")
   func changedSource() async throws {
     let cargo = try Cargo(random: 6 * block)
     let error = await #expect(throws: Diagnostic.self) {
@@ -190,7 +189,7 @@ struct UploadTests {
     #expect(error?.summary == "\(cargo.source) changed during the upload")
   }
 
-  @Test("a folder in the way, and a place where nobody may write, are named")
+  @Test("reports a destination that is a directory or is not writable")
   func badDestination() async throws {
     let cargo = try Cargo(random: 10)
     let server = try SSHServer()
@@ -204,7 +203,7 @@ struct UploadTests {
   }
 
   @Test(
-    "a full disk is named, and nothing is left on it",
+    "reports a full disk and removes the partial file",
     .enabled(if: geteuid() == 0, "only root can make a small disk"))
   func fullDisk() async throws {
     let cargo = try Cargo(random: 3 * block)
@@ -236,7 +235,7 @@ struct UploadTests {
     #expect(cargo.arrived == cargo.bytes)
   }
 
-  @Test("another user writes it, by sudo")
+  @Test("uploads as another user with sudo")
   func sudo() async throws {
     let folder = try ScratchFolder()
     try folder.program(
@@ -254,7 +253,7 @@ struct UploadTests {
   }
 }
 
-// MARK: - Compression, and many hosts
+// MARK: - Compression and multiple hosts
 
 extension UploadTests {
   @Test("over a slow connection, compressible files are compressed")
@@ -292,7 +291,7 @@ extension UploadTests {
     #expect(relay.passed.count == 2, "\(relay.passed)")
   }
 
-  @Test("a host without gzip, zstd and openssl gets it plain")
+  @Test("uploads uncompressed to a host without gzip, zstd or openssl")
   func bareHost() async throws {
     let cargo = try Cargo(lines: 200_000)
     let folder = try ScratchFolder()
@@ -304,7 +303,7 @@ extension UploadTests {
     #expect(relay.passed[0] > cargo.bytes.count)
   }
 
-  @Test("a host without a checksum program is an error that names it")
+  @Test("reports a missing checksum program on the host")
   func noChecksums() async throws {
     let cargo = try Cargo(random: 5)
     let folder = try ScratchFolder()
@@ -316,7 +315,7 @@ extension UploadTests {
     #expect(cargo.namesThere == [])
   }
 
-  @Test("seven hosts at once get a file from one reading of it")
+  @Test("reads the file only once for seven concurrent uploads")
   func fanOut() async throws {
     let server = try SSHServer(config: ["MaxStartups 200"])
     let cargo = try Cargo(random: block + 3 * mebibyte)
@@ -343,7 +342,7 @@ extension UploadTests {
     #expect(await file.readCount == file.pieceCount)
   }
 
-  @Test("through another host, too, a cut transfer goes on where it was")
+  @Test("resumes an interrupted upload through a jump host")
   func throughGate() async throws {
     let (gate, end) = (try SSHServer(), try SSHServer())
     let relay = try Relay(to: gate) {

@@ -1,15 +1,15 @@
 import HelixModel
 
-/// Algorithms as ssh's configuration chooses them: a list of its own, or a change to the usual one.
+/// An ssh_config algorithm list, which either replaces or modifies the default list.
 struct AlgorithmList: Hashable, Sendable {
   private enum Change: Unicode.Scalar { case add = "+", remove = "-", prefer = "^" }
 
   private let change: Change?
   private let patterns: [String]
-  /// As written.
+  /// The original text of the list.
   let text: String
 
-  /// Reads a list; nil when it names nothing, or excludes where it should choose.
+  /// Parses a list; returns nil if it is empty, or has a negated pattern outside a `-` list.
   init?(_ text: String) {
     self.text = text
     change = text.first.flatMap(Change.init)
@@ -18,7 +18,7 @@ struct AlgorithmList: Hashable, Sendable {
     guard change == .remove || !patterns.contains(where: { $0.hasPrefix("!") }) else { return nil }
   }
 
-  /// The algorithms that are left of the usual ones and of all that can be chosen, best first.
+  /// Returns the result of applying the list to the defaults, in order of preference.
   func applied(to usual: [String], known: [String]) -> [String] {
     let wanted: [String]
     switch change {
@@ -38,16 +38,16 @@ struct AlgorithmList: Hashable, Sendable {
   }
 }
 
-/// What a host's configuration says about algorithms; the usual ones hold where it says nothing.
+/// A host's configured algorithm lists; a purpose without a list uses the defaults.
 typealias AlgorithmChoice = [Algorithms.Purpose: AlgorithmList]
 
 extension AlgorithmChoice {
-  /// The usual algorithms of one purpose, as far as the choice leaves them.
+  /// Returns the default algorithms for a purpose, filtered and reordered by the configured list.
   func applied(_ purpose: Algorithms.Purpose, to usual: [String]) -> [String] {
     self[purpose]?.applied(to: usual, known: usual) ?? usual
   }
 
-  /// Why libssh2 does not support the choice.
+  /// A message for each list that leaves no algorithm that libssh2 supports.
   var unsupportedChoices: [String] {
     Algorithms.Purpose.allCases.compactMap { purpose in
       guard let list = self[purpose] else { return nil }

@@ -2,16 +2,16 @@ import Glibc
 import HelixModel
 import HelixSystem
 
-/// Reads configuration files of ssh and all that they include.
+/// Reads SSH config files and the files that they include.
 struct ConfigFileReader {
-  /// Whose file it is: paths of included files begin elsewhere.
+  /// The scope of a config file, which determines the base directory of relative `Include` paths.
   enum Owner: Hashable, Sendable { case user, system }
 
   /// The condition for reading a file.
   enum Requirement: Sendable {
-    /// Named by the user: it must be there.
+    /// The file must exist, because the user specified it.
     case mustExist
-    /// A usual place, or included: others must not be able to write it.
+    /// The file must not be writable by other users; applies to the user's default file and to included files.
     case mustBeSafe
     case none
   }
@@ -19,7 +19,7 @@ struct ConfigFileReader {
   private(set) var problems: [Diagnostic] = []
   private let local: LocalUser
   private let owner: Owner
-  /// A loop of files is told once, not for each of the ways through it.
+  /// Whether the include depth limit was reached; stops parsing so that an include loop is reported only once.
   private var isTooDeep = false
 
   init(local: LocalUser, owner: Owner) {
@@ -27,8 +27,7 @@ struct ConfigFileReader {
     self.owner = owner
   }
 
-  /// Reads a file; nil when there is none or it cannot be read, which is a problem unless it may be
-  /// missing.
+  /// Parses a file; returns nil on failure, and records a problem unless an optional file is missing.
   mutating func read(
     _ path: String, _ requirement: Requirement, askedFor place: SourceLocation? = nil,
     depth: Int = 0
@@ -152,7 +151,7 @@ extension ConfigFileReader {
     return files
   }
 
-  /// The files that a shell pattern names, sorted.
+  /// Returns the sorted paths that match a glob pattern.
   private static func paths(matching pattern: String) -> [String] {
     var found = glob_t()
     defer { globfree(&found) }
@@ -166,10 +165,9 @@ extension ConfigFileReader {
 // MARK: - Permissions
 
 extension ConfigFileReader {
-  /// Why a file is not to be trusted, by Debian's rule: a group may write it when it has no other
-  /// member than the owner.
+  /// Returns an error if other users can write the file, which would let them run commands as this user.
   ///
-  /// Whoever can write a configuration file can run commands here.
+  /// As in Debian's OpenSSH, group write permission is allowed if the owner is the group's only member.
   private static func permissionProblem(of path: String) -> Diagnostic? {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }
@@ -224,21 +222,21 @@ extension ConfigLine.Problem {
   }
 }
 
-/// ssh's configuration files, each read once for all hosts of a process.
+/// A cache of parsed SSH config files, shared by all hosts.
 final class ConfigFiles: Sendable {
   private struct Key: Hashable {
     let local: LocalUser
-    /// `-F`: the only file.
+    /// The file passed with `-F`, which replaces the default files.
     let only: String?
   }
 
   private let cache = Lock<[Key: Result<[SSHConfigFile], Diagnostics>]>([:])
 
-  /// The files that hold for a user, in the order in which they count.
+  /// Returns a user's config files in order of precedence.
   ///
-  /// Blocks while it reads, the first time.
+  /// The first call blocks while it reads the files.
   ///
-  /// - Throws: all that is wrong with them, whichever host it would concern.
+  /// - Throws: every error in the files, regardless of the host that it applies to.
   func read(
     for local: LocalUser, only file: Located<String>?
   ) throws(Diagnostics) -> [SSHConfigFile] {

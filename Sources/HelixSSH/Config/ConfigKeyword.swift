@@ -1,4 +1,4 @@
-/// A keyword of ssh's configuration and what it does here.
+/// An ssh_config keyword and how it is handled.
 struct ConfigKeyword: Sendable {
   typealias Path<Value> = WritableKeyPath<SSHOptions, Value?> & Sendable
 
@@ -14,13 +14,13 @@ struct ConfigKeyword: Sendable {
     case port, family, strictHostKeyChecking, batchMode, pubkeyAuthentication, alias
     case identity, certificate, proxyCommand, proxyJump
     case pubkeyAcceptedAlgorithms, requiredRSASize
-    /// Only the system's `ssh` can do it, unless the value is one of these.
+    /// Requires the system's `ssh`, unless the value is in the set.
     case openSSHOnly(unless: Set<String>)
-    /// The same where an argument asks for it; in files it is of no concern for commands.
+    /// Requires the system's `ssh` when passed as an argument; ignored in config files.
     case openSSHOnlyIfArgument
-    /// Would change what a session is for: of no concern in files, refused as an argument.
+    /// Changes the session type, so it is ignored in config files and rejected as an argument.
     case session
-    /// Changes nothing here: we keep our own sessions, log our own way and forward nothing.
+    /// Ignored, because helix-infra manages its own sessions and logging and does no forwarding.
     case nothing
   }
 
@@ -31,10 +31,10 @@ struct ConfigKeyword: Sendable {
 import HelixModel
 
 extension ConfigKeyword {
-  /// The keyword of a name in any case; nil for a name that no version of ssh knows.
+  /// Looks up a keyword case-insensitively; returns nil if no version of ssh supports it.
   static func named(_ name: String) -> ConfigKeyword? { byName[name.lowercased()] }
 
-  /// All names that are still in use.
+  /// The names of all keywords that are not deprecated.
   static let names = groups.flatMap(\.names)
 
   private static let byName: [String: ConfigKeyword] = {
@@ -115,7 +115,7 @@ extension ConfigKeyword {
     "VersionAddendum", "VisualHostKey", "WarnWeakCrypto", "XAuthLocation",
   ]
 
-  /// Other names of the same, as OpenSSH still takes them.
+  /// Keyword aliases that OpenSSH still accepts.
   private static let aliases = [
     "challengeresponseauthentication": "KbdInteractiveAuthentication",
     "skeyauthentication": "KbdInteractiveAuthentication",

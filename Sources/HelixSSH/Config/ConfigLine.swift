@@ -1,27 +1,27 @@
 import HelixModel
 
-/// A line of ssh's configuration, or the value of `-o`: a keyword and what follows it.
+/// A keyword and its arguments, from an ssh_config line or a `-o` option.
 struct ConfigLine {
-  /// As written; keywords know no case.
+  /// The keyword in its original case; keywords are case-insensitive.
   let keyword: Located<String>
-  /// Everything after the keyword, for commands, which are no list of words.
+  /// The raw text after the keyword, for options whose value is a command.
   let rest: Located<String>
-  /// What follows the keyword as words, without quotes, escapes and comments.
+  /// The arguments, with quotes, escapes and comments removed.
   let words: [Located<String>]
   private let scanner: LineScanner
 
-  /// Why a line cannot be read at all.
+  /// A syntax error in a line.
   enum Problem: Error {
     case noValue(keyword: Located<String>)
     case openQuote(at: SourceLocation)
   }
 
-  /// Reads one line; nil when it is empty or a comment.
+  /// Parses a line; returns nil if it is empty or a comment.
   static func read(_ bytes: some Collection<UInt8>, at place: LineLocation) throws(Problem)
     -> ConfigLine?
   {
     var line = Array(bytes.prefix { $0 != 0 })
-    // The first byte stays whatever it is, as in ssh.
+    // Trim trailing whitespace, but never the first byte, as ssh does.
     while line.count > 1, LineScanner.blanks.contains(line[line.count - 1]) || line.last == 12 {
       line.removeLast()
     }
@@ -36,7 +36,7 @@ struct ConfigLine {
       keyword: keyword, rest: rest, words: try scanner.words(), scanner: scanner)
   }
 
-  /// A value as one word of a line.
+  /// Quotes a value so that it parses as one word.
   static func quoted(_ text: String) -> String {
     var quoted = "\""
     for letter in text.unicodeScalars {
@@ -46,9 +46,9 @@ struct ConfigLine {
     return quoted + "\""
   }
 
-  /// What follows the keyword cut as `Match` cuts it: at blanks, quotes and equals signs.
+  /// Splits the arguments by the rules of `Match`: at whitespace, quotes and equals signs.
   ///
-  /// Nil for a quote that is never closed.
+  /// A nil element indicates an unclosed quote.
   func criteria() -> [Located<String>?] {
     var scanner = scanner
     var words: [Located<String>?] = []
@@ -57,19 +57,19 @@ struct ConfigLine {
   }
 }
 
-/// Where a line stands: columns count for files, but not for words that came from elsewhere.
+/// The source location of a line; columns are computed only for lines in config files.
 enum LineLocation {
   case line(Int, file: String)
   case somewhere(SourceLocation)
 }
 
-/// Cuts a line as OpenSSH does, which has two ways: one for keywords and one for their arguments.
+/// Tokenizes a line like OpenSSH, which has different rules for keywords and for arguments.
 struct LineScanner {
   static let blanks = Array(" \t\r\n".utf8)
 
   private let line: [UInt8]
   private let place: LineLocation
-  /// The next byte; nil after the last word.
+  /// The index of the next byte; nil after the last word.
   private var position: Int? = 0
 
   init(_ line: [UInt8], _ place: LineLocation) {
@@ -79,7 +79,7 @@ struct LineScanner {
 
   var isAtEnd: Bool { position == nil }
 
-  /// The next word up to a blank, one equals sign or a closing quote.
+  /// Returns the next word, which ends at whitespace, an equals sign or a closing quote.
   mutating func next() -> Located<String>? {
     guard let start = position else { return nil }
     guard let end = line[start...].firstIndex(where: { Self.ends.contains($0) }) else {
@@ -104,15 +104,16 @@ struct LineScanner {
     return located(line[start..<end], start)
   }
 
-  /// All that is left.
+  /// Returns the rest of the line.
   func rest() -> Located<String>? {
     guard let position else { return nil }
     let start = skipBlanks(from: position)
     return located(line[start...], start)
   }
 
-  /// All that is left as words: quotes of both sorts, backslashes before quotes, backslashes and
-  /// blanks, comments after a blank.
+  /// Splits the rest of the line into words, handling single and double quotes and trailing comments.
+  ///
+  /// A backslash escapes a quote, a backslash or a space.
   func words() throws(ConfigLine.Problem) -> [Located<String>] {
     guard let position else { return [] }
     var words: [Located<String>] = []

@@ -1,13 +1,13 @@
 import HelixModel
 
-/// Names with `*` and `?`, as ssh's configuration and known_hosts files compare them.
+/// Wildcard matching for ssh_config and known_hosts patterns.
 enum ConfigPattern {
-  /// How a list of patterns judges a name.
+  /// The result of matching a name against a pattern list.
   enum Verdict { case matches, excluded, neither }
 
-  /// Whether one pattern fits the whole name: `*` stands for any text and `?` for any one character.
+  /// Returns whether a pattern matches the whole name; `*` matches any text and `?` matches one character.
   ///
-  /// Linear in time, so that no line of a file can make a match slow.
+  /// Backtracks only to the last `*`, so that no pattern takes exponential time.
   static func matches(_ pattern: String, _ name: String) -> Bool {
     let pattern = Array(pattern.utf8)
     let name = Array(name.utf8)
@@ -33,7 +33,7 @@ enum ConfigPattern {
     return pattern[at...].allSatisfy { $0 == UInt8(ascii: "*") }
   }
 
-  /// One pattern with `!` that fits outweighs all others.
+  /// Matches a name against a pattern list; a matching negated (`!`) pattern overrides all others.
   static func judge(_ patterns: [String], _ name: String) -> Verdict {
     var verdict = Verdict.neither
     for pattern in patterns {
@@ -46,12 +46,12 @@ enum ConfigPattern {
     return verdict
   }
 
-  /// The same for patterns separated by commas.
+  /// Matches a name against a comma-separated pattern list.
   static func judge(_ list: String, _ name: String) -> Verdict {
     judge(list.split(separator: ",", omittingEmptySubsequences: false).map(String.init), name)
   }
 
-  /// The same for names of hosts, which know no case.
+  /// Matches a hostname against a comma-separated pattern list, ignoring case.
   static func judge(host list: String, _ name: String) -> Verdict {
     judge(list.lowercased(), name.lowercased())
   }

@@ -2,11 +2,10 @@ package import HelixModel
 
 /// Reports unsupported SSH settings, and machines with two names, before any host is contacted.
 package enum ConnectionCheck {
-  /// All errors in the connection settings of hosts, in their arguments and in ssh's own
-  /// configuration; each mistake once, however many hosts share it.
+  /// Returns the deduplicated errors in the hosts' connection settings, SSH arguments and SSH config files.
   ///
-  /// Two names of one machine are an error where one run changes both, and else a warning. Errors in the
-  /// settings of a host are reported only if it is in `reached`; nil stands for every host.
+  /// Two hosts that refer to the same machine are an error if the run changes both, and a warning otherwise.
+  /// Errors in a host's settings are reported only if the host is in `reached`; nil means all hosts.
   package static func problems(
     of hosts: [Host], reaching reached: Set<HostName>? = nil, changing changed: Set<HostName> = [],
     local: LocalUser = .current
@@ -18,7 +17,7 @@ package enum ConnectionCheck {
     for host in hosts {
       do throws(Diagnostics) {
         let machine = Machine(try SSHSettings(host, local: local, policy: .strict, files: files))
-        // Where a host is that keeps it a secret is known only once that was looked up.
+        // A secret address cannot be compared until the secret is resolved.
         guard !host.isAtUnknownPlace else { continue }
         if let first = machines[machine], first.name != host.name {
           let areBothChanged = changed.isSuperset(of: [first.name, host.name])
@@ -40,7 +39,7 @@ extension Host {
   }
 }
 
-/// What tells two machines apart: an address alone does not, where each is behind a host of its own.
+/// The identity of a machine; includes the route, because machines behind different proxies can share an address.
 private struct Machine: Hashable {
   let address: String
   let port: Int

@@ -1,14 +1,14 @@
 import Glibc
 
-/// The local user, as far as SSH needs to know them.
+/// The local user's account details and SSH environment.
 package struct LocalUser: Hashable, Sendable {
   package var name: String
   package var home: String
-  /// The socket of the person's ssh-agent.
+  /// The socket of the user's ssh-agent.
   package var agentSocket: String?
-  /// The ssh configuration that holds for everybody on this machine; nil when none is to be read.
+  /// The path of the system-wide SSH config file; nil to skip the file.
   package var systemConfig: String?
-  /// `HOME`, which means something to Ansible only.
+  /// The value of `HOME`, used only to expand paths in Ansible variables.
   private var homeVariable: String?
 
   package init(name: String, home: String, agentSocket: String?, systemConfig: String? = nil) {
@@ -18,10 +18,10 @@ package struct LocalUser: Hashable, Sendable {
     self.systemConfig = systemConfig
   }
 
-  /// From the user database, as ssh has it (`getpwuid(getuid())` in ssh.c), whatever `USER`,
-  /// `LOGNAME` and `HOME` say.
+  /// The current user according to the passwd database.
   ///
-  /// A user whom the database does not have is known by number; ssh would not start for one.
+  /// Like ssh (`getpwuid(getuid())` in ssh.c), this ignores `USER`, `LOGNAME` and `HOME`. Without a passwd entry,
+  /// the UID is used as the name, whereas ssh would refuse to start.
   package static var current: LocalUser { of(variable(_:)) }
 
   static func of(_ variable: (String) -> String?) -> LocalUser {
@@ -33,23 +33,23 @@ package struct LocalUser: Hashable, Sendable {
     return user
   }
 
-  /// The person's own ssh configuration.
+  /// The path of the user's SSH config file.
   var userConfig: String { "\(home)/.ssh/config" }
 
-  /// A variable of the environment that is set and not empty.
+  /// Returns an environment variable, or nil if it is unset or empty.
   static func variable(_ name: String) -> String? {
     guard let text = getenv(name), text.pointee != 0 else { return nil }
     return String(cString: text)
   }
 
-  /// A path of a variable of Ansible's, where `~` is `HOME`: os.path.expanduser in its ssh.py.
+  /// Expands `~` to `HOME`, like os.path.expanduser in Ansible's ssh.py.
   func expandAsAnsible(_ path: String) -> String {
     var user = self
     user.home = homeVariable ?? home
     return user.expand(path)
   }
 
-  /// A path with `~` and `~somebody` replaced by home folders, as ssh does it.
+  /// Expands `~` and `~user` to home directories, as ssh does.
   func expand(_ path: String) -> String {
     guard path.hasPrefix("~") else { return path }
     let parts = path.dropFirst().split(
@@ -61,7 +61,7 @@ package struct LocalUser: Hashable, Sendable {
   }
 }
 
-/// A line of the user database.
+/// An entry of the passwd database.
 struct UserEntry {
   let name: String
   let home: String

@@ -2,10 +2,10 @@ import HelixModel
 
 /// The criteria of a `Match` line.
 struct MatchRule: Sendable {
-  /// What a criterion looks at.
+  /// The attribute that a criterion tests.
   enum Subject: String, Sendable, CaseIterable {
     case all, canonical, final, host, originalhost, user, localuser, exec
-    // Of OpenSSH versions after 9.2.
+    // Added after OpenSSH 9.2.
     case localnetwork, tagged, command, sessiontype, version
 
     var takesValue: Bool { ![.all, .canonical, .final].contains(self) }
@@ -20,10 +20,10 @@ struct MatchRule: Sendable {
   let criteria: [Criterion]
   let location: SourceLocation
 
-  /// Whether the configuration has to be read once more when the host's final name is known.
+  /// Whether the configuration must be evaluated again with the host's final name.
   var wantsFinalPass: Bool { criteria.contains { $0.subject == .final } }
 
-  /// What is known about a host while its configuration is being read.
+  /// The values that criteria are matched against.
   struct Situation {
     let host: String
     let originalHost: String
@@ -32,7 +32,7 @@ struct MatchRule: Sendable {
     let isFinal: Bool
   }
 
-  /// Whether all criteria hold; nil when that cannot be told without running a program.
+  /// Returns whether all criteria match, or nil if only the system's `ssh` can decide.
   func holds(in situation: Situation) -> Bool? {
     var isUnknown = false
     for criterion in criteria {
@@ -45,7 +45,7 @@ struct MatchRule: Sendable {
     return isUnknown ? nil : true
   }
 
-  /// Whether a subject is known only to the `ssh` program itself, or to programs it would run.
+  /// Returns whether evaluating a subject requires the system's `ssh` or a program that it runs.
   static func isUndecidable(_ subject: Subject) -> Bool {
     [.exec, .localnetwork, .tagged, .command, .sessiontype, .version].contains(subject)
   }
@@ -66,9 +66,9 @@ struct MatchRule: Sendable {
 }
 
 extension MatchRule {
-  /// Reads the criteria of a line.
+  /// Parses the criteria of a `Match` line.
   ///
-  /// - Throws: a `Diagnostic` for what OpenSSH would refuse too.
+  /// - Throws: a `Diagnostic` for a line that OpenSSH also rejects.
   init(_ line: ConfigLine) throws(Diagnostic) {
     var words = line.criteria()[...]
     var criteria: [Criterion] = []

@@ -1,14 +1,14 @@
 import HelixModel
 
-/// The hosts of `ProxyJump`: the last one as ssh calls it, and those before it as written.
+/// A `ProxyJump` value: the parsed last hop, and the raw text of the preceding hops.
 struct ProxyJump: Hashable, Sendable {
   let host: String
   let user: String?
   let port: Int?
-  /// The hosts before it, nearest first, separated by commas.
+  /// The preceding hops in connection order, separated by commas.
   let before: String?
 
-  /// Reads `[user@]host[:port],…`; nil when it is malformed.
+  /// Parses `[user@]host[:port],…`; returns nil if the text is malformed.
   init?(_ text: String) {
     let names = text.split(separator: ",", omittingEmptySubsequences: false)
     let places = names.compactMap { Place($0) }
@@ -19,7 +19,7 @@ struct ProxyJump: Hashable, Sendable {
     before = names.count > 1 ? names.dropLast().joined(separator: ",") : nil
   }
 
-  /// A user, a host and a port, as `[user@]host[:port]` or an `ssh://` address.
+  /// One hop, written as `[user@]host[:port]` or as an `ssh://` URI.
   private struct Place {
     var host: String
     var user: String?
@@ -55,7 +55,7 @@ struct ProxyJump: Hashable, Sendable {
       self.port = port
     }
 
-    /// A name of an address with its `%41` replaced.
+    /// Percent-decodes the user name of a URI.
     private static func decoded(_ name: Substring) -> String? {
       var bytes: [UInt8] = []
       var rest = name.utf8[...]

@@ -1,24 +1,24 @@
 import HelixModel
 
-/// One argument of ssh's: a letter, with its value where it has one.
+/// An `ssh` command-line option and its value, if any.
 struct SSHArgument {
-  /// Letters whose value is the rest of the word, or the next one.
+  /// The options that take a value, either attached or in the next argument.
   private static let withValue: Set<Unicode.Scalar> = Set("BFIJbcilmop".unicodeScalars)
 
   let letter: Unicode.Scalar
-  /// Nil for letters that have none.
+  /// The value, or nil for a flag.
   let value: String?
-  /// As it was written.
+  /// The original command-line words.
   let words: [String]
 
-  /// The arguments of a call, which end at `--`.
+  /// Parses the options before `--` in a command line.
   static func list(of call: [String]) -> [SSHArgument] {
     var rest = (call.lastIndex(of: "--").map { call[..<$0] } ?? [])[...]
     var list: [SSHArgument] = []
     while let word = rest.popFirst() {
       let letter = word.dropFirst().first ?? "-"
       guard withValue.contains(letter) else {
-        // Others may follow in the same word: -4lops is -4 -lops.
+        // Options can be combined: -4lops is -4 -lops.
         let others = word.dropFirst(2)
         if !others.isEmpty { rest = ["-\(others)"] + rest }
         list.append(SSHArgument(letter: letter, value: nil, words: ["-\(letter)"]))
@@ -35,4 +35,3 @@ struct SSHArgument {
   }
 }
 
-// MARK: - For another folder

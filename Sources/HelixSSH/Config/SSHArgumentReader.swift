@@ -1,6 +1,6 @@
 import HelixModel
 
-/// Reads `ssh` arguments one by one and collects what is wrong with them.
+/// Parses `ssh` arguments into options and collects errors.
 struct SSHArgumentReader {
   private(set) var options: SSHOptions
   private(set) var problems: [Diagnostic] = []
@@ -8,7 +8,7 @@ struct SSHArgumentReader {
 
   init(_ options: SSHOptions) { self.options = options }
 
-  /// Reads some more arguments.
+  /// Parses arguments and merges them into `options`.
   mutating func read(_ arguments: [Located<String>]) {
     rest = arguments[...]
     while let argument = rest.popFirst() { read(argument) }
@@ -39,12 +39,12 @@ struct SSHArgumentReader {
           + " -4, -6, -A, -K",
         argument)
     }
-    // More letters may follow one without a value, and the last may have one: -4lops.
+    // Flags can be combined, and the last option may take a value: -4lops.
     let others = text.dropFirst(2)
     if !others.isEmpty { read(Located("-\(others)", at: argument.location)) }
   }
 
-  /// Letters that stand for a keyword.
+  /// The short options that correspond to an ssh_config keyword.
   private static let settings: [Unicode.Scalar: String] = [
     "b": "BindAddress", "B": "BindInterface", "c": "Ciphers", "i": "IdentityFile",
     "I": "PKCS11Provider", "J": "ProxyJump", "l": "User", "m": "MACs", "p": "Port",
@@ -55,14 +55,14 @@ struct SSHArgumentReader {
     case "o": set(value.value, of: value)
     case "F": options.keep(\.configFile, value)
     default:
-      // Quoted, since a letter's value is one word whatever is in it.
+      // Quote the value so that it stays one word.
       let quoted =
         ["c", "i", "l", "m", "p"].contains(letter) ? ConfigLine.quoted(value.value) : value.value
       set("\(Self.settings[letter] ?? "") \(quoted)", of: value)
     }
   }
 
-  /// The rest of the argument, or the next one.
+  /// Returns an option's value: the attached text, or else the next argument.
   private mutating func value(of argument: Located<String>) -> Located<String>? {
     let attached = argument.value.dropFirst(2)
     if !attached.isEmpty { return Located(String(attached), at: argument.location) }
@@ -83,7 +83,7 @@ struct SSHArgumentReader {
 // MARK: - Options by name
 
 extension SSHArgumentReader {
-  /// A line of configuration as the value of `-o`.
+  /// Applies the value of `-o` as an ssh_config line.
   private mutating func set(_ text: String, of argument: Located<String>) {
     do throws(ConfigLine.Problem) {
       guard let line = try ConfigLine.read(text.utf8, at: .somewhere(argument.location)) else {

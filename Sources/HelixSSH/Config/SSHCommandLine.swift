@@ -1,16 +1,18 @@
 import HelixModel
 
-/// One call of `ssh` as on a command line: its arguments and its destination.
+/// The arguments and destination of an `ssh` invocation.
 struct SSHCommandLine {
   let destination: String
   var options: SSHOptions
-  /// The words before `--` and the destination.
+  /// The arguments that precede `--` and the destination.
   var arguments: [String]
 
-  /// The call that Ansible would make for a host of the inventory: `ansible_ssh_args`, then the
-  /// variables of their own, then `ansible_ssh_common_args` and `ansible_ssh_extra_args`.
+  /// Builds the command line that Ansible would use for a host.
   ///
-  /// - Throws: all arguments that are wrong, unknown or not possible.
+  /// The order is `ansible_ssh_args`, dedicated variables such as `ansible_port`, `ansible_ssh_common_args` and
+  /// `ansible_ssh_extra_args`.
+  ///
+  /// - Throws: an error for each invalid, unknown or unsupported argument.
   init(_ host: Host, _ local: LocalUser) throws(Diagnostics) {
     let connection = host.connection
     destination = connection.address
@@ -23,7 +25,7 @@ struct SSHCommandLine {
       arguments += ["-o", "Port=\(port)"]
     }
     if let file = connection.privateKeyFile {
-      // A plain path: only ssh's own options have tokens.
+      // Escape `%`: tokens are expanded only in ssh options, not in inventory paths.
       let path = Located(Tokens.escaped(local.expandAsAnsible(file)), at: host.location)
       options.add(SSHOptions.Identity(path: path, isRequired: true))
       arguments += ["-o", "IdentityFile=\(ConfigLine.quoted(path.value))"]
@@ -46,7 +48,7 @@ struct SSHCommandLine {
     guard problems.isEmpty else { throw Diagnostics(problems) }
   }
 
-  /// The call that ssh itself makes for a jump host: nothing of the first call's options but `-F`.
+  /// Builds the command line that ssh uses for a jump host, which inherits only the `-F` option.
   init(to route: ProxyJump, at location: SourceLocation, configFile: Located<String>?) {
     destination = route.host
     options = SSHOptions()

@@ -1,28 +1,28 @@
 import HelixModel
 
-/// A configuration file of ssh as a list of statements, the same for all hosts.
+/// A parsed SSH config file, independent of any host.
 struct SSHConfigFile: Sendable {
-  /// A line that says something.
+  /// A parsed directive.
   enum Statement: Sendable {
     case host([String])
     case match(MatchRule)
     case include([SSHConfigFile])
     case set(SSHConfigSetting.Effect)
-    /// An error unless `IgnoreUnknown` names it, which may depend on the host.
+    /// An unknown keyword, which is an error unless the host's `IgnoreUnknown` matches it.
     case unknown(Located<String>)
   }
 
   let statements: [Statement]
 }
 
-/// Reads what the files say about one host, in the order in which ssh would.
+/// Evaluates config files for one host, in the same order as ssh.
 struct ConfigEvaluator {
   private(set) var options: SSHOptions
   private(set) var problems: [Diagnostic] = []
   private(set) var wantsFinalPass = false
   private let original: String
   private let local: LocalUser
-  /// The name that `Host` looks at: as asked for, and in the final pass where it really is.
+  /// The name that `Host` patterns match: the destination, or the resolved `HostName` in the final pass.
   private var host: String
   private var isFinal = false
 
@@ -33,7 +33,7 @@ struct ConfigEvaluator {
     original = host
   }
 
-  /// Goes through files, the user's before the system's.
+  /// Evaluates the files in order: the user's file, then the system-wide file.
   mutating func read(_ files: [SSHConfigFile]) throws(Diagnostics) {
     do throws(Diagnostic) {
       for file in files { try read(file, isActive: true, isDormant: false) }
@@ -43,14 +43,14 @@ struct ConfigEvaluator {
     guard problems.isEmpty else { throw Diagnostics(problems) }
   }
 
-  /// Goes through them once more with the host's final name, for `Match final`.
+  /// Evaluates the files again with the host's final name, for `Match final`.
   mutating func readAgain(_ files: [SSHConfigFile], finalName: String) throws(Diagnostics) {
     isFinal = true
     host = finalName
     try read(files)
   }
 
-  /// Goes through a file; in one that is included where nothing counts (`isDormant`), nothing does.
+  /// Evaluates a file; if it was included from an inactive block (`neverMatches`), none of its settings apply.
   private mutating func read(
     _ file: SSHConfigFile, isActive: Bool, isDormant: Bool
   ) throws(Diagnostic) {

@@ -1,21 +1,21 @@
 import Glibc
 import HelixModel
 
-/// Reads a keyword's arguments into what they do to a host's options.
+/// Parses a keyword's arguments into a change to a host's options.
 struct SSHConfigSetting {
-  /// What a line does when it holds for a host.
+  /// The change that a line makes to the options of a matching host.
   typealias Effect = @Sendable (inout SSHOptions) -> Void
 
-  /// Where a line comes from: some things are of concern only when they are asked for on purpose.
+  /// The source of a line; some options are ignored in files but not in arguments.
   enum Origin { case argument, file }
 
   let keyword: ConfigKeyword
   let line: ConfigLine
   let origin: Origin
 
-  /// The effect of a line; nil when it has none here.
+  /// Returns the effect of the line, or nil if the line is ignored.
   ///
-  /// - Throws: a `Diagnostic` for a value that OpenSSH would refuse, or that we do.
+  /// - Throws: a `Diagnostic` for a value that OpenSSH or helix-infra rejects.
   func effect() throws(Diagnostic) -> Effect? {
     switch keyword.kind {
     case .host, .match, .include, .nothing: return nil
@@ -53,7 +53,7 @@ struct SSHConfigSetting {
       )
     case .strictHostKeyChecking: return set(\.strictHostKeyChecking, try checking())
     case .batchMode:
-      // Released versions accept any value.
+      // Accept any value, for compatibility with released versions.
       return set(\.batchMode, line.words.first.flatMap { SSHConfigValue.flag($0.value) } ?? true)
     case .identity:
       let identity = SSHOptions.Identity(path: try word(), isRequired: origin == .argument)
@@ -84,7 +84,7 @@ struct SSHConfigSetting {
     { $0.keep(path, value) }
   }
 
-  /// The only argument.
+  /// Returns the line's argument; throws unless there is exactly one.
   private func word() throws(Diagnostic) -> Located<String> {
     guard let word = line.words.first, !word.value.isEmpty else {
       throw Diagnostic(
@@ -152,7 +152,7 @@ struct SSHConfigSetting {
 
   // MARK: - Proxies
 
-  /// What follows as it stands: the shell that runs it reads the quotation marks.
+  /// Returns the raw text after the keyword, leaving quotes for the shell to interpret.
   private func command() -> Located<String> {
     Located(String(line.rest.value.drop { " \t\r\n=".contains($0) }), at: line.rest.location)
   }
@@ -177,7 +177,7 @@ struct SSHConfigSetting {
       remedy: "use the form ProxyJump ops@bastion:2222", at: line.rest.location)
   }
 
-  // MARK: - What only the system's ssh can do
+  // MARK: - Options that require OpenSSH
 
   private func openSSHOnly(unless exceptions: Set<String>) -> Effect {
     let value = command().value
@@ -190,7 +190,7 @@ struct SSHConfigSetting {
     return { $0.keep(option) }
   }
 
-  /// Lists that leave our own algorithms alone, as distributions like to set them, need nothing.
+  /// Requires OpenSSH only if the list disables an algorithm that we use, which distributions' lists usually do not.
   private func pubkeyAcceptedAlgorithms() throws(Diagnostic) -> Effect {
     let list = try algorithms()
     let ours = [
@@ -210,9 +210,9 @@ struct SSHConfigSetting {
   }
 }
 
-/// Values as OpenSSH writes them; nil for what it would refuse.
+/// Parsers for ssh_config values, which return nil for values that OpenSSH rejects.
 enum SSHConfigValue {
-  /// A number from 1 to 65535, or the name of a service.
+  /// Parses a port number from 1 to 65535, or a service name.
   static func port(_ text: String) -> Int? {
     if let port = number(text) { return (1...65535).contains(port) ? port : nil }
     var entry = servent()
@@ -223,13 +223,13 @@ enum SSHConfigValue {
     return Int(in_port_t(truncatingIfNeeded: entry.s_port).byteSwapped)
   }
 
-  /// Decimal digits alone.
+  /// Parses an unsigned decimal integer.
   static func number(_ text: String) -> Int? {
     guard !text.isEmpty, text.utf8.allSatisfy({ (48...57).contains($0) }) else { return nil }
     return Int(text)
   }
 
-  /// `90`, `90s`, `1m30s`.
+  /// Parses a duration such as `90`, `90s` or `1m30s`.
   static func time(_ text: String) -> Duration? {
     let syntax = DurationSyntax(
       units: ["s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604_800], numbersBelow: 1 << 31)
@@ -246,7 +246,7 @@ enum SSHConfigValue {
     }
   }
 
-  /// Whether keys are shown at all; how they are bound to a session is left to libssh2.
+  /// Parses whether public key authentication is enabled; session binding is left to libssh2.
   static func pubkeyAuthentication(_ text: String) -> Bool? {
     ["unbound", "host-bound"].contains(text.lowercased()) ? true : flag(text)
   }

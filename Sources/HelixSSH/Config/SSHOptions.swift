@@ -1,32 +1,31 @@
 import HelixModel
 
-/// What arguments and configuration files say about one host, in OpenSSH's own words.
+/// The ssh_config options of one host, collected from arguments and config files.
 ///
-/// Nil means that nothing has been said yet: as in OpenSSH, the first value of an option counts.
+/// Nil means that an option is not set yet. As in OpenSSH, the first value of an option takes precedence.
 struct SSHOptions: Hashable, Sendable {
-  /// A private key file and who named it.
+  /// An `IdentityFile` entry.
   struct Identity: Hashable, Sendable {
     var path: Located<String>
-    /// Named by an argument, so that it must be there.
+    /// Whether the file must exist, because it was passed as an argument.
     var isRequired: Bool
   }
 
-  /// What is said about checking host keys.
   enum StrictHostKeyChecking: String, Hashable, Sendable {
     case yes, ask, no
     case acceptNew = "accept-new"
   }
 
-  /// How to reach a host that is not directly accessible.
+  /// The proxy for a host that is not directly reachable.
   enum Proxy: Hashable, Sendable {
     case none
-    /// `ProxyJump none`, after which a command still counts.
+    /// `ProxyJump none`, which a later `ProxyCommand` can still override.
     case noJump
     case command(Located<String>)
     case jump(Located<ProxyJump>)
   }
 
-  /// Something that only the system's `ssh` can do; nil where it is said not to be done.
+  /// An option that only the system's `ssh` supports; `reason` is nil if the option is disabled.
   struct OpenSSHOnlyOption: Hashable, Sendable {
     var keyword: String
     var reason: String?
@@ -57,7 +56,7 @@ struct SSHOptions: Hashable, Sendable {
   var preferredAuthentications: String?
   var algorithms: AlgorithmChoice = [:]
   var proxy: Proxy?
-  /// Patterns of keywords that may be unknown.
+  /// The patterns of unknown keywords to ignore.
   var ignoreUnknown: String?
   /// `-F`: the only configuration file to read, or `none`.
   var configFile: Located<String>?
@@ -65,21 +64,21 @@ struct SSHOptions: Hashable, Sendable {
 }
 
 extension SSHOptions {
-  /// What only the system's `ssh` supports, as messages.
+  /// A message for each option that requires the system's `ssh`.
   var needsOpenSSH: [String] { openSSHOnlyOptions.compactMap(\.reason) }
 
-  /// Whether a keyword may be unknown, as `IgnoreUnknown` says.
+  /// Returns whether `IgnoreUnknown` matches a keyword.
   func ignores(_ keyword: String) -> Bool {
     guard let ignoreUnknown else { return false }
     return ConfigPattern.judge(ignoreUnknown.lowercased(), keyword.lowercased()) == .matches
   }
 
-  /// Sets an option that has no value yet.
+  /// Sets an option unless it already has a value.
   mutating func keep<Value>(_ path: WritableKeyPath<SSHOptions, Value?>, _ value: Value) {
     if self[keyPath: path] == nil { self[keyPath: path] = value }
   }
 
-  /// Adds a private key file unless it is there already.
+  /// Adds a private key file unless it is already listed.
   mutating func add(_ identity: Identity) {
     let isKnown = identityFiles.contains {
       $0.path.value == identity.path.value && $0.isRequired == identity.isRequired
@@ -87,14 +86,14 @@ extension SSHOptions {
     if !isKnown { identityFiles.append(identity) }
   }
 
-  /// Adds a certificate unless it is there already.
+  /// Adds a certificate unless it is already listed.
   mutating func add(certificate: Located<String>) {
     if !certificateFiles.contains(where: { $0.value == certificate.value }) {
       certificateFiles.append(certificate)
     }
   }
 
-  /// Remembers what only the system's `ssh` can do, or that it is not to be done.
+  /// Records an OpenSSH-only option unless its keyword is already set.
   mutating func keep(_ option: OpenSSHOnlyOption) {
     if !openSSHOnlyOptions.contains(where: { $0.keyword == option.keyword }) {
       openSSHOnlyOptions.append(option)
@@ -102,7 +101,7 @@ extension SSHOptions {
   }
 }
 
-/// Which sort of address to use.
+/// The IP address family to connect with.
 enum AddressFamily: String, Hashable, Sendable {
   case any
   case v4 = "inet"

@@ -1,23 +1,23 @@
 import HelixModel
 
-/// A way to log in, by its name in the SSH protocol.
+/// An authentication method; the raw value is its name in the SSH protocol.
 enum LoginMethod: String, Hashable, Sendable, CaseIterable {
   case publicKey = "publickey"
   case keyboardInteractive = "keyboard-interactive"
   case password
 }
 
-/// All that is needed to reach one host, after defaults, arguments and ssh's configuration.
+/// The connection settings of one host, resolved from defaults, arguments and SSH config files.
 struct SSHSettings: Hashable, Sendable {
   var host: HostName
-  /// What is resolved and dialled.
+  /// The hostname or IP address to connect to.
   var address: String
   var port: Int
   var user: String
   var family = AddressFamily.any
-  /// Keys named for this host; with none, the agent's and the default files are tried.
+  /// The configured key files; if empty, the agent's keys and the default files are tried.
   var identityFiles: [String] = []
-  /// Those among them that only ssh's configuration names: as with ssh, they may be missing.
+  /// The `identityFiles` that come from config files only and, as in ssh, may be missing.
   var optionalIdentityFiles: Set<String> = []
   var defaultIdentityFiles: [String] = []
   var identitiesOnly = false
@@ -29,47 +29,46 @@ struct SSHSettings: Hashable, Sendable {
   var allowsHostKeyPrompt: Bool = true
   var hostKeyAlias: String?
   var connectTimeout = Duration.seconds(10)
-  /// How often a connection is tried, a second apart.
+  /// The number of connection attempts, one second apart.
   var connectionAttempts = 1
   var loginTimeout = Duration.seconds(30)
   var serverAliveInterval = Duration.seconds(15)
   var serverAliveCountMax = 4
   /// Privilege escalation after the login.
   var becomeMethod = BecomeMethod()
-  /// Hosts to go through, the nearest first (`ProxyJump`); the last one's own `jumps` are those
-  /// before it.
+  /// The `ProxyJump` hosts in connection order; each hop's own `jumps` lists the preceding hops.
   var jumps: [SSHSettings] = []
-  /// A program whose streams lead to the host (`ProxyCommand`), its tokens filled in.
+  /// The `ProxyCommand`, with its tokens expanded.
   ///
-  /// For a host behind `jumps` it is nil: only the nearest of them can have one.
+  /// Nil for a host with `jumps`, because only the first hop can have a proxy command.
   var proxyCommand: String?
-  /// The only key the host may show.
+  /// The only host key to accept, if the inventory pins one.
   var pinnedKey: HostKey?
-  /// Certificates to show beside keys (`CertificateFile`); those beside a key file are found alone.
+  /// The `CertificateFile` paths; a certificate next to a key file is found automatically.
   var certificateFiles: [String] = []
-  /// Ways to log in, in the order in which they are tried.
+  /// The authentication methods, in the order in which they are tried.
   var methods = LoginMethod.allCases
   var password: SecretValue?
-  /// A Kerberos ticket may be shown as well, which only the system's `ssh` can do.
+  /// Whether Kerberos authentication is enabled, which only the system's `ssh` supports.
   var gssapiAuthentication = false
-  /// What the configuration says about algorithms.
+  /// The configured algorithm lists.
   var algorithms: AlgorithmChoice = [:]
   var transport = TransportChoice.auto
-  /// What the configuration needs and only the system's `ssh` supports, as messages.
+  /// A message for each setting that requires the system's `ssh`.
   var needsOpenSSH: [String] = []
-  /// How the system's `ssh` is called for the same host: arguments, `--` and the destination.
+  /// The equivalent `ssh` command line: options, `--` and the destination.
   var openSSHArguments: [String] = []
 
-  /// The name under which known_hosts has the host, and the one without a port.
+  /// The host's name in known_hosts, with and without the port.
   var knownHostsName: (full: String, portless: String?) {
     if let hostKeyAlias { return (hostKeyAlias, nil) }
     let full = KnownHosts.name(host: address, port: port)
     return (full, full == address ? nil : address)
   }
 
-  /// Resolves one host; blocks while configuration files are read, the first time.
+  /// Resolves a host's settings; blocks if the config files are not cached yet.
   ///
-  /// - Throws: all that is wrong with the host's options or with ssh's configuration.
+  /// - Throws: every error in the host's options or in the SSH config files.
   init(
     _ host: Host, local: LocalUser, policy: HostKeyPolicy, files: ConfigFiles = ConfigFiles()
   ) throws(Diagnostics) {
@@ -80,7 +79,7 @@ struct SSHSettings: Hashable, Sendable {
     self = try resolver.settings(for: host.name, call)
     becomeMethod = connection.becomeMethod
     password = connection.password
-    // The inventory's own list of files outweighs every option.
+    // The inventory's known_hosts files take precedence over all SSH options.
     if !connection.knownHostsFiles.isEmpty {
       userKnownHostsFiles = connection.knownHostsFiles.map(local.expand)
     }
@@ -98,7 +97,7 @@ struct SSHSettings: Hashable, Sendable {
     try asDiagnostics { [self] () throws(Diagnostic) in try refuseDevNullKnownHosts(at: place) }
   }
 
-  /// A key that is accepted into /dev/null is never checked again.
+  /// Rejects `accept-new` with /dev/null as the known_hosts file, because keys would never be verified.
   func refuseDevNullKnownHosts(at place: SourceLocation) throws(Diagnostic) {
     guard hostKeyPolicy == .acceptNew, userKnownHostsFiles.first == "/dev/null" else { return }
     throw Diagnostic(
@@ -111,7 +110,7 @@ struct SSHSettings: Hashable, Sendable {
 }
 
 extension SSHSettings {
-  /// What `SettingsResolver` knows at once; it fills in the rest.
+  /// Creates default settings for `SettingsResolver` to complete.
   init(host: HostName, address: String, port: Int, user: String) {
     self.host = host
     self.address = address

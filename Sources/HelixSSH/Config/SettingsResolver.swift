@@ -1,17 +1,18 @@
 import Glibc
 import HelixModel
 
-/// Resolves a call of `ssh` to all settings that are needed to reach its host, as ssh would.
+/// Resolves an `ssh` command line to connection settings, following OpenSSH's rules.
 struct SettingsResolver {
   let local: LocalUser
-  /// What the user said about unknown host keys.
+  /// The user's policy for unknown host keys.
   let policy: HostKeyPolicy
   let files: ConfigFiles
-  /// Which program speaks with the host and with those on the way.
+  /// The transport for the host and its jump hosts.
   var transport = TransportChoice.auto
 
-  /// All that is needed for a call: `name` is whom errors speak of, and `trail` the destinations
-  /// that lead here, each through the next, to notice when they go round.
+  /// Returns the settings for a command line, including its jump hosts.
+  ///
+  /// `name` identifies the host in errors. `visited` lists the destinations resolved so far, to detect loops.
   func settings(
     for name: HostName, _ call: SSHCommandLine, trail: [String] = []
   ) throws(Diagnostics) -> SSHSettings {
@@ -32,7 +33,7 @@ struct SettingsResolver {
     return settings
   }
 
-  /// The settings of a host without the way to it.
+  /// Returns a host's settings without resolving its jump hosts.
   func direct(
     _ name: HostName, _ address: String, _ options: SSHOptions, _ call: SSHCommandLine
   ) throws(Diagnostic) -> SSHSettings {
@@ -46,7 +47,7 @@ struct SettingsResolver {
     return settings
   }
 
-  /// What arguments and files say about a host, and where it really is.
+  /// Returns a host's options from arguments and config files, and its address after applying `HostName`.
   func resolve(_ call: SSHCommandLine) throws(Diagnostics) -> (SSHOptions, address: String) {
     let configs = try files.read(for: local, only: call.options.configFile)
     var reading = ConfigEvaluator(call.options, host: call.destination, local: local)
@@ -62,7 +63,7 @@ struct SettingsResolver {
     return (reading.options, address)
   }
 
-  /// A numeric address in its usual form, a name in lower case.
+  /// Normalizes an IP address, or lowercases a hostname.
   private static func canonical(_ name: String) -> String {
     guard name.contains(":") || name.first?.isNumber == true,
       case .success(let addresses) = SocketAddress.resolve(
@@ -73,7 +74,7 @@ struct SettingsResolver {
   }
 }
 
-/// One mistake thrown as the only one of its kind.
+/// Runs `body` and wraps a thrown `Diagnostic` in `Diagnostics`.
 func asDiagnostics<Value>(_ body: () throws(Diagnostic) -> Value) throws(Diagnostics) -> Value {
   do throws(Diagnostic) {
     return try body()
@@ -185,7 +186,7 @@ extension SettingsResolver {
 // MARK: - Jump hosts
 
 extension SettingsResolver {
-  /// A host may well be on the way twice, with other hops before it; no way is very long, though.
+  /// Detects jump host loops; limits the route's length, because a valid route may contain a host twice.
   func checkRoute(
     _ route: Located<ProxyJump>, from settings: SSHSettings, _ trail: [String]
   ) throws(Diagnostic) {
@@ -202,7 +203,7 @@ extension SettingsResolver {
       at: route.location)
   }
 
-  /// The part of a trail up to the first name that comes back.
+  /// Returns the route up to and including the first repeated name.
   private static func circle(_ trail: [String]) -> [String] {
     var seen: Set<String> = []
     guard let end = trail.firstIndex(where: { !seen.insert($0).inserted }) else { return trail }

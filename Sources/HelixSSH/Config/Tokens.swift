@@ -2,38 +2,38 @@ private import CLibSSH2
 import Glibc
 import HelixModel
 
-/// What the `%` tokens of ssh's configuration stand for, once a host's name, port and user are known.
+/// Expands the `%` tokens of ssh_config for one host.
 struct Tokens {
   let local: LocalUser
-  /// The name that was asked for.
+  /// The destination as given on the command line.
   let original: String
-  /// Where it really is.
+  /// The hostname after applying `HostName`.
   let host: String
   let port: Int
   let user: String
   let alias: String?
 
-  /// The tokens that one keyword knows.
+  /// The tokens that a keyword supports.
   enum Known: String {
-    /// In the names of files and sockets.
+    /// The tokens for file and socket paths.
     case files = "CdhikLlnpru"
     case proxyCommand = "hknpr"
     case hostName = "h"
   }
 
-  /// A text in which no percent sign begins a token.
+  /// Escapes percent signs so that they are not expanded as tokens.
   static func escaped(_ text: String) -> String {
     text.split(separator: "%", omittingEmptySubsequences: false).joined(separator: "%%")
   }
 
-  /// The text with all tokens, and in files' names also `${NAME}`, filled in.
+  /// Expands all tokens and, in file paths, `${NAME}` environment variables.
   ///
-  /// - Throws: a `Diagnostic` for a token that the keyword does not know, or a missing variable.
+  /// - Throws: a `Diagnostic` for an unsupported token or an unset variable.
   func fill(_ text: Located<String>, _ known: Known) throws(Diagnostic) -> String {
     try Self.fill(text, known, value: value)
   }
 
-  /// The same for `HostName`, which is filled in first of all.
+  /// Expands the tokens in `HostName`, which is resolved before all other options.
   static func fill(hostName text: Located<String>, original: String) throws(Diagnostic) -> String {
     try fill(text, .hostName) { _ in original }
   }

@@ -2,16 +2,16 @@ private import CLibSSH2
 import Glibc
 import HelixSystem
 
-/// A local process that blocks no thread: an event loop is notified when it ends.
+/// A child process whose exit is observed on an event loop, without blocking a thread.
 ///
-/// It has a session of its own, so neither the terminal nor its Ctrl-C reaches it. Whoever starts
-/// one must end it; the loop reaps it.
+/// The process runs in its own session, so it has no terminal and does not receive Ctrl-C. The caller must
+/// terminate the process; the loop reaps it.
 final class ChildProcess: Sendable {
-  /// What a child that was asked to end gets for doing so.
+  /// The grace period between SIGTERM and SIGKILL.
   private static let terminationTimeout = Duration.seconds(2)
 
   private struct State {
-    /// Known once the process is reaped; until then its number cannot become anybody else's.
+    /// The exit status, set when the process is reaped; until then its PID cannot be reused.
     var status: Int?
     var isEnding = false
     var watch: EventLoop.WatchID?
@@ -24,13 +24,12 @@ final class ChildProcess: Sendable {
   private let standardError: StandardErrorReader
   private let state = Lock(State())
 
-  /// Starts a program with the given standard input and output, which are closed here; what it
-  /// says on its standard error is kept.
+  /// Starts a program, captures its stderr, and closes `input` and `output` in this process.
   ///
-  /// `onStandardError` is called on the loop's thread whenever there is more of that. The program is
-  /// looked for in `PATH`; the environment is a list of `NAME=value`.
+  /// `onStandardError` is called on the loop's thread whenever stderr has new data. The program is looked up in
+  /// `PATH`; the environment is a list of `NAME=value`.
   ///
-  /// The processes that it leaves in its group are killed, unless it succeeds with `mayDaemonize`.
+  /// When the program exits, its process group is killed, unless it succeeded and `mayDaemonize` is set.
   ///
   /// - Throws: `cannotStart`, with the system's reason.
   init(
@@ -59,8 +58,9 @@ final class ChildProcess: Sendable {
     loop.execute { self.watchEnd() }
   }
 
-  /// A shell's command whose standard input and output are one connected, non-blocking socket, as
-  /// ssh has it for `ProxyCommand`; the socket is the caller's.
+  /// Starts a shell command with stdin and stdout connected to a socket, as ssh does for `ProxyCommand`.
+  ///
+  /// The caller owns the returned non-blocking socket.
   static func connected(
     _ command: String, loop: EventLoop
   ) throws(SSHError) -> (descriptor: Int32, child: ChildProcess) {
@@ -87,7 +87,7 @@ final class ChildProcess: Sendable {
     return String(cString: shell)
   }
 
-  /// What programs started here would inherit, `NAME=value`.
+  /// Returns this process's environment as `NAME=value` strings.
   static func currentEnvironment() -> [String] {
     var lines: [String] = []
     var next = environ
@@ -99,17 +99,16 @@ final class ChildProcess: Sendable {
   }
 }
 
-// MARK: - What it says and how it ends
+// MARK: - Output and termination
 
 extension ChildProcess {
-  /// The last printable lines of its standard error, for an error.
+  /// The last sanitized lines of stderr, for error messages.
   var standardErrorTail: [String] { standardError.lines.suffix(8) }
 
-  /// Many more of them, for whoever understands them.
+  /// All buffered lines of stderr, for parsing.
   var standardErrorLines: [String] { standardError.lines }
 
-  /// Calls back on the loop's thread once the process has ended: with its status, or 128 and the
-  /// number of the signal that ended it.
+  /// Calls `callback` on the loop's thread with the exit status, or with 128 plus the number of a fatal signal.
   func whenEnded(_ callback: @escaping @Sendable (Int) -> Void) {
     let status = state.withLock { state in
       if state.status == nil { state.waiters.append(callback) }
@@ -118,14 +117,14 @@ extension ChildProcess {
     if let status { loop.execute { callback(status) } }
   }
 
-  /// The status, or nil when the process goes on for longer than the limit.
+  /// Waits for the process to exit and returns its status, or nil on timeout.
   func ended(within limit: Duration) async -> Int? {
     let answer = Promise<Int?>()
     whenEnded { answer.settle(.success($0)) }
     return try? await answer.value(within: limit, on: loop, otherwise: .success(nil))
   }
 
-  /// Asks it, and all it has started, to end, and after a while makes it; later calls do nothing.
+  /// Sends SIGTERM to the process group, and SIGKILL after the grace period; later calls do nothing.
   func end() {
     let isFirst = state.withLock { state in
       guard state.status == nil, !state.isEnding else { return false }
@@ -160,7 +159,7 @@ extension ChildProcess {
     waitBlocking()
   }
 
-  /// Kernels before 5.3, and some sandboxes, tell of an end only to those who wait for it.
+  /// Waits with a blocking `waitid`, because kernels before 5.3 and some sandboxes lack pidfd support.
   private func waitBlocking() {
     Task {
       await blocking {
@@ -171,14 +170,14 @@ extension ChildProcess {
     }
   }
 
-  /// The status if the process has ended; what it left behind in its group is ended too.
+  /// Reaps an exited process, kills its process group and returns its status; returns nil if it is still running.
   private func reap() -> Int? {
     state.withLock { state in
       guard state.status == nil else { return nil }
       var info = siginfo_t()
       guard waitid(P_PID, id_t(id), &info, WEXITED | WNOWAIT | WNOHANG) == 0, info.si_signo != 0
       else { return nil }
-      // Not yet reaped, so the group's number is still ours.
+      // The process is not reaped yet, so its group ID cannot have been reused.
       let hasSucceeded = info.si_code == CLD_EXITED && info._sifields._sigchld.si_status == 0
       if !(mayDaemonize && hasSucceeded) { kill(-id, SIGKILL) }
       var status: Int32 = 0
@@ -210,9 +209,9 @@ struct LocalPipe {
   }
 }
 
-/// Reads what a program says on its standard error and keeps the end of it.
+/// Reads a process's stderr and buffers the most recent output.
 final class StandardErrorReader: Sendable {
-  /// Kept at least, and at most twice as much.
+  /// The number of bytes to retain; the buffer is trimmed when it exceeds twice this size.
   private static let limit = 16 * 1024
 
   private struct State {
@@ -225,21 +224,21 @@ final class StandardErrorReader: Sendable {
   private let state: Lock<State>
   private let onStandardError: @Sendable () -> Void
 
-  /// Takes over the end of a pipe; the callback runs on the loop's thread when something was said.
+  /// Takes ownership of a pipe's read end; the callback runs on the loop's thread when data arrives.
   init(_ descriptor: Int32, _ onStandardError: @escaping @Sendable () -> Void) {
     _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
     state = Lock(State(descriptor: descriptor))
     self.onStandardError = onStandardError
   }
 
-  /// All that is kept, line by line, without what terminals would obey.
+  /// The buffered lines, with control characters replaced.
   var lines: [String] {
     let bytes = state.withLock { $0.bytes }
     return bytes.split { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
       .map { printable($0) }
   }
 
-  /// Starts to listen; on the loop's thread, as are all that follow.
+  /// Starts reading; this method and the methods below must run on the loop's thread.
   func listen(on loop: EventLoop) {
     let descriptor = state.withLock { $0.descriptor }
     let watch = loop.watch(descriptor) { _ in
@@ -248,26 +247,26 @@ final class StandardErrorReader: Sendable {
     state.withLock { $0.watch = watch }
   }
 
-  /// Takes what is still there, and listens no more: a grandchild may keep the pipe open for ever.
+  /// Drains and closes the pipe without waiting for EOF, because a grandchild may keep it open indefinitely.
   func finish(_ loop: EventLoop) {
     _ = read(loop)
     close(loop)
   }
 
-  /// Reads what is there; true at the end of the stream.
+  /// Reads the available data; returns true at EOF.
   private func read(_ loop: EventLoop) -> Bool {
     let descriptor = state.withLock { $0.descriptor }
     guard descriptor >= 0 else { return false }
     var isNew = false
     defer { if isNew { onStandardError() } }
-    // A bound, since a program may talk faster than anybody reads.
+    // Limit the number of reads, because the process may write faster than we read.
     for _ in 0..<64 {
       let count = Glibc.read(descriptor, loop.scratch.baseAddress, loop.scratch.count)
       guard count > 0 else { return count == 0 || errno != EAGAIN && errno != EINTR }
       isNew = true
       keep(UnsafeRawBufferPointer(rebasing: loop.scratch[..<count]))
     }
-    // No edge tells of what is left.
+    // Schedule another read, because edge-triggered epoll does not report the remaining data.
     loop.execute { if self.read(loop) { self.close(loop) } }
     return false
   }

@@ -4,13 +4,13 @@ import HelixSystem
 /// An address that a socket can be connected to.
 struct SocketAddress: Hashable, Sendable {
   let bytes: [UInt8]
-  /// The address in digits.
+  /// The numeric form of the address.
   let text: String
   let family: Int32
 
-  /// The addresses behind a name, in the order in which the system would try them.
+  /// Resolves a name to addresses, in the system's order of preference.
   ///
-  /// Blocks, as `getaddrinfo` does, unless `flags` say that the name is an address in digits.
+  /// Blocks in `getaddrinfo`, unless `flags` contains `AI_NUMERICHOST`.
   static func resolve(
     _ name: String, port: Int, family: AddressFamily, flags: Int32 = 0
   ) -> Result<[SocketAddress], any Error> {
@@ -47,7 +47,7 @@ struct SocketAddress: Hashable, Sendable {
     text = String(decoding: digits.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
   }
 
-  /// The same addresses with their families taking turns, beginning with the system's favourite.
+  /// Interleaves addresses by family, starting with the system's preferred family.
   static func alternating(_ addresses: [SocketAddress]) -> [SocketAddress] {
     guard let favourite = addresses.first?.family else { return [] }
     var first = addresses.filter { $0.family == favourite }[...]
@@ -60,7 +60,7 @@ struct SocketAddress: Hashable, Sendable {
     return ordered + second
   }
 
-  /// The system's answer to a non-blocking `connect`.
+  /// Calls `connect` on a non-blocking socket and returns its result.
   fileprivate func connect(_ descriptor: Int32) -> Int32 {
     bytes.withUnsafeBytes { bytes in
       Glibc.connect(
@@ -74,7 +74,7 @@ struct SocketAddress: Hashable, Sendable {
 struct Dialer: Sendable {
   let loop: EventLoop
 
-  /// The addresses behind a name, within a limit of time.
+  /// Resolves the host's address within the connect timeout.
   func resolve(_ settings: SSHSettings) async throws -> [SocketAddress] {
     let (name, port, family) = (settings.address, settings.port, settings.family)
     if case .success(let digits) = SocketAddress.resolve(
@@ -91,20 +91,19 @@ struct Dialer: Sendable {
       within: limit, on: loop, otherwise: .failure(SSHError.timedOut(.resolve, after: limit)))
   }
 
-  /// What came of one call.
+  /// An event during concurrent connection attempts.
   private enum Call: Sendable {
     case taken(Int32, SocketAddress)
     case refused(Int, SSHError.Attempt)
     case headStartOver
   }
 
-  /// How long a call has for itself before the next address is called too (RFC 8305, section 5).
+  /// The delay before the next address is tried in parallel (RFC 8305, section 5).
   private static let headStart = Duration.milliseconds(250)
 
-  /// A connected, non-blocking socket to the first address that takes the call.
+  /// Returns a non-blocking socket connected to the first address that accepts the connection.
   ///
-  /// Addresses are called one after the other with a head start each, so that a silent one holds
-  /// up nobody for longer than that.
+  /// Attempts are staggered, so an unresponsive address delays the next attempt by at most `headStart`.
   func dial(
     _ addresses: [SocketAddress], limit: Duration
   ) async throws -> (descriptor: Int32, address: SocketAddress) {
@@ -141,7 +140,7 @@ struct Dialer: Sendable {
     }
   }
 
-  /// Closes what other calls still reached after one was taken.
+  /// Closes the sockets of attempts that succeeded after the first.
   private static func hangUp(_ group: inout ThrowingTaskGroup<Call, any Error>) async {
     while let call = await group.nextResult() {
       if case .success(.taken(let descriptor, _)) = call { close(descriptor) }
@@ -180,7 +179,7 @@ struct Dialer: Sendable {
     }
   }
 
-  /// Waits for a connection attempt to end, one way or the other.
+  /// Waits for a connection attempt to succeed or fail.
   private func writable(_ descriptor: Int32, limit: Duration) async throws {
     let answer = Promise<Void>()
     let watch = Lock<EventLoop.WatchID?>(nil)
@@ -201,7 +200,7 @@ struct Dialer: Sendable {
     }
   }
 
-  /// Ends the watch on the loop's thread before anybody closes or reuses the descriptor.
+  /// Removes the watch on the loop's thread; must finish before the descriptor is closed or reused.
   private func unwatch(_ descriptor: Int32, _ watch: Lock<EventLoop.WatchID?>) async {
     await withCheckedContinuation { continuation in
       loop.execute {
@@ -219,7 +218,7 @@ struct Dialer: Sendable {
   }
 }
 
-/// A duration as text for messages.
+/// Formats a duration for messages.
 func formatted(_ duration: Duration) -> String {
   let (seconds, attoseconds) = duration.components
   let tenths = attoseconds / 100_000_000_000_000_000

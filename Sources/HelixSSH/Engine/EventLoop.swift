@@ -1,13 +1,13 @@
 private import CLibSSH2
 import Glibc
 
-/// One thread that runs the jobs of many actors, the events of their descriptors and their timers.
+/// A thread that runs actor jobs, descriptor event handlers and timers.
 ///
-/// It never ends: an actor's executor must outlive the actor, and a process needs only a few.
+/// The thread never exits, because an executor must outlive its actors and a process needs only a few loops.
 // @unchecked: 'shared' is locked; 'watchers' and 'scratch' are only touched on the loop's own
 // thread, which checkIsolated() verifies; 'thread' is written before init returns, so before any job.
 final class EventLoop: SerialExecutor, @unchecked Sendable {
-  /// What the kernel said about a descriptor.
+  /// The events that epoll reported for a descriptor.
   struct Readiness: OptionSet, Sendable {
     let rawValue: UInt8
     static let readable = Readiness(rawValue: 1)
@@ -15,8 +15,7 @@ final class EventLoop: SerialExecutor, @unchecked Sendable {
     static let hangup = Readiness(rawValue: 4)
   }
 
-  /// Names one watched descriptor; numbers are never used again, so an event that comes late for a
-  /// closed descriptor finds nobody.
+  /// Identifies a watch; IDs are never reused, so a late event for a closed descriptor is ignored.
   struct WatchID: Hashable, Sendable {
     fileprivate let number: UInt64
   }
@@ -26,11 +25,11 @@ final class EventLoop: SerialExecutor, @unchecked Sendable {
     var callbacks: [@Sendable () -> Void] = []
     var timers = Timers()
     var nextTimer = 0
-    /// True while the thread is in, or about to enter, `epoll_wait` without a time limit of zero.
+    /// Whether the thread is in, or about to enter, a blocking `epoll_wait`.
     var sleeping = false
   }
 
-  /// Room for what one synchronous step reads; only for use on the loop's thread.
+  /// A buffer for synchronous reads; use it only on the loop's thread.
   let scratch = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 * 1024, alignment: 16)
 
   private let poll: Int32
@@ -50,7 +49,7 @@ final class EventLoop: SerialExecutor, @unchecked Sendable {
   }
 
   private func start() {
-    // Signals belong to the main thread, so the loop's thread is born with all of them blocked.
+    // The main thread handles signals, so the loop's thread starts with all signals blocked.
     var all = sigset_t()
     var before = sigset_t()
     sigfillset(&all)
@@ -92,7 +91,7 @@ extension EventLoop {
     if wake { ring() }
   }
 
-  /// Runs a callback on the loop's thread once the time has come, unless cancelled before.
+  /// Runs a callback on the loop's thread after a delay, unless the timer is cancelled.
   func schedule(
     after delay: Duration, _ callback: @escaping @Sendable () -> Void
   ) -> Timers.ID {
@@ -119,7 +118,7 @@ extension EventLoop {
 }
 
 extension EventLoop.Shared {
-  /// Whether the thread must be woken; only the first caller after it fell asleep has to.
+  /// Clears `sleeping` and returns its old value, so that only the first caller wakes the thread.
   mutating func takeSleep() -> Bool {
     defer { sleeping = false }
     return sleeping
@@ -129,9 +128,9 @@ extension EventLoop.Shared {
 // MARK: - Descriptors
 
 extension EventLoop {
-  /// Calls the handler on every change of a descriptor's readiness; only on the loop's thread.
+  /// Registers a handler for a descriptor's readiness events; must be called on the loop's thread.
   ///
-  /// Edge-triggered: the owner must read and write until the kernel says it would block.
+  /// Events are edge-triggered, so the owner must read and write until EAGAIN.
   func watch(
     _ descriptor: Int32, _ handler: @escaping @Sendable (Readiness) -> Void
   ) -> WatchID? {
@@ -145,7 +144,7 @@ extension EventLoop {
     return WatchID(number: number)
   }
 
-  /// Ends the watch; to be called before the descriptor is closed, on the loop's thread.
+  /// Removes a watch; must be called on the loop's thread before the descriptor is closed.
   func unwatch(_ descriptor: Int32, _ id: WatchID) {
     checkIsolated()
     watchers[id.number] = nil
@@ -153,7 +152,7 @@ extension EventLoop {
   }
 }
 
-// MARK: - The thread
+// MARK: - Run loop
 
 extension EventLoop {
   private func run() -> Never {
@@ -167,8 +166,7 @@ extension EventLoop {
     }
   }
 
-  /// Runs what was waiting at the time of the call; work that is added meanwhile comes after the
-  /// next look at the descriptors, so that nobody can starve them.
+  /// Runs the queued work; newly added work waits until after the next poll, so that it cannot starve I/O.
   private func runReady() {
     let now = ContinuousClock.now
     let (jobs, callbacks, due) = shared.withLock { shared in
@@ -183,7 +181,7 @@ extension EventLoop {
     for job in jobs { job.runSynchronously(on: me) }
   }
 
-  /// Nil: work is there already; `.some(nil)`: nothing until an event comes.
+  /// Returns the next timer's deadline, `.some(nil)` if there is no timer, or nil if work is already queued.
   private func nextWork() -> ContinuousClock.Instant?? {
     shared.withLock { shared in
       guard shared.jobs.isEmpty, shared.callbacks.isEmpty else { return nil }
@@ -218,10 +216,10 @@ extension EventLoop {
   }
 }
 
-// MARK: - The loops of the process
+// MARK: - Shared loops
 
 extension EventLoop {
-  /// As many loops as handshakes can use: their cryptography is what fills a core.
+  /// One loop per core, up to four, because handshakes are CPU-bound.
   private static let all: [EventLoop] = {
     allowManyDescriptors()
     helix_share_heap()
@@ -229,7 +227,7 @@ extension EventLoop {
     return (0..<min(4, max(1, cores))).map { _ in EventLoop() }
   }()
 
-  /// Every host takes a descriptor or two, and shells start us with room for a thousand.
+  /// Raises the open file limit, because each host needs one or two descriptors and the default is about 1,000.
   private static func allowManyDescriptors() {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }
@@ -239,7 +237,7 @@ extension EventLoop {
 
   private static let turn = Lock(0)
 
-  /// The loops in turn, so that sessions spread evenly.
+  /// Returns the next loop in round-robin order, to distribute sessions evenly.
   static func next() -> EventLoop {
     let turn = turn.withLock { turn in
       turn &+= 1

@@ -1,28 +1,28 @@
-/// What a peer sends in plain text before encryption starts: its banner and its algorithms.
+/// The banner and algorithm lists that a peer sends before encryption starts.
 ///
-/// libssh2 keeps neither for us, and both are what an error about a failed start must show.
+/// Handshake errors need both, but libssh2 does not retain them.
 struct Greeting {
-  /// The algorithms that one side offers, by what they are for.
+  /// The algorithms that one side offers, by purpose.
   typealias Offer = [Algorithms.Purpose: [String]]
 
   private enum Stage { case lines, packet, over }
 
-  /// A peer may say a few lines before its SSH version, as a login banner; not a book.
+  /// The maximum number of bytes that a peer may send before its SSH version line.
   private static let lineLimit = 32 * 1024
   private static let packetLimit = 64 * 1024
 
   private(set) var firstLine: String?
   /// The line that starts with `SSH-`.
   private(set) var version: String?
-  /// Only an error about a failed start shows it.
+  /// The peer's algorithms, used only in handshake errors.
   var offer: Offer?
-  /// The peer talks, but not SSH.
+  /// Whether the peer exceeded `lineLimit` without sending an SSH version line.
   private(set) var isForeign = false
   private var stage = Stage.lines
   private var buffer: [UInt8] = []
   private var linesSeen = 0
 
-  /// Takes what was received next.
+  /// Parses the next received bytes.
   mutating func take(_ bytes: UnsafeRawBufferPointer) {
     guard stage != .over else { return }
     buffer.append(contentsOf: bytes)
@@ -49,7 +49,7 @@ struct Greeting {
     }
   }
 
-  /// A KEXINIT packet: its length, padding, number 20, a cookie and ten lists of names.
+  /// Parses a KEXINIT packet: length, padding length, message number 20, cookie and ten name lists.
   private mutating func readPacket() {
     var reader = WireReader(buffer)
     guard let length = reader.number() else { return }
@@ -70,7 +70,7 @@ struct Greeting {
     buffer = []
   }
 
-  /// What came without a line's end counts when the peer hangs up, unless it is a greeting cut short.
+  /// The first line received, even if unterminated; nil if there is only a truncated SSH version line.
   var said: String? {
     let isGreeting = "SSH-".utf8.elementsEqual(buffer.prefix(4))
     return firstLine ?? (buffer.isEmpty || isGreeting ? nil : printable(buffer.prefix(80)))
@@ -80,7 +80,7 @@ struct Greeting {
 /// The number of bytes that `printable` keeps.
 let printableLimit = 400
 
-/// Untrusted bytes as one line without terminal control sequences.
+/// Converts untrusted bytes to a single line without terminal control sequences.
 func printable(_ bytes: some Collection<UInt8>) -> String {
   var text = ""
   for scalar in String(decoding: bytes.prefix(printableLimit), as: UTF8.self).unicodeScalars {
@@ -95,7 +95,7 @@ func printable(_ bytes: some Collection<UInt8>) -> String {
 }
 
 extension WireReader {
-  /// Names as they may be shown to people.
+  /// Reads a name list and sanitizes it for display.
   fileprivate mutating func printableNames() -> [String]? {
     names().map { $0.map { printable($0.utf8) } }
   }

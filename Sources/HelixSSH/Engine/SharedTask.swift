@@ -1,14 +1,14 @@
 import Dispatch
 import Glibc
 
-/// Makes something for all who ask for it meanwhile: they get the same one, or the same error.
+/// Runs one task for concurrent callers, which all receive the same value or error.
 ///
-/// It lives in an actor, and works there.
+/// An instance is confined to one actor, and runs the task on that actor.
 final class SharedTask<Value: Sendable> {
   private var making: Task<Void, Never>?
   private var waiting: [Promise<Value>] = []
 
-  /// What the attempt under way makes, or a new one; whoever is cancelled leaves it to the others.
+  /// Returns the result of the running task, or starts a new task; cancelling a caller does not cancel the task.
   func value(
     isolation: isolated (any Actor) = #isolation, _ make: @escaping () async throws -> Value
   ) async throws -> Value {
@@ -36,27 +36,27 @@ final class SharedTask<Value: Sendable> {
     for answer in answers { answer.settle(result) }
   }
 
-  /// Cancels the attempt under way and waits until it has ended.
+  /// Cancels the running task and waits for it to finish.
   func cancel() async {
     making?.cancel()
     await making?.value
   }
 }
 
-/// The queue on which calls that may block run: name resolution and files.
+/// The queue for blocking calls, such as name resolution and file I/O.
 private let blockingQueue = DispatchQueue(
   label: "helix.ssh.blocking", qos: .userInitiated, attributes: .concurrent)
 
-/// Runs a blocking call away from the event loops and from Swift's own threads.
+/// Runs a blocking call outside the event loops and the cooperative thread pool.
 func blocking<Value: Sendable>(_ call: @escaping @Sendable () -> Value) async -> Value {
   await withCheckedContinuation { continuation in
     blockingQueue.async { continuation.resume(returning: call()) }
   }
 }
 
-/// State that several threads share, behind a pthread mutex.
+/// State protected by a pthread mutex.
 ///
-/// Not `Synchronization.Mutex`: the thread sanitizer does not see it on Linux.
+/// `Synchronization.Mutex` is not used, because the thread sanitizer does not recognize it on Linux.
 // @unchecked: 'state' is only touched between lock and unlock of 'mutex'.
 final class Lock<State>: @unchecked Sendable {
   private let mutex: UnsafeMutablePointer<pthread_mutex_t>
@@ -74,7 +74,7 @@ final class Lock<State>: @unchecked Sendable {
     mutex.deallocate()
   }
 
-  /// Runs the body while no other thread can; the body must not block or call out.
+  /// Runs `body` with the lock held; `body` must not block or invoke callbacks.
   func withLock<Result>(_ body: (inout State) -> sending Result) -> sending Result {
     pthread_mutex_lock(mutex)
     defer { pthread_mutex_unlock(mutex) }
@@ -82,9 +82,9 @@ final class Lock<State>: @unchecked Sendable {
   }
 }
 
-/// A result that several parties may settle, the first one winning, and one task waits for.
+/// A one-shot result that a single task awaits; the first call to `settle` determines the value.
 ///
-/// Cancelling the waiting task settles it too, so nobody waits longer than they want to.
+/// Cancelling the waiting task settles the promise with `CancellationError`.
 final class Promise<Value: Sendable>: Sendable {
   private enum State {
     case open
@@ -94,7 +94,7 @@ final class Promise<Value: Sendable>: Sendable {
 
   private let state = Lock<State>(.open)
 
-  /// Settles the result; says whether this call was the first.
+  /// Sets the result; returns false if it was already set.
   @discardableResult
   func settle(_ result: Result<Value, any Error>) -> Bool {
     let (first, waiter) = state.withLock {
@@ -113,7 +113,7 @@ final class Promise<Value: Sendable>: Sendable {
     return first
   }
 
-  /// Waits for the result; only one task may.
+  /// Waits for the result; only one task may call this method.
   func value() async throws -> Value {
     try await withTaskCancellationHandler {
       try await withCheckedThrowingContinuation { continuation in
@@ -129,7 +129,7 @@ final class Promise<Value: Sendable>: Sendable {
     }
   }
 
-  /// The same, but when the time is over, the result is the one given here.
+  /// Waits for the result, and uses `result` instead on timeout.
   func value(
     within limit: Duration, on loop: EventLoop, otherwise result: Result<Value, any Error>
   ) async throws -> Value {
@@ -140,7 +140,7 @@ final class Promise<Value: Sendable>: Sendable {
 }
 
 extension [CheckedContinuation<Void, Never>] {
-  /// Lets all go on that wait here.
+  /// Resumes and removes all continuations.
   mutating func resumeAll() {
     let waiting = self
     self = []

@@ -1,6 +1,6 @@
-/// Callbacks that wait for their time, earliest first.
+/// A priority queue of callbacks, ordered by deadline.
 struct Timers {
-  /// Names one timer, to cancel it.
+  /// Identifies a timer for cancellation.
   struct ID: Hashable, Sendable {
     fileprivate let number: Int
   }
@@ -10,14 +10,14 @@ struct Timers {
     let id: ID
   }
 
-  /// A binary heap; cancelled entries stay until they come to the top.
+  /// A binary heap; cancelled entries are removed when they reach the root.
   private var heap: [Entry] = []
   private var callbacks: [ID: @Sendable () -> Void] = [:]
 
-  /// When the first callback is due.
+  /// The earliest deadline.
   var next: ContinuousClock.Instant? { heap.first?.due }
 
-  /// Adds a callback under a number that no other timer has.
+  /// Adds a timer; `number` must be unique.
   mutating func add(
     number: Int, at due: ContinuousClock.Instant, _ callback: @escaping @Sendable () -> Void
   ) -> ID {
@@ -33,7 +33,7 @@ struct Timers {
     while let first = heap.first, callbacks[first.id] == nil { removeFirst() }
   }
 
-  /// Takes out the callbacks that are due.
+  /// Removes and returns the callbacks that are due.
   mutating func takeDue(at now: ContinuousClock.Instant) -> [@Sendable () -> Void] {
     var due: [@Sendable () -> Void] = []
     while let first = heap.first, first.due <= now || callbacks[first.id] == nil {

@@ -1,48 +1,47 @@
 private import CLibSSH2
 import Glibc
 
-/// The bytes between libssh2 and a socket, with buffers of our own.
+/// Buffered I/O between libssh2 and a socket.
 ///
-/// libssh2 1.10 breaks when a send is cut short (every other call then fails until the same one is
-/// repeated), so for libssh2 a send always succeeds and the rest waits here for the socket.
-/// Lives on one event loop, inside one session's isolation.
+/// After a partial send, libssh2 1.10 fails every other call until the same call is repeated. This class therefore
+/// reports each send as complete and buffers the unsent bytes. It is confined to one session's actor and event loop.
 final class Transport {
-  /// Bytes waiting for the socket above which no more channel data should be written.
+  /// The send buffer size above which callers should stop writing channel data.
   static let pendingLimit = 256 * 1024
-  /// Bytes one turn may receive before others on the loop get theirs.
+  /// The maximum number of bytes to receive in one step before yielding to other work on the loop.
   private static let turnBudget = 1024 * 1024
   private static let smallRead = 4096
 
   let descriptor: Int32
   private(set) var greeting = Greeting()
-  /// What the server said when it ended the connection.
+  /// The server's disconnect message.
   private(set) var disconnectMessage: String?
   private(set) var lastHeard = ContinuousClock.now
-  /// The `errno` that ended the connection.
+  /// The `errno` of the socket failure, or 0.
   private(set) var failure: Int32 = 0
-  /// Bytes have come in this turn.
+  /// Whether data was received in the current step.
   private(set) var hasReceived = false
-  /// Bytes that have come since somebody last got what they were waiting for.
+  /// The number of bytes received since an operation last made progress.
   private(set) var unclaimed = 0
 
   private var isReadable = true
   private(set) var isHungUp = false
-  /// Set at the end of a session: nothing comes or goes any more.
+  /// Whether the session has ended, after which all reads and writes fail.
   private var isSealed = false
-  /// Programs and tunnels have another sort of socket.
+  /// Whether the socket supports `TCP_QUICKACK`; the Unix sockets of proxy commands and tunnels do not.
   private var isAcknowledging = true
   private var budget = Transport.turnBudget
-  /// The socket was empty in this turn.
+  /// Whether the socket was drained in the current step.
   private var ranDry = false
   private var outgoing: [UInt8] = []
   private var outgoingStart = 0
-  /// What was read ahead for libssh2, which reads a greeting byte by byte.
+  /// The read-ahead buffer, needed because libssh2 reads the banner one byte at a time.
   private var ahead: [UInt8] = []
   private var aheadStart = 0
 
   init(descriptor: Int32) { self.descriptor = descriptor }
 
-  /// Makes a libssh2 session read and write here; it must not outlive this object.
+  /// Installs the I/O callbacks on a libssh2 session, which must not outlive this object.
   func attach(to session: OpaquePointer) {
     helix_set_transport(
       session, Unmanaged.passUnretained(self).toOpaque(),
@@ -75,28 +74,28 @@ final class Transport {
   }
 }
 
-// MARK: - What the session asks
+// MARK: - Session interface
 
 extension Transport {
   var pending: Int { outgoing.count - outgoingStart }
 
-  /// The turn ended before the socket was read dry, so no edge will tell of what is left there.
+  /// Whether the step left unread data, which edge-triggered epoll does not report again.
   var hasMore: Bool { hasReceived && !ranDry && (isReadable || aheadStart < ahead.count) }
 
-  /// Notes that the keys are exchanged.
+  /// Discards the peer's algorithm lists after the key exchange.
   func noteSecured() { greeting.offer = nil }
 
-  /// Starts a turn of calls into libssh2.
+  /// Resets the read budget and flags before a step, which is a synchronous series of libssh2 calls.
   func beginTurn() {
     budget = Self.turnBudget
     hasReceived = false
     ranDry = false
   }
 
-  /// Notes that what came was of use to somebody.
+  /// Records that an operation consumed the received data.
   func claim() { unclaimed = 0 }
 
-  /// Takes what the kernel said about the socket.
+  /// Handles a readiness event for the socket.
   func noteReady(_ readiness: EventLoop.Readiness) {
     if readiness.contains(.readable) {
       isReadable = true
@@ -109,7 +108,7 @@ extension Transport {
     flush()
   }
 
-  /// Sends what waits, as far as the socket takes it.
+  /// Sends as much buffered data as the socket accepts.
   func flush() {
     guard !isSealed else { return }
     let sent = outgoing.withUnsafeBytes { bytes in
@@ -125,7 +124,7 @@ extension Transport {
     }
   }
 
-  /// Ends all traffic, so that freeing the libssh2 session cannot wait for anything.
+  /// Disables all I/O, so that freeing the libssh2 session cannot block.
   func seal() {
     isSealed = true
     outgoing = []
@@ -135,13 +134,13 @@ extension Transport {
   }
 }
 
-// MARK: - What libssh2 asks
+// MARK: - libssh2 callbacks
 
 extension Transport {
   private func send(_ bytes: UnsafeRawBufferPointer) -> Int {
     guard !isSealed else { return -Int(EPIPE) }
     guard failure == 0 else { return -Int(failure) }
-    // With nothing in the way the bytes go straight to the socket.
+    // Write directly to the socket if nothing is buffered.
     let sent = pending == 0 ? sendNow(bytes) : 0
     if sent < bytes.count {
       outgoing.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes[sent...]))
@@ -149,7 +148,7 @@ extension Transport {
     return failure == 0 ? bytes.count : -Int(failure)
   }
 
-  /// How much of the bytes the socket takes at once.
+  /// Sends without blocking and returns the number of bytes sent.
   private func sendNow(_ bytes: UnsafeRawBufferPointer) -> Int {
     var sent = 0
     while sent < bytes.count, failure == 0 {
@@ -205,11 +204,10 @@ extension Transport {
     return filled
   }
 
-  /// Lets the kernel acknowledge what has come at once, instead of up to 40 ms later.
+  /// Sets `TCP_QUICKACK` to avoid delayed ACKs of up to 40 ms.
   ///
-  /// sshd leaves Nagle's algorithm on where there is no terminal: while a small packet of its own is
-  /// not acknowledged it holds the next one back, and a login has several such pairs. The kernel
-  /// forgets the wish by and by.
+  /// sshd keeps Nagle's algorithm enabled without a terminal, so it delays a small packet until the previous packet
+  /// is acknowledged, which happens several times per login. The kernel resets the option, so it is set repeatedly.
   private func acknowledge() {
     guard isAcknowledging else { return }
     var isQuick: Int32 = 1
@@ -219,7 +217,7 @@ extension Transport {
       == 0
   }
 
-  /// One `recv`; libssh2 wants failures as negative `errno` values.
+  /// Calls `recv`, and returns a failure as a negative `errno`, as libssh2 expects.
   private func read(into buffer: UnsafeMutableRawBufferPointer) -> Int {
     while true {
       let count = recv(descriptor, buffer.baseAddress, buffer.count, Int32(MSG_DONTWAIT))
@@ -234,8 +232,8 @@ extension Transport {
         }
         return -Int(code)
       }
-      // A short read emptied the socket; the next edge says when there is more. After a hang-up
-      // no edge will come, so reading goes on until the end shows.
+      // A short read drained the socket, so wait for the next event. No event follows a hangup, so in that case
+      // keep reading until EOF.
       if count < buffer.count, !isHungUp { isReadable = false }
       if count < buffer.count { acknowledge() }
       budget -= count

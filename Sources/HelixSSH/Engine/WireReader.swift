@@ -1,4 +1,4 @@
-/// Reads the SSH protocol's basic types from bytes; nil as soon as something is cut short.
+/// Decodes the SSH protocol's basic data types; each method returns nil if the input is truncated.
 struct WireReader {
   private var rest: ArraySlice<UInt8>
 
@@ -18,7 +18,7 @@ struct WireReader {
     bytes(4).map { $0.reduce(0) { $0 << 8 | Int($1) } }
   }
 
-  /// A length and that many bytes.
+  /// Reads a length-prefixed byte string.
   mutating func string() -> [UInt8]? {
     guard let count = number() else { return nil }
     return bytes(count)
@@ -28,19 +28,19 @@ struct WireReader {
     string().map { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// Names separated by commas.
+  /// Reads a comma-separated name list.
   mutating func names() -> [String]? {
     text().map { $0.split(separator: ",").map(String.init) }
   }
 }
 
 extension [UInt8] {
-  /// Appends a number as the SSH protocol writes it.
+  /// Appends a big-endian 32-bit integer.
   mutating func appendNumber(_ number: Int) {
     for shift in [24, 16, 8, 0] { append(UInt8(truncatingIfNeeded: number >> shift)) }
   }
 
-  /// Appends a length and that many bytes.
+  /// Appends a length-prefixed byte string.
   mutating func appendString(_ bytes: some Collection<UInt8>) {
     appendNumber(bytes.count)
     append(contentsOf: bytes)

@@ -17,7 +17,7 @@ actor AgentConnection {
     static let identities: UInt8 = 12
     static let signRequest: UInt8 = 13
     static let signature: UInt8 = 14
-    /// What an RSA signature is hashed with.
+    /// The flags that select the hash of an RSA signature.
     static let sha256 = 2
     static let sha512 = 4
   }
@@ -35,7 +35,7 @@ actor AgentConnection {
     self.loop = loop
   }
 
-  /// The keys that the agent holds, in its order.
+  /// Returns the agent's keys, in the order that the agent lists them.
   func keys() async throws(SSHError) -> [AgentKey] {
     let answer = try await ask([Message.requestIdentities])
     var reader = WireReader(answer)
@@ -49,7 +49,7 @@ actor AgentConnection {
     return keys
   }
 
-  /// A signature by one of its keys: the bytes inside the signature's envelope.
+  /// Signs data with an agent key, and returns the signature blob without the algorithm name.
   func sign(
     _ data: [UInt8], with key: HostKey, as algorithm: String
   ) async throws(SSHError) -> [UInt8] {
@@ -91,7 +91,7 @@ actor AgentConnection {
   private func refused(_ reason: String) -> SSHError { .agent(path: path, reason: reason) }
 }
 
-// MARK: - Talking
+// MARK: - Socket I/O
 
 extension AgentConnection {
   private func ask(_ request: [UInt8]) async throws(SSHError) -> [UInt8] {
@@ -111,7 +111,7 @@ extension AgentConnection {
     descriptor = socket(
       AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { throw refused(SystemError.current.reason) }
-    // An agent with a full backlog says EAGAIN; many hosts log in at once.
+    // Retry on EAGAIN: the agent's backlog fills up when many logins run concurrently.
     for _ in 0..<500 {
       if isAborted { throw refused("the login was aborted") }
       if address.connect(descriptor) == 0 {
@@ -163,7 +163,7 @@ extension AgentConnection {
   }
 }
 
-/// A socket's path as the system wants it.
+/// The address of a Unix domain socket.
 struct UnixAddress {
   private var address = sockaddr_un()
 

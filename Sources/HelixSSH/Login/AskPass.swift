@@ -2,7 +2,7 @@ import Glibc
 import HelixModel
 import HelixSystem
 
-/// What the environment says about asking by a program, by OpenSSH's rules.
+/// Selects and runs an `SSH_ASKPASS` program, following OpenSSH's rules.
 struct AskPass: Sendable {
   private static let usual = "/usr/bin/ssh-askpass"
   private static let answerLimit = 1024
@@ -11,14 +11,14 @@ struct AskPass: Sendable {
   private let hasDisplay: Bool
   private let requirement: String
 
-  /// - Parameter variable: Looks up a variable of the environment; nil when it is unset or empty.
+  /// - Parameter variable: Returns an environment variable, or nil if it is unset or empty.
   init(_ variable: (String) -> String? = LocalUser.variable(_:)) {
     named = variable("SSH_ASKPASS")
     hasDisplay = variable("DISPLAY") != nil || variable("WAYLAND_DISPLAY") != nil
     requirement = variable("SSH_ASKPASS_REQUIRE")?.lowercased() ?? ""
   }
 
-  /// The program to ask with; nil when the terminal is to be used.
+  /// Returns the askpass program, or nil to prompt on the terminal.
   func program(hasTerminal: Bool) -> String? {
     let isWanted =
       switch requirement {
@@ -32,7 +32,7 @@ struct AskPass: Sendable {
     return access(Self.usual, X_OK) == 0 ? Self.usual : nil
   }
 
-  /// Runs the program with the question; its first line is the answer.
+  /// Runs the program with a prompt and returns the first line of its output.
   static func run(
     _ program: String, _ question: String, _ stop: StopSwitch
   ) -> Result<SecretValue, PromptFailure> {
@@ -53,7 +53,7 @@ struct AskPass: Sendable {
     return .success(SecretValue(line))
   }
 
-  /// All that the program says up to the first line's end; nil when the wait was ended.
+  /// Reads the first line of the program's output; returns nil if cancelled.
   private static func readLine(from descriptor: Int32, _ stop: StopSwitch) -> [UInt8]? {
     var said: [UInt8] = []
     while said.count < answerLimit {

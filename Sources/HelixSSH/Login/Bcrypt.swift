@@ -3,9 +3,9 @@ import HelixModel
 
 /// bcrypt_pbkdf: derives the key that encrypts an OpenSSH key file from its passphrase.
 enum Bcrypt {
-  /// Fills the memory with a key made from a passphrase; takes long, on purpose.
+  /// Derives a key from a passphrase; intentionally slow.
   ///
-  /// Hash number n's bytes are spread over the key, so that no part of it comes cheaper.
+  /// The bytes of the hash blocks are interleaved, so that no part of the key is cheaper to compute.
   static func derive(
     _ key: UnsafeMutableRawBufferPointer, from passphrase: [UInt8], salt: [UInt8], rounds: Int
   ) {
@@ -23,7 +23,7 @@ enum Bcrypt {
     }
   }
 
-  /// The exclusive or of a chain of bcrypt hashes, each salted with the one before it.
+  /// Returns the XOR of a chain of bcrypt hashes, each salted with the previous hash.
   private static func hash(
     _ pass: [UInt8], salt: [UInt8], block: Int, rounds: Int
   ) -> [UInt8] {
@@ -42,7 +42,7 @@ enum Bcrypt {
     return sum
   }
 
-  /// Blowfish starts from the first 33,344 bits of pi's fraction.
+  /// Blowfish's initial state: the first 33,344 bits of the fractional part of pi.
   static let start = Base64.decode(pi) ?? []
 
   private static let pi = """

@@ -1,9 +1,9 @@
 private import CLibSSH2
 package import HelixModel
 
-/// SSH keys for encrypting, in libcrypto's hands.
+/// Encryption with SSH keys, implemented with libcrypto.
 package struct EncryptionKeys: SSHKeys {
-  /// Longer numbers would keep libcrypto busy for minutes, if it took them.
+  /// The maximum size of a public key; larger keys could keep libcrypto busy for minutes.
   private static let mostBlobBytes = 4096
 
   package init() {}

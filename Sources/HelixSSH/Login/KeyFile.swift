@@ -3,28 +3,27 @@ import Glibc
 import HelixModel
 import HelixSystem
 
-/// A private key file, or the public half of one that an agent holds.
+/// A private key file, or the public key file of a key in ssh-agent.
 struct KeyFile: Sendable {
   let path: String
-  /// The public key, where the file or a `.pub` beside it tells.
+  /// The public key, if available from the file or its `.pub` file.
   let publicKey: HostKey?
-  /// The certificate beside it.
+  /// The certificate from the matching `-cert.pub` file.
   let certificate: Certificate?
-  /// What can be signed with.
   let secret: Secret
 
-  /// The private half.
+  /// The state of the private key.
   enum Secret: Sendable {
     case open(PrivateKey)
-    /// It has a passphrase, which is asked for when a server would take the key.
+    /// The key is encrypted; the passphrase is requested only if a server accepts the public key.
     case locked(KeyText)
-    /// It stands for a key in a hardware token.
+    /// The private key is on a hardware token.
     case hardware
-    /// Signing must be left to an agent.
+    /// Only the public key is available, so an agent must sign.
     case absent
   }
 
-  /// Reads a key file; nil when there is none.
+  /// Reads a key file; returns nil if it does not exist.
   static func load(_ path: String) -> Result<KeyFile?, KeyFileProblem> {
     let beside = publicKey(in: path + ".pub")
     let certificate = publicKey(in: path + "-cert.pub")
@@ -54,7 +53,7 @@ struct KeyFile: Sendable {
     }
   }
 
-  /// The whole file, in memory that is wiped; nil when there is none.
+  /// Reads a file into memory that is wiped after use; returns nil if the file does not exist.
   private static func read(_ path: String) throws(KeyFileProblem) -> SecretBuffer? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else {
@@ -80,7 +79,7 @@ struct KeyFile: Sendable {
     throw .unreadable(path: path, reason: SystemError(code: code).reason)
   }
 
-  /// Others must not read a private key; OpenSSH asks the same of files the user owns.
+  /// Returns an error if other users can access a key file; like OpenSSH, checks only files that the user owns.
   private static func modeProblem(_ path: String) -> KeyFileProblem? {
     var status = stat()
     guard stat(path, &status) == 0, status.st_uid == geteuid() else { return nil }
@@ -88,13 +87,13 @@ struct KeyFile: Sendable {
     return open == 0 ? nil : .tooOpen(path: path, mode: status.st_mode & 0o777)
   }
 
-  /// The key in a file such as `id_ed25519.pub`.
+  /// Reads the public key from a file such as `id_ed25519.pub`.
   static func publicKey(in path: String) -> HostKey? {
     guard let bytes = try? LocalFile.read(path, limit: 64 * 1024) else { return nil }
     return publicKey(line: bytes)
   }
 
-  /// The key of a line such as `ssh-ed25519 AAAA… comment`.
+  /// Parses a line such as `ssh-ed25519 AAAA… comment`.
   private static func publicKey(line: some Collection<UInt8>) -> HostKey? {
     guard line.first != UInt8(ascii: "-") else { return nil }
     let fields = String(decoding: line.prefix(64 * 1024), as: UTF8.self)

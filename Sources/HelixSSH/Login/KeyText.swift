@@ -1,9 +1,9 @@
 private import CLibSSH2
 import HelixModel
 
-/// The text of a private key file, taken apart as far as that goes without its passphrase.
+/// A private key file that is parsed but not yet decrypted.
 struct KeyText: Sendable {
-  /// Why a passphrase, or none, does not open a key.
+  /// The reason that a key cannot be decrypted or decoded.
   enum Refusal: Error, Hashable {
     case wrongPassphrase
     case problem(KeyFileProblem)
@@ -15,14 +15,14 @@ struct KeyText: Sendable {
   }
 
   let path: String
-  /// The public half, which OpenSSH's form tells even when the key is locked.
+  /// The public key, which the OpenSSH format stores unencrypted.
   let publicKey: HostKey?
   let isLocked: Bool
-  /// PEM as it stands, or what was base64 in OpenSSH's form.
+  /// The PEM text, or the Base64-decoded body of the OpenSSH format.
   private let content: SecretBuffer
   private let form: Form
 
-  /// - Throws: a `KeyFileProblem` when this is no private key.
+  /// - Throws: a `KeyFileProblem` if the text is not a private key.
   init(_ text: SecretBuffer, path: String) throws(KeyFileProblem) {
     self.path = path
     let body = text.withBytes { text in Self.body(of: text) }
@@ -40,7 +40,7 @@ struct KeyText: Sendable {
     }
   }
 
-  /// The key itself; with a passphrase this takes a good part of a second, on purpose.
+  /// Returns the private key; decryption is intentionally slow and can take most of a second.
   func key(passphrase: SecretValue?) throws(Refusal) -> PrivateKey {
     let key: PrivateKey
     switch form {
@@ -91,7 +91,7 @@ struct KeyText: Sendable {
   }
 }
 
-// MARK: - Forms
+// MARK: - File formats
 
 extension KeyText {
   private enum Body {
@@ -125,7 +125,7 @@ extension KeyText {
     return bytes.map(Body.openSSH)
   }
 
-  /// A cipher that locks an OpenSSH key, by the sizes of what it needs.
+  /// A cipher for OpenSSH key files, with its key, IV and tag sizes.
   private struct Cipher {
     let name: String
     let keyCount: Int
@@ -148,7 +148,7 @@ extension KeyText {
     }
   }
 
-  /// OpenSSH's own form: its head is plain even when the key inside is locked.
+  /// The openssh-key-v1 container, whose header is never encrypted.
   private struct Container: Sendable {
     let cipher: String
     let publicKey: HostKey
@@ -174,7 +174,7 @@ extension KeyText {
 
     var isOpenable: Bool { kdf == "none" || kdf == "bcrypt" && rounds > 0 && !salt.isEmpty }
 
-    /// The container's secret part; nil when the passphrase is wrong, as far as that shows here.
+    /// Decrypts the private section; returns nil if the cipher detects a wrong passphrase.
     func decrypt(
       _ bytes: UnsafeRawBufferPointer, with cipher: Cipher, passphrase: [UInt8]
     ) -> SecretBuffer? {

@@ -1,9 +1,9 @@
 private import CLibSSH2
 import HelixModel
 
-/// A server's questions in keyboard-interactive: the password is given where it is asked for, once.
+/// Handles keyboard-interactive authentication by answering only the first password prompt.
 ///
-/// Called by libssh2 in the middle of its own work, on the session's loop.
+/// libssh2 calls the handler synchronously, on the session's event loop.
 final class KeyboardInteractive: Sendable {
   private struct State {
     var hasAnswered = false
@@ -16,13 +16,13 @@ final class KeyboardInteractive: Sendable {
 
   init(password: SecretValue) { self.password = password }
 
-  /// Why a question was left without its answer; nil when there was none.
+  /// The reason that a prompt was not answered, or nil if all prompts were answered.
   var refusal: String? { state.withLock { $0.refusal } }
 
-  /// The password was good, and the server wants a new one.
+  /// Whether the password was correct but the server requires a password change.
   var isExpired: Bool { state.withLock { $0.isExpired } }
 
-  /// The password if a question asks for it; else remembers the question.
+  /// Returns the password for the first password prompt; records any other prompt as unanswered.
   func answer(_ question: String, isShown: Bool) -> SecretValue? {
     state.withLock { state in
       let isPassword = !isShown && Self.asksForPassword(question)
@@ -39,27 +39,27 @@ final class KeyboardInteractive: Sendable {
     }
   }
 
-  /// Codes, and the new password that an expired one makes necessary, are nobody's to guess.
+  /// Returns whether a prompt requests the login password, rather than a one-time code or a new password.
   private static func asksForPassword(_ question: String) -> Bool {
     let words = question.lowercased()
     return words.contains("pass") && !asksForNewPassword(words)
       && !["code", "one-time", "verification"].contains(where: words.contains)
   }
 
-  /// Asked after the password itself, as PAM does when that one has expired.
+  /// Returns whether a prompt belongs to PAM's dialog for changing an expired password.
   private static func asksForNewPassword(_ question: String) -> Bool {
     let words = question.lowercased()
     return ["new ", "current "].contains(where: words.contains) && words.contains("pass")
   }
 }
 
-// MARK: - libssh2's call
+// MARK: - libssh2 callback
 
 extension KeyboardInteractive {
-  /// By the address of the session's own context: the one thing in the call that is ours to know.
+  /// The active handlers by session context pointer, the only callback argument that identifies a session.
   private static let running = Lock<[UnsafeMutableRawPointer: KeyboardInteractive]>([:])
 
-  /// Lets the server ask; returns libssh2's code.
+  /// Runs keyboard-interactive authentication and returns libssh2's result code.
   func run(_ session: OpaquePointer, user: String) -> Int32 {
     let place = UnsafeMutableRawPointer(libssh2_session_abstract(session))
     guard let place else { return LIBSSH2_ERROR_BAD_USE }
@@ -87,7 +87,7 @@ extension KeyboardInteractive {
           continue
         }
         let bytes = answer.reveal()
-        // libssh2 frees it.
+        // libssh2 frees the copy.
         responses[number].text = UnsafeMutableRawPointer(helix_copy(bytes, bytes.count))?
           .assumingMemoryBound(to: CChar.self)
         responses[number].length = UInt32(bytes.count)

@@ -2,22 +2,22 @@
 struct Login {
   let settings: SSHSettings
   var attempts = LoginAttempts()
-  /// Keys that have not been shown yet; nil before they were looked for.
+  /// The keys that have not been offered yet; nil until the keys are loaded.
   var keys: ArraySlice<SigningKeys.Candidate>?
-  /// What the server is being shown.
+  /// The name of the credential that is being offered.
   var showing: String?
-  /// Something that was shown last, of which only the server's next words tell whether it was good.
+  /// The last credential offered, whose outcome is inferred from the server's next list of methods.
   var pending: String?
-  /// Why a key that the server might take could not be used.
+  /// The first error from a key file that the server might have accepted.
   var problem: KeyFileProblem?
 
   private var tried: Set<LoginMethod> = []
-  /// Keys that only the system's `ssh` can show, each in words.
+  /// A message for each key that only the system's `ssh` supports.
   private var beyond: [String] = []
 
   init(_ settings: SSHSettings) { self.settings = settings }
 
-  /// The next way that makes sense.
+  /// The next untried method that has credentials and that the server allows.
   var next: LoginMethod? {
     settings.methods.first { method in
       guard !tried.contains(method), method == .publicKey || settings.password != nil else {
@@ -27,7 +27,7 @@ struct Login {
     }
   }
 
-  /// The next key that libssh2 can show.
+  /// Removes and returns the next key that libssh2 supports.
   mutating func takeKey() -> SigningKey? {
     while let candidate = keys?.popFirst() {
       switch candidate {
@@ -38,22 +38,22 @@ struct Login {
     return nil
   }
 
-  /// Notes a key that the server refused; one that was tried in two ways counts once.
+  /// Records a rejected key; a key that was tried with two hashes is listed once.
   mutating func refuse(_ name: String) {
     if !attempts.refused.contains(name) { attempts.refused.append(name) }
   }
 
-  /// Notes that the server ended the login.
+  /// Records that the server disconnected during authentication.
   ///
-  /// While a key is tried in a second way, each has been refused once, and no other one would help.
+  /// A disconnect during a retry with another hash is ignored, because all keys have already been rejected.
   mutating func hungUp(_ said: String?) {
     if let showing, attempts.refused.contains(showing) { return }
     attempts.disconnectMessage = said ?? "the connection was closed"
   }
 
-  /// Draws conclusions from what the server takes after a way was tried.
+  /// Records the outcome of an authentication method.
   ///
-  /// A server that now takes other ways than before found good what it was shown.
+  /// A change in the server's allowed methods means that it accepted the credential (partial success).
   mutating func finished(_ method: LoginMethod, before: [String]) {
     let takesOther = attempts.allowedMethods != before && !before.isEmpty
     if let pending {
@@ -64,7 +64,7 @@ struct Login {
     if method == .publicKey, keys?.isEmpty == false { tried.remove(.publicKey) }
   }
 
-  /// Why the login failed.
+  /// The error to report for the failed login.
   var error: SSHError {
     var attempts = attempts
     if let showing, !attempts.refused.contains(showing) { attempts.refused.append(showing) }

@@ -6,7 +6,7 @@ package struct LoginKeys: Sendable {
   /// Whether some key is locked without a `.pub` file, or can only be offered by the system's `ssh`.
   private var hasUnknownKeys = false
 
-  /// - Throws: the problems of the host's SSH settings, or of a key file that they name.
+  /// - Throws: errors in the host's SSH settings or in a configured key file.
   package init(of host: Host, local: LocalUser = .current) async throws {
     let settings = try await HostSettingsCache(local: local, policy: .strict).settings(of: host)
     let agent = settings.agentSocket.map { AgentConnection(path: $0, loop: .next()) }

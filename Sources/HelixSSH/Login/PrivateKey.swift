@@ -1,16 +1,16 @@
 private import CLibSSH2
 
-/// A private key that can sign; libcrypto keeps it, and wipes it in the end.
-// @unchecked: nobody changes the key once it is made, and libcrypto reads one from many threads.
+/// A private key held by libcrypto, which wipes the key when it is freed.
+// @unchecked: the key is immutable, and libcrypto supports concurrent reads.
 final class PrivateKey: @unchecked Sendable {
-  /// Its public half, as servers know it.
+  /// The public key in SSH wire format.
   let publicKey: HostKey
   private let handle: OpaquePointer
 
-  /// Keys of fewer bits are too weak to be shown to anybody.
+  /// The minimum RSA key size; smaller keys are too weak and are never offered.
   static let minimumRSABits = 2048
 
-  /// Takes over a key of libcrypto's; nil when it is of a sort that SSH does not know.
+  /// Takes ownership of a libcrypto key; returns nil if SSH does not support its type.
   fileprivate init?(_ handle: OpaquePointer?) {
     guard let handle else { return nil }
     guard let publicKey = Self.publicKey(of: handle) else {
@@ -23,7 +23,7 @@ final class PrivateKey: @unchecked Sendable {
 
   deinit { EVP_PKEY_free(handle) }
 
-  /// The signature's bytes inside its envelope, for one of the algorithms that the key can do.
+  /// Signs data, and returns the signature blob without the algorithm name.
   func sign(_ data: [UInt8], as algorithm: String) -> [UInt8]? {
     let digest = Self.digest(for: algorithm)
     var count = Int(EVP_PKEY_get_size(handle))
@@ -33,7 +33,7 @@ final class PrivateKey: @unchecked Sendable {
     return algorithm.hasPrefix("ecdsa-") ? Self.pair(signature) : signature
   }
 
-  /// Writes the seed of an ed25519 key into 32 bytes of memory; false for other keys.
+  /// Copies the seed of an ed25519 key into a 32-byte buffer; returns false for other key types.
   func copyEd25519Seed(to memory: UnsafeMutableRawBufferPointer) -> Bool {
     var count = memory.count
     guard count == 32, EVP_PKEY_is_a(handle, "ED25519") != 0 else { return false }
@@ -41,13 +41,13 @@ final class PrivateKey: @unchecked Sendable {
     return EVP_PKEY_get_raw_private_key(handle, bytes, &count) == 1 && count == 32
   }
 
-  /// Decrypts by OAEP with SHA-256, and says how many bytes came; nil for keys other than RSA, too.
+  /// Decrypts with RSA-OAEP and SHA-256; returns the plaintext length, or nil on failure or for a non-RSA key.
   func open(
     rsa sealed: [UInt8], label: [UInt8], into memory: UnsafeMutableRawBufferPointer
   ) -> Int? {
     let size = Int(EVP_PKEY_get_size(handle))
     guard EVP_PKEY_is_a(handle, "RSA") != 0, sealed.count == size else { return nil }
-    // libcrypto wants room for the longest content there could be.
+    // libcrypto requires a buffer for the largest possible plaintext.
     return SecretBuffer(capacity: size) { plain in
       var count = size
       let bytes = plain.bindMemory(to: UInt8.self).baseAddress
@@ -59,7 +59,7 @@ final class PrivateKey: @unchecked Sendable {
     }
   }
 
-  /// Signing takes milliseconds, too long for a loop that others live on.
+  /// Whether signing takes milliseconds, which is too long to run on a shared event loop.
   var isSlow: Bool { !["ssh-ed25519", "ecdsa-sha2-nistp256"].contains(publicKey.algorithm) }
 
   private static func digest(for algorithm: String) -> String? {
@@ -72,11 +72,11 @@ final class PrivateKey: @unchecked Sendable {
     }
   }
 
-  /// The two numbers of an ecdsa signature as SSH writes them, from DER; both have the same form.
+  /// Converts an ECDSA signature from DER to SSH format; both formats encode the two integers identically.
   private static func pair(_ der: [UInt8]) -> [UInt8]? {
     var reader = WireReader(der)
     guard reader.byte() == 0x30, let length = reader.byte() else { return nil }
-    // Only the signatures of the longest curve have lengths that need a byte more.
+    // Only P-521 signatures need the two-byte length form.
     if length == 0x81 { _ = reader.byte() }
     var pair: [UInt8] = []
     for _ in 0..<2 {
@@ -93,17 +93,17 @@ extension PrivateKey: CustomStringConvertible, CustomReflectable {
   var customMirror: Mirror { Mirror(self, children: []) }
 }
 
-// MARK: - Making one
+// MARK: - Parsing
 
 extension PrivateKey {
-  /// What reading a PEM text came to.
+  /// The result of parsing a PEM key.
   enum PEM {
     case key(PrivateKey)
-    /// It has a passphrase, and the one given is not it.
+    /// The passphrase is missing or wrong.
     case locked
-    /// It is locked with something that libcrypto does not do.
+    /// The key is encrypted with a cipher that libcrypto does not support.
     case unknownCipher
-    /// A key, but none for SSH.
+    /// The key is valid, but SSH does not support its type.
     case unsupported
     case broken
   }
@@ -130,14 +130,14 @@ extension PrivateKey {
     }
   }
 
-  /// The key of some type whose fields come next in an OpenSSH container.
+  /// Reads a key of the given type from an OpenSSH container.
   static func read(_ type: String, from reader: inout SecretReader) -> PrivateKey? {
     switch type {
     case "ssh-ed25519":
       guard reader.string() != nil, let secret = reader.string(), secret.count == 64 else {
         return nil
       }
-      // The seed, and the public key once more.
+      // The field contains the seed followed by the public key.
       let seed = secret.bindMemory(to: UInt8.self).baseAddress
       return PrivateKey(EVP_PKEY_new_raw_private_key(EVP_PKEY_ED25519, nil, seed, 32))
     case "ssh-rsa":
@@ -159,7 +159,7 @@ extension PrivateKey {
     ("nistp256", "prime256v1"), ("nistp384", "secp384r1"), ("nistp521", "secp521r1"),
   ]
 
-  // MARK: The public half
+  // MARK: Public keys
 
   private static func publicKey(of handle: OpaquePointer) -> HostKey? {
     if EVP_PKEY_is_a(handle, "ED25519") != 0 { return ed25519(handle) }
@@ -193,7 +193,7 @@ extension PrivateKey {
 
   private static func rsa(_ handle: OpaquePointer) -> HostKey? {
     func number(_ name: String) -> [UInt8] {
-      // A number starts with a zero where it would else look negative.
+      // An mpint needs a leading zero byte if its high bit is set.
       var bytes = [UInt8](repeating: 0, count: 2049)
       let count = bytes.withUnsafeMutableBytes {
         helix_key_number(

@@ -1,12 +1,12 @@
 private import CLibSSH2
 
-/// Memory for key material, which is wiped when its last owner lets go.
-// @unchecked: only whoever made it writes, before anybody else holds it.
+/// A buffer for key material that is wiped on deallocation.
+// @unchecked: the buffer is written only in init, before it is shared.
 final class SecretBuffer: @unchecked Sendable {
   private let memory: UnsafeMutableRawBufferPointer
   private(set) var count: Int
 
-  /// Memory for so many bytes, filled by the closure, which says how many it used.
+  /// Allocates a buffer and calls `fill`, which returns the number of bytes written, or nil on failure.
   init?(capacity: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Int?) {
     memory = .allocate(byteCount: max(1, capacity), alignment: 16)
     count = 0

@@ -4,7 +4,7 @@ import HelixModel
 
 /// A terminal that reads a secret without echo.
 struct SecretTerminal: ~Copyable {
-  /// How a question ended.
+  /// The outcome of a prompt.
   enum Answer {
     case typed(SecretValue)
     case ended
@@ -14,10 +14,10 @@ struct SecretTerminal: ~Copyable {
   private let descriptor: Int32
   private let before: termios
 
-  /// Longer lines were not typed by anybody.
+  /// The maximum input length in bytes; further input is discarded.
   private static let lineLimit = 1024
 
-  /// Opens a terminal; nil when there is none, or when others than this process group have it.
+  /// Opens a terminal; returns nil if it is unavailable or another process group is in the foreground.
   init?(path: String) {
     let descriptor = open(path, O_RDWR | O_NOCTTY | O_CLOEXEC)
     guard descriptor >= 0 else { return nil }
@@ -33,10 +33,9 @@ struct SecretTerminal: ~Copyable {
 
   deinit { close(descriptor) }
 
-  /// Shows the question and reads a line, without showing it if it `isHidden`.
+  /// Prints a prompt and reads a line, with echo disabled if `isHidden` is set.
   ///
-  /// Signals of the keyboard are read as what they are, so that the terminal is itself again before
-  /// the program hears of them.
+  /// Keys such as Ctrl-C are read as characters, so that the terminal is restored before the signal is raised.
   borrowing func ask(_ question: String, isHidden: Bool = true, _ stop: StopSwitch) -> Answer {
     guard isHidden else {
       show(question)
@@ -82,22 +81,22 @@ struct SecretTerminal: ~Copyable {
     return .ended
   }
 
-  /// A key that the terminal gives a meaning.
+  /// Returns one of the terminal's control characters, such as `VINTR`.
   private borrowing func letter(_ index: Int32) -> UInt8 {
     withUnsafeBytes(of: before.c_cc) { $0[Int(index)] }
   }
 
-  /// Takes back the last letter, which in UTF-8 may be several bytes.
+  /// Removes the last character, which may be several bytes in UTF-8.
   private borrowing func removeLast(from line: inout [UInt8]) {
     while let byte = line.popLast(), byte & 0xC0 == 0x80 {}
   }
 }
 
-/// Gives a terminal its echo back when a question is over, or when the program ends during it.
+/// Restores terminal echo after a prompt, or when the program exits during a prompt.
 private final class TerminalGuard: Sendable {
   static let shared = TerminalGuard()
 
-  /// What terminals were like, by their descriptors.
+  /// The original terminal settings, by descriptor.
   private let held = Lock<[Int32: termios]>([:])
 
   func hold(_ descriptor: Int32, _ state: termios) { held.withLock { $0[descriptor] = state } }
@@ -112,5 +111,5 @@ private final class TerminalGuard: Sendable {
   }
 }
 
-/// Gives all terminals their echo back; to be called before the process ends.
+/// Restores echo on all terminals; must be called before the process exits.
 package func restoreTerminals() { TerminalGuard.shared.restoreAll() }

@@ -1,19 +1,19 @@
 private import CLibSSH2
 import Glibc
 
-/// A key or certificate to log in with, and what signs with it.
+/// A key or certificate for authentication, and its signer.
 struct SigningKey: Sendable {
   enum Signer: Sendable {
     case agent(AgentConnection, HostKey)
     case file(KeyFile)
   }
 
-  /// How an error names the key.
+  /// The key's name in error messages.
   let name: String
   let signer: Signer
-  /// What the server is shown; nil when only unlocking the file can tell.
+  /// The public key or certificate to offer; nil if the key file must be decrypted first.
   let shown: HostKey?
-  /// What a signature by RSA is hashed with.
+  /// The signature algorithm for RSA keys.
   private var rsaSignature = "rsa-sha2-512"
 
   init(agent: AgentConnection, _ held: AgentKey) {
@@ -39,13 +39,12 @@ struct SigningKey: Sendable {
     shown = certificate.shown
   }
 
-  /// Somebody may have to be asked before it can sign.
+  /// Whether signing may require a passphrase prompt.
   var isLocked: Bool {
     if case .file(let file) = signer { file.isLocked } else { false }
   }
 
-  /// The same key with the weaker hash, for servers that know no better; nil when it makes no
-  /// difference.
+  /// A copy that signs with SHA-256, for servers that reject SHA-512; nil for non-RSA keys.
   ///
   /// libssh2 1.10 ignores the hashes that a server announces, and OpenSSH can announce one that it refuses.
   var withOtherHash: SigningKey? {
@@ -55,10 +54,10 @@ struct SigningKey: Sendable {
     return other
   }
 
-  /// The key as the server is shown it.
+  /// Returns the public key blob to send to the server.
   ///
-  /// libssh2 1.10 takes the signature's name from the key's own,
-  /// which for RSA would mean SHA-1; OpenSSH accepts the key under the name of the better signature.
+  /// libssh2 1.10 derives the signature algorithm from the key type, which means SHA-1 for RSA. The type is therefore
+  /// replaced with the name of a SHA-2 algorithm, which OpenSSH accepts.
   func blob(of key: HostKey) -> [UInt8] {
     let namesHash = !Self.isAutomatic || rsaSignature == "rsa-sha2-256"
     guard namesHash, key.algorithm == "ssh-rsa" else { return key.blob }
@@ -71,21 +70,21 @@ struct SigningKey: Sendable {
   }
 }
 
-// MARK: - What libssh2 can do
+// MARK: - libssh2 capabilities
 
 extension SigningKey {
-  /// From 1.11 on, libssh2 chooses RSA's hash by itself and knows more certificates.
+  /// Whether libssh2 is 1.11 or later, which negotiates the RSA hash and supports more certificate types.
   private static let isAutomatic = libssh2_version(0x010b00) != nil
 
-  /// The linked libssh2, by its version.
+  /// The name and version of the linked libssh2.
   static let library = "libssh2 " + (libssh2_version(0).map { String(cString: $0) } ?? "")
 
-  /// Keys that are neither certificates nor in hardware.
+  /// The supported key types, excluding certificates and hardware keys.
   static let plain: Set<String> = [
     "ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa",
   ]
 
-  /// Whether libssh2 can show a key of this sort to a server.
+  /// Returns whether libssh2 can authenticate with a key type.
   static func isSupported(_ algorithm: String) -> Bool {
     if plain.contains(algorithm) { return true }
     guard algorithm.hasSuffix(Certificate.suffix) else { return false }
@@ -95,16 +94,16 @@ extension SigningKey {
     return plain.contains(certified) && (isAutomatic || certified.hasPrefix("ecdsa-"))
   }
 
-  /// Whether the system's `ssh` could show it instead.
+  /// Returns whether only the system's `ssh` supports a key type.
   static func isOpenSSHOnly(_ algorithm: String) -> Bool {
     !isSupported(algorithm)
       && (algorithm.hasSuffix(Certificate.suffix) || algorithm.hasPrefix("sk-"))
   }
 }
 
-/// A signature that is made elsewhere while libssh2 asks for it again and again.
+/// A signature that is computed asynchronously while libssh2 polls for it.
 ///
-/// Lives inside one session's isolation.
+/// Confined to the session's actor.
 final class Signature {
   enum State {
     case unasked
@@ -114,20 +113,20 @@ final class Signature {
     case failed(SSHError)
   }
 
-  /// The key as the server is shown it.
+  /// The public key blob that is sent to the server.
   let blob: [UInt8]
   var state = State.unasked
 
   init(blob: [UInt8]) { self.blob = blob }
 
-  /// What is to be signed, once.
+  /// Returns the data to sign, or nil if no new request is pending.
   func takeRequest() -> [UInt8]? {
     guard case .asked(let data) = state else { return nil }
     state = .waiting
     return data
   }
 
-  /// The algorithm that a request names; what is signed and what is said about it must agree.
+  /// Returns the algorithm in an authentication request, which the signature must match.
   static func algorithm(in request: [UInt8]) -> String? {
     var reader = WireReader(request)
     guard reader.string() != nil, reader.byte() == 50, reader.string() != nil,
@@ -136,7 +135,7 @@ final class Signature {
     return reader.text()
   }
 
-  /// What libssh2 calls for a signature.
+  /// The signing callback for libssh2.
   static let callback:
     @convention(c) (
       OpaquePointer?, UnsafeMutablePointer<UnsafeMutablePointer<UInt8>?>?,
@@ -159,18 +158,18 @@ final class Signature {
     }
 }
 
-/// An OpenSSH certificate: a public key that an authority has signed for some users.
+/// An OpenSSH user certificate: a public key signed by a certificate authority.
 struct Certificate: Hashable, Sendable {
-  /// The whole certificate, as servers are shown it.
+  /// The encoded certificate that is offered to servers.
   let shown: HostKey
-  /// The key that it is about.
+  /// The certified public key.
   let key: HostKey
-  /// How an error names it.
+  /// The certificate's name in error messages.
   let name: String
 
   static let suffix = "-cert-v01@openssh.com"
 
-  /// Takes a certificate apart; nil when it is none, or one for hosts.
+  /// Parses a user certificate; returns nil for a host certificate or invalid data.
   init?(_ shown: HostKey, path: String?) {
     let algorithm = shown.algorithm
     guard algorithm.hasSuffix(Self.suffix) else { return nil }
@@ -201,7 +200,7 @@ struct Certificate: Hashable, Sendable {
     return HostKey(fields: [Array((plain + (isHardware ? "@openssh.com" : "")).utf8)] + fields)
   }
 
-  /// Words for a time that is over or has not begun; servers only say no.
+  /// Returns a note if the certificate is expired or not yet valid, because servers do not report the reason.
   private static func validity(_ start: [UInt8], _ end: [UInt8], now: UInt64) -> String {
     func number(_ bytes: [UInt8]) -> UInt64 { bytes.reduce(0) { $0 << 8 | UInt64($1) } }
     if now < number(start) { return ", not yet valid" }
@@ -210,6 +209,6 @@ struct Certificate: Hashable, Sendable {
 }
 
 extension HostKey {
-  /// The private half never leaves a token.
+  /// Whether the private key is on a hardware token.
   var isHardware: Bool { algorithm.hasPrefix("sk-") }
 }

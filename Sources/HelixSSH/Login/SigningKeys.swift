@@ -1,17 +1,18 @@
 import HelixModel
 
-/// Collects the keys to try, in order: certificates and keys named for the host first, then the
-/// agent's others; a key that somebody must unlock is no default's first choice.
+/// Collects the keys to offer to a host.
+///
+/// The order is configured certificates and keys, other agent keys, unencrypted default keys, encrypted default keys.
 struct SigningKeys {
-  /// Something to log in with.
+  /// A credential to try.
   enum Candidate: Sendable {
     case key(SigningKey)
-    /// Only the system's `ssh` can show it; the reason in words.
+    /// A key that only the system's `ssh` supports, with the reason.
     case openSSH(String)
   }
 
   private(set) var candidates: [Candidate] = []
-  /// Keys and places that cannot be used, with reasons.
+  /// A message for each key or key source that cannot be used.
   private(set) var skipped: [String] = []
 
   private let agent: AgentConnection?
@@ -20,7 +21,7 @@ struct SigningKeys {
   private var held: [AgentKey] = []
   private var taken: Set<HostKey> = []
 
-  /// - Throws: an `SSHError` when a key that was named for the host cannot be used at all.
+  /// - Throws: an `SSHError` if a required key file cannot be used.
   init(
     _ settings: SSHSettings, files: KeyFiles, agent: AgentConnection?
   ) async throws(SSHError) {
@@ -57,7 +58,7 @@ extension SigningKeys {
     }
   }
 
-  /// Files that only the configuration names may be missing, as OpenSSH sees it.
+  /// Loads the configured key files; as in OpenSSH, files from ssh_config may be missing.
   private mutating func loadNamed() async throws(SSHError) -> [KeyFile] {
     var loaded: [KeyFile] = []
     for path in settings.identityFiles {
@@ -88,7 +89,7 @@ extension SigningKeys {
 // MARK: - Candidates
 
 extension SigningKeys {
-  /// Certificates that were named; as with OpenSSH, they come before all keys.
+  /// Adds the configured certificates, which precede all keys, as in OpenSSH.
   private mutating func addCertificates(signedBy files: [KeyFile]) async {
     for path in settings.certificateFiles {
       guard let key = await self.files.certificate(in: path) else {
@@ -128,7 +129,7 @@ extension SigningKeys {
     if !add(file) { skipped.append(KeyFileProblem.missing(path: file.path).summary) }
   }
 
-  /// Adds a file's key and then its certificate; false when nobody could sign with it.
+  /// Adds a file's key and then its certificate; returns false if no signer is available.
   private mutating func add(_ file: KeyFile) -> Bool {
     guard let signer = signer(for: file.publicKey, file) else {
       guard case .hardware = file.secret, let key = file.publicKey else { return false }
@@ -161,7 +162,7 @@ extension SigningKeys {
     }
   }
 
-  /// Leaves a key to the system's `ssh`, unless that was ruled out.
+  /// Marks a key as requiring the system's `ssh`, or skips the key if the transport is set to libssh2.
   private mutating func leave(_ name: String, _ algorithm: String) {
     let reason = "\(SigningKey.library) cannot use the \(name), which is \(algorithm)"
     if settings.transport == .libssh2 {
@@ -171,7 +172,7 @@ extension SigningKeys {
     }
   }
 
-  /// Who can sign with a key: the agent where it holds it, so that nobody is asked to unlock it.
+  /// Returns the signer for a key, preferring the agent to avoid a passphrase prompt.
   private func signer(for key: HostKey?, _ file: KeyFile?) -> SigningKey.Signer? {
     if let key, let agent, held.contains(where: { $0.key == key }) { return .agent(agent, key) }
     switch file?.secret {
@@ -182,7 +183,7 @@ extension SigningKeys {
 }
 
 extension KeyFile {
-  /// Somebody must type a passphrase to sign with it.
+  /// Whether the private key requires a passphrase.
   var isLocked: Bool {
     if case .locked = secret { true } else { false }
   }

@@ -8,16 +8,16 @@ package final class TerminalPrompter: Prompter {
   private let terminal: String
   private let askpass: AskPass
   private let interrupt: @Sendable () -> Void
-  /// One question at a time; nothing else may wait for a person.
+  /// A dedicated serial queue, so that prompts appear one at a time and do not block other work.
   private let queue = DispatchQueue(label: "helix.ssh.prompter", qos: .userInitiated)
 
-  /// The terminal of this process, and its environment's ways to ask.
+  /// Creates a prompter that uses this process's terminal and askpass environment variables.
   package convenience init() { self.init(terminal: "/dev/tty", askpass: AskPass()) }
 
   /// - Parameters:
   ///   - terminal: The terminal's path.
-  ///   - askpass: What the environment says about other ways.
-  ///   - interrupt: What a typed Ctrl-C does, after the terminal is as it was.
+  ///   - askpass: The askpass configuration.
+  ///   - interrupt: The Ctrl-C handler, called after the terminal is restored.
   init(
     terminal: String, askpass: AskPass,
     interrupt: @escaping @Sendable () -> Void = { kill(getpid(), SIGINT) }
@@ -31,12 +31,12 @@ package final class TerminalPrompter: Prompter {
     try await ask(question, isHidden: true)
   }
 
-  /// Whether there is a way to ask.
+  /// Whether a terminal or an askpass program is available.
   package var canAsk: Bool {
     SecretTerminal(path: terminal) != nil || askpass.program(hasTerminal: false) != nil
   }
 
-  /// The same, of what is no secret unless it `isHidden`.
+  /// Prompts for a line of input, which is echoed unless `isHidden` is set.
   package func ask(
     _ question: String, isHidden: Bool
   ) async throws(PromptFailure) -> SecretValue {
@@ -53,7 +53,7 @@ package final class TerminalPrompter: Prompter {
     return try answer.get()
   }
 
-  /// The same on a thread that may block; nil when there is no answer.
+  /// Prompts for a secret and blocks the calling thread; returns nil if there is no answer.
   package func askAndWait(_ question: String) -> SecretValue? {
     guard let stop = StopSwitch() else { return nil }
     return try? queue.sync { answer(question, isHidden: true, stop) }.get()
@@ -78,7 +78,7 @@ package final class TerminalPrompter: Prompter {
   }
 }
 
-/// Ends a blocking wait from another thread.
+/// Cancels a blocking wait from another thread.
 final class StopSwitch: Sendable {
   let descriptor: Int32
 
@@ -99,7 +99,7 @@ final class StopSwitch: Sendable {
     return poll(&event, 1, 0) > 0
   }
 
-  /// Blocks until something can be read; false when the switch was pulled first.
+  /// Blocks until a descriptor is readable; returns false if cancelled.
   func waitReadable(_ other: Int32) -> Bool {
     var events = [
       pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0),
@@ -112,18 +112,18 @@ final class StopSwitch: Sendable {
 
 /// Prompts the local user for a secret.
 package protocol Prompter: Sendable {
-  /// What was typed in answer to a question; whoever asks at the same time waits for their turn.
+  /// Prompts the user and returns the answer; concurrent prompts are serialized.
   ///
-  /// - Parameter question: One line, shown as it is.
-  /// - Returns: The answer without its line's end.
-  /// - Throws: A `PromptFailure` when there is no answer. Cancelling the task ends the question.
+  /// - Parameter question: A single line, displayed verbatim.
+  /// - Returns: The answer without the trailing newline.
+  /// - Throws: A `PromptFailure` when there is no answer. Cancelling the task cancels the prompt.
   func ask(_ question: String) async throws(PromptFailure) -> SecretValue
 }
 
-/// Why there is no answer to a question.
+/// The reason that a prompt returned no answer.
 package enum PromptFailure: Error, Hashable, Sendable {
-  /// There is neither a terminal nor a program to ask with.
+  /// Neither a terminal nor an askpass program is available.
   case nobody
-  /// The person, or the end of the run, ended the question.
+  /// The user dismissed the prompt, or the run was stopped.
   case declined
 }

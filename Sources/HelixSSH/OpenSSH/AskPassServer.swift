@@ -1,14 +1,12 @@
 import Glibc
 import HelixModel
 
-/// Where a master's `ssh` brings the questions that it would ask on a terminal: for passphrases of
-/// keys and PINs of hardware keys.
+/// Answers the prompts of an `ssh` master for key passphrases and hardware key PINs.
 ///
-/// ssh runs a script of ours, which passes the question on through one named pipe and the answer
-/// back through another, so that no secret stands in a file, an argument or a variable.
-/// Lives inside its session's isolation.
+/// ssh runs an askpass script that exchanges prompts and answers over two named pipes, so that no secret appears in a
+/// file, argument or environment variable. Confined to the session's actor.
 final class AskPassServer {
-  /// A question in more words is none that ssh asks.
+  /// The maximum size of a buffered prompt; ssh's prompts are shorter.
   private static let questionLimit = 4096
 
   private let prompter: any Prompter
@@ -19,10 +17,10 @@ final class AskPassServer {
   /// The program that ssh runs for each prompt.
   static let script = renderScript(PackageResources.ssh_askpass_sh)
 
-  /// Opens the pipes of a folder that has them; nil when it has not.
+  /// Opens the named pipes in a directory; returns nil on failure.
   init?(_ folder: PrivateFolder, _ prompter: any Prompter) {
     self.prompter = prompter
-    // Both ends are ours too, so that opening, reading and writing never wait for the script.
+    // Open both ends of each pipe, so that opening, reading and writing never wait for the script.
     let way = O_RDWR | O_NONBLOCK | O_CLOEXEC
     questions = open(folder.question, way)
     answers = open(folder.answer, way)
@@ -35,7 +33,7 @@ final class AskPassServer {
   /// The pipe to watch.
   var descriptor: Int32 { questions }
 
-  /// The questions that have come in whole.
+  /// Reads and returns the complete prompts received so far.
   func take() -> [String] {
     var buffer = [UInt8](repeating: 0, count: 4096)
     while true {
@@ -52,7 +50,7 @@ final class AskPassServer {
     return lines
   }
 
-  /// Has a question answered by a person.
+  /// Prompts the user and sends the answer to the script.
   func ask(_ question: String) async {
     let reply: [UInt8]
     do throws(PromptFailure) {
@@ -60,7 +58,7 @@ final class AskPassServer {
     } catch {
       reply = [UInt8(ascii: "-")]
     }
-    // An answer that nobody took must not become that to another question.
+    // Discard an unread answer, so that it is not used for a different prompt.
     var stale = [UInt8](repeating: 0, count: 4096)
     while read(answers, &stale, stale.count) > 0 {}
     let line = reply + [UInt8(ascii: "\n")]

@@ -1,35 +1,33 @@
 import Glibc
 
-/// What a master's control socket speaks (OpenSSH's PROTOCOL.mux), as far as running commands
-/// needs it.
+/// The subset of OpenSSH's multiplexing protocol (PROTOCOL.mux) that is needed to run commands.
 enum ControlProtocol {
   static let version = 4
   private static let hello = 0x0000_0001
   private static let newSession = 0x1000_0002
   private static let terminate = 0x1000_0005
   private static let newStdioForward = 0x1000_0008
-  /// The client's own number for its request; one request per connection.
+  /// The request ID, which is constant because each connection carries one request.
   private static let request = 1
 
-  /// What a master answers.
+  /// A reply from the master.
   enum Reply: Hashable, Sendable {
     case hello(version: Int)
     /// The command was sent to the host.
     case opened
     case refused(reason: String)
     case status(Int)
-    /// Nothing that a command needs.
+    /// A reply that is irrelevant to running commands.
     case other
   }
 
-  /// Asks for a command; its standard input, output and errors must follow as descriptors.
+  /// Encodes a request to run a command; the stdin, stdout and stderr descriptors must be sent next.
   ///
-  /// Of the variables, `NAME=value`, the master sends those that its `SendEnv` names.
+  /// The master forwards only the `NAME=value` variables that match its `SendEnv`.
   static func sessionRequest(for command: String, variables: [String] = []) -> [UInt8] {
     var body: [UInt8] = []
     body.appendString([])
-    // No terminal, X11 or subsystem, an agent if the master has leave to forward one, and no
-    // character to escape with.
+    // No TTY, X11, subsystem or escape character. Agent forwarding applies only if the master allows it.
     for flag in [0, 0, 1, 0] { body.appendNumber(flag) }
     body.appendNumber(0xffff_ffff)
     body.appendString([])
@@ -38,8 +36,7 @@ enum ControlProtocol {
     return packets(newSession, body)
   }
 
-  /// Asks for a connection from the host to another one; two descriptors must follow, for what is
-  /// sent and for what is received.
+  /// Encodes a request to forward stdio to another host; the input and output descriptors must be sent next.
   static func stdioForwardRequest(to host: String, port: Int) -> [UInt8] {
     var body: [UInt8] = []
     body.appendString([])
@@ -48,7 +45,7 @@ enum ControlProtocol {
     return packets(newStdioForward, body)
   }
 
-  /// Asks the master to end.
+  /// Encodes a request for the master to exit.
   static func terminateRequest() -> [UInt8] { packets(terminate, []) }
 
   private static func packets(_ kind: Int, _ body: [UInt8]) -> [UInt8] {
@@ -63,7 +60,7 @@ enum ControlProtocol {
     return bytes + body
   }
 
-  /// Hands a descriptor to the master, with one byte to carry it; false when the socket refuses.
+  /// Sends a descriptor to the master with `SCM_RIGHTS` and a one-byte payload; returns false on failure.
   static func passDescriptor(_ descriptor: Int32, over socket: Int32) -> Bool {
     let header = MemoryLayout<cmsghdr>.size
     let room = header + 8
@@ -92,13 +89,13 @@ enum ControlProtocol {
 }
 
 extension ControlProtocol {
-  /// Cuts what a master says into its answers.
+  /// Splits the master's byte stream into replies.
   struct Reader {
     private var bytes: [UInt8] = []
 
     mutating func take(_ new: UnsafeRawBufferPointer) { bytes += new }
 
-    /// The next whole answer.
+    /// Returns the next complete reply, if any.
     mutating func next() -> Reply? {
       var reader = WireReader(bytes)
       guard let body = reader.string() else { return nil }
@@ -109,7 +106,7 @@ extension ControlProtocol {
     private static func reply(_ body: [UInt8]) -> Reply {
       var reader = WireReader(body)
       let kind = reader.number()
-      // The request or the session that it is about; a connection of ours has one of each.
+      // The request or session ID needs no check, because each connection has only one of each.
       guard let number = reader.number() else { return .other }
       switch kind {
       case hello: return .hello(version: number)
@@ -126,7 +123,7 @@ extension ControlProtocol {
 struct ControlSocket {
   let descriptor: Int32
 
-  /// Connects at once or not at all.
+  /// Connects without blocking; returns nil on failure.
   init?(_ path: String) {
     guard let address = UnixAddress(path) else { return nil }
     let type = SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
@@ -138,9 +135,9 @@ struct ControlSocket {
     }
   }
 
-  /// Sends a request and the streams it is about; false when the master does not take it.
+  /// Sends a request and its descriptors; returns false on failure.
   func send(_ request: [UInt8], streams: [Int32]) -> Bool {
-    // Far below what a local socket holds, so it goes in one piece.
+    // A request is much smaller than the socket buffer, so one send is enough.
     let sent = Glibc.send(descriptor, request, request.count, Int32(MSG_NOSIGNAL))
     return sent == request.count
       && streams.allSatisfy { ControlProtocol.passDescriptor($0, over: descriptor) }

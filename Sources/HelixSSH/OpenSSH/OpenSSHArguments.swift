@@ -3,16 +3,16 @@ import HelixModel
 
 /// The arguments of the system's `ssh` for one host.
 ///
-/// ssh takes the first value of an option, so what must hold comes first, then what the inventory
-/// says; the rest it finds in its own configuration.
+/// ssh uses the first value of an option, so mandatory options precede the inventory's arguments. All other options
+/// come from the SSH config files.
 struct OpenSSHArguments: Sendable {
-  /// What the program is started for.
+  /// The role of the `ssh` process.
   enum Part {
-    /// To hold the connection to the host.
+    /// Holds the connection to the host.
     case master
-    /// To hold it beyond the end of the run.
+    /// Keeps the connection open after the run.
     case persistentMaster(Persistence)
-    /// To lead another `ssh` on to the next host.
+    /// Forwards another `ssh` process's connection to the next host.
     case jumpHost(host: String, port: Int)
   }
 
@@ -44,12 +44,12 @@ struct OpenSSHArguments: Sendable {
     options.flatMap { ["-o", "\($0)=\($1)"] }
   }
 
-  /// No terminal, no forwards and nothing that runs by itself, on either side.
+  /// The mandatory options, which disable the TTY, forwarding, and configured local and remote commands.
   private var fixed: [(String, String)] {
     [
       ("IgnoreUnknown", "ForkAfterAuthentication"), ("ForkAfterAuthentication", "no"),
       ("BatchMode", "no"), ("NumberOfPasswordPrompts", "1"),
-      // Failures are understood from what ssh tells about the login.
+      // Login failures are diagnosed from the debug log.
       ("LogLevel", "DEBUG1"),
       ("ControlPersist", "no"), ("ClearAllForwardings", "yes"), ("ForwardX11", "no"),
       ("Tunnel", "no"), ("RequestTTY", "no"), ("RemoteCommand", "none"),
@@ -62,10 +62,10 @@ struct OpenSSHArguments: Sendable {
     ]
   }
 
-  /// What only the inventory's arguments can ask for: what files say is meant for people's logins.
+  /// Defaults that inventory arguments can override but config files cannot, as these target interactive logins.
   private var unlessAsked: [(String, String)] { [("ForwardAgent", "no")] }
 
-  /// The same rules for host keys as ours.
+  /// The options that apply the same host key policy as the libssh2 transport.
   private var hostKeyChecking: [(String, String)] {
     let isPinned = settings.pinnedKey != nil
     let policy = settings.hostKeyPolicy == .acceptNew && !isPinned ? "accept-new" : "yes"
@@ -95,7 +95,7 @@ struct OpenSSHArguments: Sendable {
     return options
   }
 
-  /// How the bytes get there: ssh's own jumps would not keep to the same rules.
+  /// The `ProxyCommand` option; `ProxyJump` is not used, because it would not apply our options to jump hosts.
   private var way: [(String, String)] {
     if let jumpHost = settings.jumpHost {
       let part = Part.jumpHost(host: settings.address, port: settings.port)
@@ -114,40 +114,40 @@ struct OpenSSHArguments: Sendable {
     }
   }
 
-  /// The name by which ssh's configuration knows the host.
+  /// The name that `Host` patterns in ssh_config are matched against.
   private var destination: String { settings.openSSHArguments.last ?? settings.address }
 
   private func files(_ paths: [String]) -> String {
     paths.isEmpty ? "none" : paths.map(path).joined(separator: " ")
   }
 
-  /// A path as a value, its spaces kept.
+  /// Quotes and escapes a path for use as an option value.
   private func path(_ path: String) -> String { "\"\(Tokens.escaped(path))\"" }
 }
 
-/// The inventory's own arguments for ssh, without those that would speak against ours.
+/// The inventory's `ssh` arguments, excluding those that conflict with the mandatory options.
 struct InventoryArguments {
-  /// How much ssh tells is what errors are understood from.
+  /// The verbosity flags, which are removed because errors are diagnosed from the log.
   private static let verbosityFlags: Set<Unicode.Scalar> = ["q", "v"]
 
   private(set) var list: [String] = []
 
   /// - Parameter call: Arguments, `--` and the destination.
   init(_ call: [String]) {
-    // The way is already told, and ssh takes it only once.
+    // Remove -J: the route is already set with ProxyCommand, and ssh does not accept both.
     list = SSHArgument.list(of: call)
       .filter { !Self.verbosityFlags.contains($0.letter) && $0.letter != "J" }.flatMap(\.words)
   }
 
-  /// Variables of ours are to be sent along.
+  /// Returns whether the arguments contain `SendEnv`.
   static func sendVariables(_ call: [String]) -> Bool {
     InventoryArguments(call).list.contains { $0.lowercased().contains("sendenv") }
   }
 }
 
-/// The variables that a program inherits.
+/// The environment of an `ssh` process.
 struct OpenSSHEnvironment: Hashable, Sendable {
-  /// `NAME=value`.
+  /// The variables as `NAME=value` strings.
   var lines: [String]
 
   static var current: OpenSSHEnvironment {

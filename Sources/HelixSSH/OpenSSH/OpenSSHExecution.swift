@@ -1,38 +1,38 @@
 import Glibc
 import HelixSystem
 
-/// One command of a master's, with our ends of its streams.
+/// A command that runs through an `ssh` master, with the local ends of its pipes.
 ///
-/// Lives inside its session's isolation.
+/// Confined to the session's actor.
 final class OpenSSHExecution {
-  /// What one turn may read before others on the loop get theirs.
+  /// The maximum number of bytes to read before yielding to other work on the loop.
   private static let turnBudget = 1024 * 1024
 
-  /// A descriptor of ours that the event loop watches.
+  /// A descriptor and its event loop registration.
   private struct Line {
     var descriptor: Int32 = -1
     var watch: EventLoop.WatchID?
   }
 
-  /// How far reading came.
+  /// The result of a read attempt.
   enum Progress {
     case moved, dry, ended
   }
 
   var streams: CommandStreams
-  /// The master was told, so the command may have run.
+  /// Whether the request was sent to the master, in which case the command may have run.
   private(set) var isAsked = false
-  /// The master has sent the command to the host.
+  /// Whether the master has sent the command to the host.
   private(set) var isOpened = false
   private(set) var refusal: String?
   private(set) var status: Int?
-  /// Nobody waits for the result any more.
+  /// Whether the caller has stopped waiting for the result.
   var isAbandoned = false
-  /// The master has nothing more to tell.
+  /// Whether the control connection is closed.
   private(set) var isOver = false
-  /// Nothing of it is left in the session.
+  /// Whether the session has finished cleaning up the command.
   var isDisposed = false
-  /// Ends the session when an abandoned command does not go away.
+  /// The timer that fails the session if an abandoned command does not exit.
   var lastChance: Timers.ID?
   var inputFailure: SSHError?
   /// The size of the input, if standard input must stay open after it (`RemoteScript.withLifeline`).
@@ -51,20 +51,19 @@ final class OpenSSHExecution {
     self.loop = loop
   }
 
-  /// Waits until something has moved.
+  /// Suspends until the next call to `wake`.
   func park() async {
     await withCheckedContinuation { parked.append($0) }
   }
 
-  /// Lets all that wait try again.
+  /// Resumes all parked tasks.
   func wake() { parked.resumeAll() }
 }
 
 // MARK: - Opening and closing
 
 extension OpenSSHExecution {
-  /// Makes the streams and asks the master for the command; the handler is called on the loop's
-  /// thread whenever one of them has moved.
+  /// Creates the pipes and sends the request to the master; `handler` runs on the loop's thread for each I/O event.
   func open(
     _ socket: ControlSocket, _ request: [UInt8], _ handler: @escaping @Sendable () -> Void
   ) throws(SystemError) {
@@ -94,7 +93,7 @@ extension OpenSSHExecution {
     }
   }
 
-  /// What the master said instead of taking the command; it may be asked again.
+  /// Returns and clears the master's rejection reason, so that the request can be retried.
   func takeRefusal() -> String? {
     defer {
       if refusal != nil { isOver = false }
@@ -103,7 +102,7 @@ extension OpenSSHExecution {
     return refusal
   }
 
-  /// Lets go of all streams; the master then ends what is left of the command's session.
+  /// Closes all descriptors, which makes the master close the command's session.
   func close() {
     closeInput()
     close(\.output)
@@ -111,7 +110,7 @@ extension OpenSSHExecution {
     close(\.control)
   }
 
-  /// Tells the command that its input is over.
+  /// Sends EOF to the command.
   func closeInput() { close(\.input) }
 
   private func close(_ line: ReferenceWritableKeyPath<OpenSSHExecution, Line>) {
@@ -123,10 +122,10 @@ extension OpenSSHExecution {
   }
 }
 
-// MARK: - Moving bytes
+// MARK: - I/O
 
 extension OpenSSHExecution {
-  /// Reads what the master and the command have said.
+  /// Reads the available replies from the master and output from the command.
   func listen() -> Progress {
     let master = listenToMaster()
     let moved = read(\.output) { streams.output.take($0) }
@@ -149,8 +148,7 @@ extension OpenSSHExecution {
     return moved
   }
 
-  /// Reads until the stream is dry or has had its turn; true if there was anything, its end
-  /// included.
+  /// Reads until the stream would block or the read budget is spent; returns true if it read data or EOF.
   private func read(
     _ line: ReferenceWritableKeyPath<OpenSSHExecution, Line>,
     _ take: (UnsafeRawBufferPointer) -> Void
@@ -172,18 +170,18 @@ extension OpenSSHExecution {
     return left < Self.turnBudget
   }
 
-  /// Writes as much of the input as the pipe takes, from a place on; nil when nobody reads it.
+  /// Writes input from an offset without blocking; returns the byte count, or nil if the pipe is closed.
   func write(_ bytes: [UInt8], from start: Int) -> Int? {
     guard input.descriptor >= 0 else { return nil }
     let count = bytes.withUnsafeBytes { bytes in
-      // Signals are blocked on the loop's thread, so a reader that is gone shows as an error.
+      // SIGPIPE is blocked on the loop's thread, so a closed pipe returns an error.
       Glibc.write(input.descriptor, bytes.baseAddress.map { $0 + start }, bytes.count - start)
     }
     if count >= 0 { return count }
     return errno == EAGAIN || errno == EINTR ? 0 : nil
   }
 
-  /// Lets the pipe hold much at once, so that big inputs wait for nobody's turn.
+  /// Enlarges the stdin pipe, so that large inputs need fewer event loop iterations.
   func widenInput() {
     let setPipeSize: Int32 = 1031
     _ = fcntl(input.descriptor, setPipeSize, Int32(1024 * 1024))

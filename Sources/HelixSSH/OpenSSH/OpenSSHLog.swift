@@ -1,17 +1,17 @@
-/// The log of the system's `ssh` about a login, from its standard error.
+/// Parses the stderr log of an `ssh` login.
 ///
-/// ssh has no other way to say why it failed; its words are the same in every language and have
-/// kept their form for many versions. What is not understood here is shown as it is.
+/// ssh reports the cause of a failure only in its log. The messages are not localized and have been stable for many
+/// versions. Unrecognized messages are reported verbatim.
 struct OpenSSHLog: Sendable {
   private static let debugMark = "debug1: "
   private static let greetingMark = "Remote protocol version"
 
-  /// What people would have read.
+  /// The lines that are not debug output.
   private(set) var said: [String] = []
-  /// What ssh tells those who look for a fault.
+  /// The `debug1` lines, without their prefix.
   private var details: [String] = []
 
-  /// The hosts that have greeted, one after the other: those on the way come first.
+  /// The number of SSH banners received; jump hosts send theirs before the target.
   private var greetings = 0
 
   init(_ lines: [String]) {
@@ -26,18 +26,18 @@ struct OpenSSHLog: Sendable {
     }
   }
 
-  /// What was told before is about a host on the way.
+  /// Counts a new banner and discards the debug lines of the previous hop.
   private mutating func begin() {
     if greetings > 0 { details = [] }
     greetings += 1
   }
 
-  /// The boxes around ssh's warnings, blank lines, and the version that `-v` prints.
+  /// Returns whether a line is blank, the border of a warning, or the version that `-v` prints.
   private static func isFrame(_ line: String) -> Bool {
     line.hasPrefix("OpenSSH_") || line.allSatisfy { $0 == "@" || $0 == " " || $0 == "\u{FFFD}" }
   }
 
-  /// How far the login has come.
+  /// The stage that the login has reached.
   var stage: SSHError.Stage {
     func told(_ words: String) -> Bool { details.contains { $0.hasPrefix(words) } }
     if said.contains(where: Self.isAuthentication) { return .run }
@@ -49,7 +49,7 @@ struct OpenSSHLog: Sendable {
     return .dial
   }
 
-  /// The address that was connected to, once logged in without help of a proxy.
+  /// The remote address; nil before authentication or with a proxy.
   var address: String? {
     for line in said where Self.isAuthentication(line) {
       guard let from = line.firstRange(of: "([")?.upperBound,
@@ -60,10 +60,10 @@ struct OpenSSHLog: Sendable {
     return nil
   }
 
-  /// ssh has written down a key that no file had.
+  /// Whether ssh added a new key to known_hosts.
   var hasKeptKey: Bool { find("Permanently added ") != nil }
 
-  /// The type and fingerprint of the key that the host has shown.
+  /// The type and fingerprint of the key that the host presented.
   var hostKey: OpenSSHProblem.ShownKey? {
     let mark = "Server host key: "
     guard let line = details.last(where: { $0.hasPrefix(mark) }) else { return nil }
@@ -73,14 +73,14 @@ struct OpenSSHLog: Sendable {
     return .init(typeName: HostKey.typeName(for: String(algorithm)), fingerprint: String(words[1]))
   }
 
-  /// A key with a button, which waits to be touched.
+  /// The name of the hardware key that is waiting for a touch, if any.
   var keyToTouch: String? {
     let mark = "Server accepts key: "
     guard let line = details.last, line.hasPrefix(mark), line.contains("-SK ") else { return nil }
     return String(line.dropFirst(mark.count).prefix { $0 != " " })
   }
 
-  /// The keys that were shown to the server, as ssh names them.
+  /// The keys that ssh offered to the server.
   private var shownKeys: [String] {
     let mark = "Offering public key: "
     return details.filter { $0.hasPrefix(mark) }.map { line in
@@ -90,10 +90,10 @@ struct OpenSSHLog: Sendable {
   }
 }
 
-// MARK: - Why it failed
+// MARK: - Errors
 
 extension OpenSSHLog {
-  /// The error behind the end of a login, which may have ended on the way.
+  /// Returns the cause of a failed login, which may have occurred at a jump host or proxy.
   func error(_ settings: SSHSettings) -> SSHError {
     guard greetings <= settings.jumps.count else { return ownError(settings) }
     if let command = settings.proxyCommand {
@@ -118,7 +118,7 @@ extension OpenSSHLog {
     line.hasPrefix("Authenticated to ")
   }
 
-  /// The error behind the end of a connection that was in use.
+  /// Returns the error for the loss of an established connection.
   func loss(_ settings: SSHSettings) -> SSHError {
     if find("Timeout, server ") != nil {
       return .keepaliveTimeout(settings.serverAliveInterval * (settings.serverAliveCountMax + 1))
@@ -142,7 +142,7 @@ extension OpenSSHLog {
     return find("Host key verification failed") == nil ? nil : .openSSH(.other(said))
   }
 
-  /// From `Unable to negotiate with … port …: no matching cipher found. Their offer: …`.
+  /// The error parsed from `Unable to negotiate with … port …: no matching cipher found. Their offer: …`.
   private var agreementError: SSHError? {
     guard let line = find("Unable to negotiate with "),
       let start = line.firstRange(of: "no matching ")?.upperBound,
@@ -159,7 +159,7 @@ extension OpenSSHLog {
         purpose: purposes[purpose]?.rawValue ?? purpose, offered: offered, ours: []))
   }
 
-  /// From `user@host: Permission denied (publickey,password).`.
+  /// The error parsed from `user@host: Permission denied (publickey,password).`.
   private var loginError: SSHError? {
     var attempts = LoginAttempts(refused: shownKeys, skipped: skippedKeys)
     if let line = find("Too many authentication failures") {
@@ -174,7 +174,7 @@ extension OpenSSHLog {
     return attempts.refused.isEmpty ? .noKeys(attempts) : .loginRefused(attempts)
   }
 
-  /// Keys that ssh could not use, in its own words.
+  /// The log messages about keys that ssh could not use.
   private var skippedKeys: [String] {
     let complaints = said.filter { line in
       ["Load key ", "no such identity", "are too open", "sign_and_send_pubkey", "agent refused"]
@@ -206,7 +206,7 @@ extension OpenSSHLog {
     return .disconnected(stage, said: disconnectMessage)
   }
 
-  /// What stands where a greeting should.
+  /// The text that the server sent instead of an SSH banner.
   private var nonSSHGreeting: String? {
     let line = details.first { $0.contains("banner line 0: ") }
     if let line, greetings == 0 { return Self.tail(of: line) }
@@ -214,7 +214,7 @@ extension OpenSSHLog {
     return said.first.map(Self.tail)
   }
 
-  /// From `Received disconnect from 192.0.2.1 port 22:2: the reason`.
+  /// The reason parsed from `Received disconnect from 192.0.2.1 port 22:2: the reason`.
   private var disconnectMessage: String? { find("Received disconnect from ").map(Self.tail) }
 
   private static func tail(of line: String) -> String {

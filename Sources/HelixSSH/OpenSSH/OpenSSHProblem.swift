@@ -1,8 +1,8 @@
-/// What the system's `ssh` says about a host; it shows no keys, only their fingerprints.
+/// A login error from the system's `ssh`, which logs fingerprints rather than full keys.
 enum OpenSSHProblem: Hashable, Sendable {
-  /// A host key as ssh tells of it.
+  /// A host key as it appears in the ssh log.
   struct ShownKey: Hashable, Sendable {
-    /// `ED25519`.
+    /// The key type, such as `ED25519`.
     var typeName: String
     var fingerprint: String
     var label: String { "\(typeName) \(fingerprint)" }
@@ -12,16 +12,16 @@ enum OpenSSHProblem: Hashable, Sendable {
   case changedKey(ShownKey?, known: [KnownHosts.Known])
   case notPinned(ShownKey?, pinned: HostKey)
   case revokedKey(ShownKey?, place: String?)
-  /// A host's certificate that does not hold.
+  /// The host certificate is invalid.
   case certificate(reason: String)
-  /// ssh takes passwords only from a terminal or from a program that would have to be told them.
+  /// Password login is unsupported, because ssh reads passwords only from a terminal or an askpass program.
   case password
-  /// What is not understood here, as it was said.
+  /// An unrecognized failure, with the original log lines.
   case other([String])
 }
 
 extension OpenSSHProblem {
-  /// The same with what the files say about the host.
+  /// Returns the problem with details from known_hosts and the pinned key.
   func completed(with check: HostKeyCheck) -> OpenSSHProblem {
     let answer = check.answer
     switch (self, check.pinned) {
@@ -36,7 +36,7 @@ extension OpenSSHProblem {
     }
   }
 
-  /// The message for the user.
+  /// Returns the user-facing message.
   func message(_ settings: SSHSettings) -> SSHError.Message {
     let name = settings.knownHostsName.full
     switch self {

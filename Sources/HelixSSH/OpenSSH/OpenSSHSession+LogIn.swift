@@ -2,15 +2,15 @@ import Glibc
 import HelixModel
 import HelixSystem
 
-/// What happened on the way in through the system's `ssh`.
+/// The result of a login with the system's `ssh`.
 struct OpenSSHLogin: Hashable, Sendable {
-  /// The address that was connected to, or the host's name for it.
+  /// The remote address from the log, or else the configured address.
   var address: String
   var accepted: AcceptedKey?
 }
 
 extension OpenSSHSession {
-  /// The master's way in: how often its socket is looked for.
+  /// The interval at which the control socket is polled during login.
   private static let socketPollInterval = Duration.milliseconds(5)
 
   /// Starts the master and waits until it has logged in.
@@ -105,7 +105,7 @@ extension OpenSSHSession {
 
   private var sshLog: OpenSSHLog { OpenSSHLog(master?.standardErrorLines ?? []) }
 
-  /// Tries the master's socket until it is there, which is when the master has logged in.
+  /// Polls for the control socket, which the master creates after a successful login.
   private func pollControlSocket() {
     guard let login, failure == nil, let folder else { return }
     if access(folder.socket, F_OK) == 0, let control = ControlSocket(folder.socket) {
@@ -131,7 +131,7 @@ extension OpenSSHSession {
   }
 
   private func runOutOfTime() {
-    // A person may take longer than any host.
+    // Restart the timer while a prompt is waiting for the user.
     guard openQuestions == 0 else { return setTimer() }
     fail(.timedOut(sshLog.stage, after: settings.loginTimeout))
   }
@@ -146,7 +146,7 @@ extension OpenSSHSession {
   }
 }
 
-// MARK: - Questions
+// MARK: - Prompts
 
 extension OpenSSHSession {
   private func openAskPass(_ folder: PrivateFolder, _ prompter: any Prompter) {
@@ -169,7 +169,7 @@ extension OpenSSHSession {
     }
   }
 
-  /// Ends what a person is still asked.
+  /// Cancels open prompts and closes the askpass pipes.
   func closeAskPass() async {
     for task in asking { task.cancel() }
     for task in asking { await task.value }

@@ -3,11 +3,10 @@ import HelixModel
 import HelixSystem
 
 extension OpenSSHSession: RemoteSession {
-  /// How long an abandoned command may hold up the session before the session is given up.
+  /// The time limit for cleaning up an abandoned command, after which the session fails.
   private static let abandonedCommandTimeout = Duration.seconds(30)
 
-  /// Runs a command; one that is given up is ended in the background while others go on using the
-  /// session.
+  /// Runs a command; on timeout or cancellation, kills the command in the background and keeps the session usable.
   func run(
     _ request: RemoteRequest, onRequest: @escaping @Sendable () -> Void
   ) async throws -> RemoteResult {
@@ -84,16 +83,17 @@ extension OpenSSHSession: RemoteSession {
   }
 }
 
-// MARK: - Sessions of the master
+// MARK: - Multiplexed sessions
 
 extension OpenSSHSession {
-  /// Pauses before the master is asked again when nothing of ours is running: the server counts a
-  /// session until its process is reaped, somewhat longer than we do.
+  /// The retry delays for a session that is refused while no other command is running.
+  ///
+  /// The server counts a closed session toward its limit until the session's process is reaped.
   private static let refusalPauses: [Duration] = [.milliseconds(50), .milliseconds(200)]
-  /// The same for a persistent master, whose sessions other runs may be using: one minute in all.
+  /// The retry delays for a persistent master, whose sessions other runs may be using; one minute in total.
   private static let sharedRefusalPauses = [Duration](repeating: .milliseconds(200), count: 300)
 
-  /// Gets a session of the master's, waiting while the server lets us have no more of them.
+  /// Opens a session through the master, waiting while the server's session limit is reached.
   private func open(
     _ execution: OpenSSHExecution, _ onRequest: @Sendable () -> Void
   ) async throws(SSHError) {
@@ -106,7 +106,7 @@ extension OpenSSHSession {
       } catch {
         execution.close()
         returnSlot()
-        // The server's own limit may be lower than sshd's default: learn it while others run.
+        // A refusal while other sessions are open means that the server's limit is lower than assumed.
         guard case .channelRefused = error else { throw error }
         if channels > 0 {
           channelLimit = channels
@@ -133,7 +133,7 @@ extension OpenSSHSession {
     wakeSlots()
   }
 
-  /// Has the master send the command; comes back when it is on its way.
+  /// Sends the command to the master and waits until the session is open.
   private func request(_ execution: OpenSSHExecution) async throws(SSHError) {
     guard let socketPath, let socket = ControlSocket(socketPath) else {
       await awaitLoss()
@@ -157,7 +157,7 @@ extension OpenSSHSession {
     if let refusal = execution.takeRefusal() { throw .channelRefused(detail: refusal) }
   }
 
-  /// Ends an abandoned or broken command's process and session.
+  /// Kills an abandoned or failed command and closes its session.
   private func dispose(of execution: OpenSSHExecution) async {
     defer {
       execution.close()
@@ -169,9 +169,9 @@ extension OpenSSHSession {
     await kill(execution)
   }
 
-  /// Reads on until the command has told its process.
+  /// Reads output until the command reports its PID, so that a command abandoned right after starting can be killed.
   ///
-  /// One that was given up in its first moments would else live on. The last chance bounds the wait.
+  /// `abandonedCommandTimeout` limits the wait.
   private func learnProcess(of execution: OpenSSHExecution) async {
     while execution.streams.process == nil, failure == nil {
       switch execution.listen() {
@@ -182,7 +182,7 @@ extension OpenSSHSession {
     }
   }
 
-  /// Asks the host to end the command's processes, through the session that is kept for it.
+  /// Kills the command's remote processes, using the session slot that is reserved for this purpose.
   private func kill(_ execution: OpenSSHExecution) async {
     guard let process = execution.streams.process else { return }
     let script = RemoteScript.killer(of: process, escalation: execution.streams.script.escalation)
@@ -194,7 +194,7 @@ extension OpenSSHSession {
       killer.close()
       returnSlot()
     }
-    // The connection may go first; with it the host ends what it can.
+    // Ignore errors: if the connection is lost, cleanup is left to the host.
     try? await request(killer)
     _ = try? await exchange(killer, InputSource(.nothing))
   }
@@ -203,7 +203,7 @@ extension OpenSSHSession {
 // MARK: - Streams
 
 extension OpenSSHSession {
-  /// Feeds the command while reading what it says, and returns its status.
+  /// Writes the command's input while reading its output, and returns its exit status.
   private func exchange(
     _ execution: OpenSSHExecution, _ source: InputSource
   ) async throws(SSHError) -> Int {
@@ -220,7 +220,7 @@ extension OpenSSHSession {
     await feeding.value
     if let failure = execution.inputFailure { throw failure }
     if let status = execution.status { return status }
-    // Either the master is gone, or the far side ended the command without a status: by a signal.
+    // A missing status means that the master exited or a signal killed the command.
     await awaitLoss()
     if let failure { throw failure }
     return 128
@@ -255,12 +255,11 @@ extension OpenSSHSession {
       execution.isAbandoned = true
       execution.wake()
     } catch {
-      // The far side stopped reading, which is its right, or the session ended, which shows in
-      // what is read from it.
+      // Ignore write errors: a command may close its stdin early, and the reader reports session failures.
     }
   }
 
-  /// Answers a prompt for a password, and comes back when the command itself reads.
+  /// Answers sudo's password prompt, if any, and waits until the command itself reads stdin.
   private func giveLeave(_ execution: OpenSSHExecution) async throws(SSHError) {
     while !execution.streams.mayWriteInput, !execution.streams.isPromptUnanswered {
       try checkReader(of: execution)
@@ -289,9 +288,9 @@ extension OpenSSHSession {
 }
 
 extension RemoteInput {
-  /// The number of bytes, if it is known in advance.
+  /// Returns the input size in bytes, if it is known in advance.
   ///
-  /// It is not for an upload, whose receiver exits at the end of its input and so needs no lifeline.
+  /// Returns nil for an upload, whose receiver exits at EOF and so does not need `RemoteScript.withLifeline`.
   fileprivate func size() async -> Int? {
     switch self {
     case .nothing: 0

@@ -1,19 +1,19 @@
 import Glibc
 import HelixSystem
 
-/// The master's word about a tunnel, which lasts as long as the connection to its socket.
+/// A tunnel through an `ssh` master, which stays open as long as its control connection.
 ///
-/// Lives inside its session's isolation.
+/// Confined to the session's actor.
 final class OpenSSHTunnel {
   let control: ControlSocket
   var watch: EventLoop.WatchID?
-  /// Settled by the master's first answer.
+  /// Settled when the master opens or refuses the tunnel.
   let answer = Promise<Void>()
   private var replies = ControlProtocol.Reader()
 
   init(_ control: ControlSocket) { self.control = control }
 
-  /// Reads what the master says; false at the end of the tunnel.
+  /// Reads the master's replies; returns false when the tunnel is closed.
   func listen(_ loop: EventLoop, to target: String) -> Bool {
     while true {
       let count = read(control.descriptor, loop.scratch.baseAddress, loop.scratch.count)
@@ -32,7 +32,7 @@ final class OpenSSHTunnel {
 }
 
 extension OpenSSHSession {
-  /// A connection of bytes from the host to another one; the descriptor is the caller's to close.
+  /// Opens a tunnel through this host to another host; the caller must close the returned descriptor.
   func tunnel(to host: String, port: Int) async throws -> Int32 {
     if let failure { throw failure }
     let target = KnownHosts.name(host: host, port: port)
@@ -63,7 +63,7 @@ extension OpenSSHSession {
     }
   }
 
-  /// Waits for the master's answer, and lets go of its socket when the tunnel has ended.
+  /// Waits for the master's reply, and closes the control connection when the tunnel closes.
   private func serve(_ tunnel: OpenSSHTunnel, to target: String) async throws {
     let name = ObjectIdentifier(tunnel)
     tunnels[name] = tunnel
@@ -76,7 +76,7 @@ extension OpenSSHSession {
     try await tunnel.answer.value()
   }
 
-  /// Ends a tunnel, as far as it is still there.
+  /// Closes a tunnel if it is still open.
   func end(_ tunnel: OpenSSHTunnel) {
     guard tunnels.removeValue(forKey: ObjectIdentifier(tunnel)) != nil else { return }
     tunnel.answer.settle(.failure(failure ?? .disconnected(.open, said: nil)))

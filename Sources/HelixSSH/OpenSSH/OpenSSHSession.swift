@@ -1,22 +1,21 @@
 import Glibc
 
-/// One connection to a host that the system's `ssh` holds: it is the master, and each command is a
-/// client of its control socket.
+/// A connection held by an `ssh` ControlMaster process; each command is a client of the control socket.
 ///
-/// The event loop holds the session until it is closed, so whoever makes one must close it.
+/// The event loop retains the session, so the owner must call `close`.
 actor OpenSSHSession {
   nonisolated let loop: EventLoop
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
-  /// What ended the session; every operation from then on fails with it.
+  /// The error that ended the session, which all later operations throw.
   private(set) var failure: SSHError?
   var folder: PrivateFolder?
-  /// Commands that are running or being ended.
+  /// The commands that are running or being killed.
   var executions: [ObjectIdentifier: OpenSSHExecution] = [:]
   var tunnels: [ObjectIdentifier: OpenSSHTunnel] = [:]
-  /// Sessions of the master that are open or being opened.
+  /// The number of multiplexed sessions that are open or opening.
   var channels = 0
-  /// How many the server lets us have: sshd's default is ten, and one is left free to end commands.
+  /// The session limit: sshd's default of ten, minus one reserved for killing commands.
   var channelLimit = 9
   var slotQueue: [CheckedContinuation<Void, Never>] = []
 
@@ -28,22 +27,22 @@ actor OpenSSHSession {
   var lease: (socket: ControlSocket, watch: EventLoop.WatchID?)?
   /// The `ssh` that this session started; with `persistence` it exits after the login.
   var master: ChildProcess?
-  /// The master ends when this end of a pipe is closed, also when we are killed.
+  /// The write end of a pipe whose closure stops the master, even if this process is killed.
   var lifeline: Int32 = -1
-  /// Open as long as the login goes on.
+  /// The pending login; nil after it succeeds.
   var login: Promise<Void>?
   var loginTimer: Timers.ID?
   let abandonedCommands = AbandonedCommands()
   var askPassServer: AskPassServer?
   var askPassWatch: EventLoop.WatchID?
-  /// Questions that a person has not answered yet.
+  /// The number of prompts that are waiting for the user.
   var openQuestions = 0
   var asking: [Task<Void, Never>] = []
   var isTouchTold = false
   private var isClosing = false
   let onTouch: @Sendable (String) -> Void
 
-  /// `onTouch` is called with the name of a key that waits to be touched.
+  /// `onTouch` is called with the name of a hardware key that is waiting for a touch.
   init(
     _ settings: SSHSettings, loop: EventLoop,
     environment: OpenSSHEnvironment = .current, persistence: Persistence? = nil,
@@ -52,7 +51,7 @@ actor OpenSSHSession {
     self.settings = settings
     self.loop = loop
     var environment = environment
-    // Its messages are understood in this language.
+    // The log parser expects messages in the C locale.
     environment["LC_ALL"] = "C"
     self.environment = environment
     self.persistence = persistence
@@ -62,19 +61,19 @@ actor OpenSSHSession {
   /// The master's control socket, once it has been started.
   var socketPath: String? { persistence?.master.socket ?? folder?.socket }
 
-  /// What the master may send along with commands; only where an argument asks for it.
+  /// The environment passed to the master with each command; empty unless an argument sets `SendEnv`.
   var sentVariables: [String] {
     InventoryArguments.sendVariables(settings.openSSHArguments) ? environment.lines : []
   }
 }
 
-// MARK: - The end
+// MARK: - Shutdown
 
 extension OpenSSHSession {
-  /// What a master gets for saying goodbye.
+  /// The time to wait for the master to exit.
   private static let terminationTimeout = Duration.seconds(3)
 
-  /// Ends the session's usefulness: all that wait, and all that come, get this error.
+  /// Fails all pending and future operations with an error.
   func fail(_ error: SSHError) {
     guard failure == nil else { return }
     failure = error
@@ -84,7 +83,7 @@ extension OpenSSHSession {
     wakeSlots()
   }
 
-  /// Ends the master, unless it is persistent, and removes its files; later calls do nothing.
+  /// Stops the master, unless it is persistent, and removes its files; later calls do nothing.
   func close() async {
     guard !isClosing else { return }
     isClosing = true
@@ -102,7 +101,7 @@ extension OpenSSHSession {
     if let folder { await blocking { folder.remove() } }
   }
 
-  /// Asks the master to end, which it notices at once, while it may overlook a signal for seconds.
+  /// Stops the master through its control socket, because it can take seconds to react to a signal.
   private func sayGoodbye() async {
     guard let folder, let socket = ControlSocket(folder.socket) else { return }
     defer { socket.close() }
@@ -110,13 +109,13 @@ extension OpenSSHSession {
     _ = await master?.ended(within: Self.terminationTimeout)
   }
 
-  /// Lets the master end, as our own death would.
+  /// Closes the watchdog pipe, which stops the master as if this process had exited.
   func cutLifeline() {
     if lifeline >= 0 { Glibc.close(lifeline) }
     lifeline = -1
   }
 
-  /// Waits until the master's end has shown, if it is ending.
+  /// Waits up to one second for the master's exit to be detected.
   func awaitLoss() async {
     guard persistence != nil else {
       _ = await master?.ended(within: .seconds(1))
@@ -125,6 +124,6 @@ extension OpenSSHSession {
     for _ in 0..<100 where failure == nil { try? await Task.sleep(for: .milliseconds(10)) }
   }
 
-  /// Frees waiting for a channel slot.
+  /// Resumes the tasks that are waiting for a channel slot.
   func wakeSlots() { slotQueue.resumeAll() }
 }

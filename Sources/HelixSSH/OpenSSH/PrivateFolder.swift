@@ -2,9 +2,9 @@ import Glibc
 import HelixModel
 import HelixSystem
 
-/// A folder that only this user can look into, for a master's socket.
+/// A temporary directory for a master's control socket, accessible only to the current user.
 struct PrivateFolder: Sendable {
-  /// A socket's path has 108 bytes, of which ssh needs some for a temporary name.
+  /// The length limit for the parent directory: a socket path has 108 bytes, and ssh appends a temporary suffix.
   private static let lengthLimit = 80
 
   let path: String
@@ -12,12 +12,12 @@ struct PrivateFolder: Sendable {
   /// The master's control socket.
   var socket: String { "\(path)/s" }
   var knownHosts: String { "\(path)/known_hosts" }
-  /// The program by which ssh asks, and the pipes of its questions and their answers.
+  /// The paths of the askpass script and its two named pipes.
   var askPassProgram: String { "\(path)/ask" }
   var question: String { "\(path)/question" }
   var answer: String { "\(path)/answer" }
 
-  /// Makes one; blocks, as do all that follow.
+  /// Creates the directory; this method and the methods below block.
   static func make(runtimeFolder: String?) -> Result<PrivateFolder, SystemError> {
     let places = [runtimeFolder, "/tmp"].compactMap { $0 }
       .filter { $0.hasPrefix("/") && $0.utf8.count < lengthLimit }
@@ -35,7 +35,7 @@ struct PrivateFolder: Sendable {
     return .failure(failure)
   }
 
-  /// Writes a known_hosts file with the only key that a host may show, unless it is revoked.
+  /// Writes a known_hosts file that contains the pinned key and the revoked keys.
   func write(
     _ key: HostKey, but revoked: [KnownHosts.Known], _ name: String
   ) -> Result<Void, SystemError> {
@@ -46,7 +46,7 @@ struct PrivateFolder: Sendable {
     }
   }
 
-  /// Makes what ssh needs to ask us.
+  /// Creates the askpass script and its named pipes.
   func writeAskPass() -> Result<Void, SystemError> {
     for pipe in [question, answer] where mkfifo(pipe, 0o600) != 0 { return .failure(.current) }
     return Result { () throws(SystemError) in
@@ -54,7 +54,7 @@ struct PrivateFolder: Sendable {
     }
   }
 
-  /// Removes the folder with all that is in it; ssh itself never makes folders there.
+  /// Removes the directory and its files; ssh creates no subdirectories.
   func remove() {
     for name in LocalFile.names(in: path) { unlink("\(path)/\(name)") }
     rmdir(path)

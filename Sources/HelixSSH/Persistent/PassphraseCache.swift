@@ -11,7 +11,7 @@ actor PassphraseCache: Prompter {
   init(_ prompter: any Prompter) { self.prompter = prompter }
 
   func ask(_ question: String) async throws(PromptFailure) -> SecretValue {
-    // A PIN is not repeated: a wrong one would lock the hardware key.
+    // PINs are not cached, because repeating a wrong PIN would lock the hardware key.
     guard question.hasPrefix(Self.prefix) else {
       return try await prompter.ask(question)
     }
@@ -45,7 +45,7 @@ actor PassphraseCache: Prompter {
     }
   }
 
-  /// Cancels open prompts, and forgets the answers.
+  /// Cancels open prompts and clears the cache.
   func close() async {
     for prompt in prompts.values { await prompt.cancel() }
     answers = [:]

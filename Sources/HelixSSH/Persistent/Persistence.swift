@@ -55,14 +55,14 @@ struct Persistence: Sendable {
 }
 
 extension SSHSettings {
-  /// Everything that decides who logs in, by which route, and which host keys are trusted; blocks.
+  /// The values that determine the credentials, route and trusted host keys of a login; blocks.
   fileprivate var loginIdentity: [String] {
     let arguments = OpenSSHArguments(
       settings: self, program: "ssh", folder: PrivateFolder(path: ""))
-    // A key that was replaced under the same name is another credential.
+    // Include file stamps, so that replacing a key file starts a new master.
     let keys = (identityFiles + defaultIdentityFiles).flatMap { [$0, "\($0)-cert.pub"] }
     let stamps = (keys + certificateFiles).map { "\($0) \(FileStamp($0)?.text ?? "")" }
-    // These are not in the arguments: ssh reads them from files.
+    // These settings are not in the arguments, because ssh reads them from files.
     let fromFiles =
       [pinnedKey?.fingerprint ?? "", "\(gssapiAuthentication)"] + methods.map(\.rawValue)
       + algorithms.map { "\($0.key.rawValue) \($0.value.text)" }.sorted() + needsOpenSSH

@@ -1,10 +1,10 @@
 private import CLibSSH2
 
-/// Which algorithms are asked for, best first; libssh2 drops those that its version does not know.
+/// The algorithms to offer, limited to those that the linked libssh2 supports.
 ///
-/// Nothing with SHA-1, MD5, CBC or DSA is ever asked for.
+/// Algorithms that use SHA-1, MD5, CBC or DSA are never offered.
 enum Algorithms {
-  /// What an algorithm is for.
+  /// An algorithm category in the SSH negotiation.
   enum Purpose: String, CaseIterable, Sendable {
     case keyExchange = "key exchange"
     case hostKey = "host key"
@@ -12,7 +12,7 @@ enum Algorithms {
     case mac = "MAC"
   }
 
-  /// What the linked libssh2 can do, found out once.
+  /// The algorithms that the linked libssh2 supports.
   static let able: [Purpose: [String]] = {
     guard SSHSession.isLibraryReady, let session = libssh2_session_init_ex(nil, nil, nil, nil)
     else { return [:] }
@@ -21,7 +21,7 @@ enum Algorithms {
       uniqueKeysWithValues: Purpose.allCases.map { ($0, supported(by: session, for: $0)) })
   }()
 
-  /// What the linked libssh2 can do for one purpose.
+  /// Returns the algorithms that the linked libssh2 supports for one purpose.
   static func supported(by session: OpaquePointer, for purpose: Purpose) -> [String] {
     var list: UnsafeMutablePointer<UnsafePointer<CChar>?>?
     let count = libssh2_session_supported_algs(session, purpose.methods[0], &list)
@@ -32,7 +32,7 @@ enum Algorithms {
 }
 
 extension Algorithms.Purpose {
-  /// All that is ever asked for, best first.
+  /// All algorithms that may be offered, in order of preference.
   var usual: [String] {
     switch self {
     case .keyExchange:
@@ -56,7 +56,7 @@ extension Algorithms.Purpose {
     }
   }
 
-  /// The keyword that chooses them in ssh's configuration.
+  /// The ssh_config keyword that selects these algorithms.
   var keyword: String {
     switch self {
     case .keyExchange: "KexAlgorithms"
@@ -66,7 +66,7 @@ extension Algorithms.Purpose {
     }
   }
 
-  /// libssh2's numbers for it, one for each direction where they can differ.
+  /// The libssh2 method constants; ciphers and MACs have one per direction.
   var methods: [Int32] {
     switch self {
     case .keyExchange: [LIBSSH2_METHOD_KEX]
@@ -77,7 +77,7 @@ extension Algorithms.Purpose {
   }
 }
 
-/// A failed negotiation: one purpose, and the algorithms of each side for it.
+/// A failed negotiation: the algorithm category and each side's list.
 struct AlgorithmMismatch: Hashable, Sendable {
   let purpose: String
   let offered: [String]
@@ -85,7 +85,7 @@ struct AlgorithmMismatch: Hashable, Sendable {
 }
 
 extension AlgorithmMismatch {
-  /// The first purpose for which both sides share nothing; nil when they do for all.
+  /// Finds the first purpose without a common algorithm; returns nil if there is none.
   init?(offer: Greeting.Offer, ours: Greeting.Offer) {
     let purpose = Algorithms.Purpose.allCases.first {
       Set(offer[$0] ?? []).isDisjoint(with: ours[$0] ?? [])

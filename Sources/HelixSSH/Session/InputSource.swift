@@ -1,9 +1,9 @@
 import Glibc
 import HelixSystem
 
-/// A command's input in pieces; a file is read away from the event loop.
+/// Provides a command's input in chunks, and reads files outside the event loop.
 ///
-/// Lives inside one session's isolation.
+/// Confined to the session's actor.
 final class InputSource {
   private static let chunkSize = 512 * 1024
 
@@ -13,7 +13,7 @@ final class InputSource {
   private var descriptor: Int32 = -1
   private var offset = 0
 
-  /// Opens a file at once, so that a missing one is found before anything runs.
+  /// Opens an input file immediately, so that a missing file is detected before the command starts.
   init(_ input: RemoteInput) async throws(SSHError) {
     switch input {
     case .nothing: break
@@ -28,7 +28,7 @@ final class InputSource {
     }
   }
 
-  /// The next piece; nil at the end.
+  /// Returns the next chunk, or nil at EOF.
   func next() async throws(SSHError) -> [UInt8]? {
     if let bytes {
       self.bytes = nil
@@ -52,7 +52,7 @@ final class InputSource {
   }
 }
 
-/// Reads a local file away from the event loops; a failure is reported as unreadable input.
+/// Reads a local file outside the event loops, and reports a failure as `inputUnreadable`.
 func readingInput<Value: Sendable>(
   at path: String, _ read: @escaping @Sendable () -> Result<Value, SystemError>
 ) async throws(SSHError) -> Value {

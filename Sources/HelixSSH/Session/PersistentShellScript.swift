@@ -1,15 +1,14 @@
 import Glibc
 import HelixModel
 
-/// A script for a shell that runs already, and what the script reads.
+/// A script and its input, to run in a persistent shell.
 struct ShellQuery: Sendable {
   let script: [UInt8]
   let input: [UInt8]
-  /// The script came as input: it may hold a secret, so it never stands in an argument.
+  /// Whether the script was passed on stdin; such a script may contain secrets and must not appear in arguments.
   let isHidden: Bool
 
-  /// What is to be read by a shell of its own can as well be read by the one that runs, which spares
-  /// the host two processes.
+  /// Creates a query; the input of `sh -s` runs directly in the persistent shell, which saves two processes.
   init(_ command: String, input: [UInt8] = []) {
     isHidden = command == "sh -s" && !input.isEmpty
     script = isHidden ? input : Array(command.utf8)
@@ -17,34 +16,34 @@ struct ShellQuery: Sendable {
   }
 }
 
-/// The script of a shell that answers one query after the other over one channel.
+/// The remote script that runs queries sequentially over one channel.
 ///
-/// A channel for every command costs the server a new process and the line two round trips; a shell
-/// that is kept costs one. Each question runs in a subshell: it can end, change folder or break its
-/// own syntax for itself alone. What would go on running after its end does not belong here, since
-/// it would write into the answers of other queries.
+/// A channel per command costs a server process and two round trips; a persistent shell needs one round trip. Each
+/// query runs in a subshell, which isolates `exit`, `cd` and syntax errors. A query must not leave background
+/// processes, because their output would corrupt later results.
 enum PersistentShellScript {
   static let loop = renderScript(PackageResources.query_loop_sh)
 
-  /// Scripts up to this size travel as lines; for longer ones a process of their own is cheaper.
+  /// The maximum size of a script that the shell reads line by line; a separate process reads longer scripts faster.
   private static let lineLimit = 512
 
-  /// The loop's arguments for a first question, which then travels with the command itself.
+  /// Returns the arguments that embed the first query in the shell's command line.
   ///
-  /// sshd takes no input for a command that has not begun: what is read costs a round trip more.
+  /// sshd accepts no input until the command has started, so using stdin would cost another round trip.
   static func arguments(for question: ShellQuery, mark: String) -> [String] {
     let script = question.isHidden ? "" : String(decoding: question.script, as: UTF8.self)
     let hidden = question.isHidden ? question.script.count : 0
     return [mark, script, String(hidden), String(question.input.count)]
   }
 
-  /// What follows a first question's arguments; before a script a line that shows whether the login
-  /// shell has left standard input alone.
+  /// Returns the stdin data of the first query.
+  ///
+  /// A marker line precedes a script, to detect whether the login shell has consumed any input.
   static func remainder(of question: ShellQuery, mark: String) -> [UInt8] {
     question.isHidden ? Array("\(mark)\n".utf8) + question.script : question.input
   }
 
-  /// A question as the loop reads it; `mark` is a word that nobody can guess.
+  /// Encodes a query for the shell loop; `mark` is a random delimiter.
   static func bytes(of question: ShellQuery, mark: String) -> [UInt8] {
     let script = question.script
     let isShort = script.count <= lineLimit || !question.input.isEmpty
@@ -56,29 +55,29 @@ enum PersistentShellScript {
   }
 }
 
-/// Reads one stream of a long-lived shell up to the mark that ends an answer.
+/// Reads one output stream of a persistent shell up to a query's end marker.
 struct AnswerReader: Sendable {
   private(set) var collector: OutputCollector
-  /// What followed the mark on its line, once it has come.
+  /// The text after the end marker on the same line; nil until the marker is received.
   private(set) var ending: String?
   private let pattern: [UInt8]
-  /// Bytes that may be the beginning of the ending.
+  /// Buffered bytes that may be the start of the end marker.
   private(set) var held: [UInt8] = []
 
-  /// Of the answer, `limit` bytes are kept.
+  /// Creates a reader that keeps at most `limit` bytes of output.
   init(mark: String, limit: Int) {
     pattern = Array("\n\(mark)".utf8)
     collector = OutputCollector(announced: "", limit: limit)
   }
 
-  /// Takes the stream's next bytes; what comes after the ending is nobody's.
+  /// Processes the next bytes of the stream, and discards data after the marker line.
   mutating func take(_ bytes: UnsafeRawBufferPointer) {
     guard ending == nil else { return }
     held.append(contentsOf: bytes)
     guard let start = firstPattern() else { return release(held.count - pattern.count + 1) }
     release(start)
     guard let end = held.dropFirst(pattern.count).firstIndex(of: UInt8(ascii: "\n")) else {
-      // Only a host that means harm goes on after the mark.
+      // Limit the length of the marker line, which only a malicious host would exceed.
       if held.count > pattern.count + Self.endingLimit { endBadly() }
       return
     }
@@ -86,7 +85,7 @@ struct AnswerReader: Sendable {
     held = []
   }
 
-  /// A status and a line's end fit in this.
+  /// The maximum number of bytes after the marker, enough for an exit status and a newline.
   private static let endingLimit = 64
 
   private mutating func endBadly() {
@@ -110,7 +109,7 @@ struct AnswerReader: Sendable {
     }
   }
 
-  /// Passes on bytes that are part of the answer for sure.
+  /// Passes bytes that cannot belong to the marker to the collector.
   private mutating func release(_ count: Int) {
     guard count > 0 else { return }
     held.withUnsafeBytes { collector.take(UnsafeRawBufferPointer(rebasing: $0[..<count])) }

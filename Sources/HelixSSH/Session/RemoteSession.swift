@@ -1,41 +1,40 @@
 import HelixSystem
 
-/// A logged-in connection to one host that runs commands, whoever speaks SSH.
+/// An authenticated connection that runs commands on one host, using libssh2 or the system's `ssh`.
 protocol RemoteSession: AnyObject, Sendable {
-  /// What keeps the session from being used; nil as long as it works.
+  /// The error that ended the session, or nil while the session is usable.
   var failure: SSHError? { get async }
 
-  /// Runs a command to its end, or ends it on the host when its time is over or the task is
-  /// cancelled.
+  /// Runs a command to completion, or kills it on timeout or cancellation.
   ///
-  /// It may have run as soon as `onRequest` is called.
+  /// After `onRequest` is called, the command may have run even if this method throws.
   ///
   /// - Throws: an `SSHError`, or `CancellationError`.
   func run(
     _ request: RemoteRequest, onRequest: @escaping @Sendable () -> Void
   ) async throws -> RemoteResult
 
-  /// A connection of bytes from the host to another one: a local descriptor, which the caller closes.
+  /// Opens a tunnel through this host to another host; the caller must close the returned descriptor.
   func tunnel(to host: String, port: Int) async throws -> Int32
 
-  /// Ends the session and all that runs in it; later calls do nothing.
+  /// Closes the session, including its commands and tunnels; later calls do nothing.
   func close() async
 }
 
-/// A command for a session.
+/// A request to run a remote command.
 struct RemoteRequest: Sendable {
-  /// For the host's POSIX shell.
+  /// The command in POSIX shell syntax.
   var command: String
-  /// How it becomes another user; nil when the login is the right one.
+  /// The privilege escalation, or nil to run as the login user.
   var escalation: PrivilegeEscalation?
   var input = RemoteInput.nothing
-  /// Queries may share a long-lived shell.
+  /// Whether the command is a query, which may share a persistent shell.
   var isQuery = false
-  /// How long it may take in all.
+  /// The overall timeout.
   var limit: Duration
 }
 
-/// What a remote command reads.
+/// The standard input of a remote command.
 enum RemoteInput: Sendable {
   case nothing
   case bytes([UInt8])
@@ -43,20 +42,20 @@ enum RemoteInput: Sendable {
   case feed(any InputFeed)
 }
 
-/// Gives a command's input piece by piece, as it is asked for.
+/// Produces a command's input in chunks, on demand.
 protocol InputFeed: Sendable {
-  /// The next piece; nil at the end.
+  /// Returns the next chunk, or nil at EOF.
   ///
-  /// Asked for when the piece before is on its way.
+  /// Called after the previous chunk has been written.
   func next() async throws(SSHError) -> [UInt8]?
 }
 
-/// What a remote command left behind.
+/// The exit status and output of a remote command.
 struct RemoteResult: Sendable {
   var status: Int
   var output: OutputCollector
   var errors: OutputCollector
-  /// The script that produced it; nil for an answer from a shell that is already running.
+  /// The script that was run; nil for a query in a persistent shell.
   var script: RemoteScript?
 
   /// The reason why sudo or doas did not run the command; nil if it ran, or failed before the escalation.
@@ -70,7 +69,7 @@ struct RemoteResult: Sendable {
     return lines.contains { $0.contains(escalation.method.rawValue) } ? problem : nil
   }
 
-  /// Whether the command announced itself on either stream.
+  /// Whether the command printed its start marker on either stream.
   ///
   /// sudo quotes the marker when it denies a command, but with more text after it.
   var hasStarted: Bool { output.announcement != nil || errors.announcement == "" }

@@ -1,11 +1,11 @@
 private import CLibSSH2
 import HelixModel
 
-/// What one try to log in came to.
+/// The result of one authentication attempt.
 enum LoginOutcome: Hashable, Sendable {
   case loggedIn
   case refused
-  /// It was good, and the server wants something else as well.
+  /// The server accepted the credential but requires further authentication.
   case partialSuccess
 }
 
@@ -19,7 +19,7 @@ extension SSHSession {
       self.agent = nil
     }
     var login = Login(settings)
-    // With a password at hand, keys are not shown to a server that takes none.
+    // If a password is set, list the methods first to avoid offering keys to a password-only server.
     if settings.password != nil, try await learnMethods(&login) { return }
     while let method = login.next {
       do throws(SSHError) {
@@ -39,13 +39,13 @@ extension SSHSession {
     throw login.error
   }
 
-  /// Asks the server which ways it would take; true when it took none at all to let us in.
+  /// Updates the allowed methods; returns true if the server granted access without authentication.
   private func learnMethods(_ login: inout Login) async throws(SSHError) -> Bool {
     login.attempts.allowedMethods = try await methods(for: login.settings.user)
     return stage == .run
   }
 
-  /// The ways of logging in that the server would take; none when it does not say.
+  /// Returns the authentication methods that the server allows; empty if it lists none.
   private func methods(for user: String) async throws(SSHError) -> [String] {
     try await drive("list the authentication methods") {
       handle throws(SSHError) -> Step<[String]> in
@@ -66,7 +66,7 @@ extension SSHSession {
     case 0: .done(.loggedIn)
     case LIBSSH2_ERROR_EAGAIN: .again
     case LIBSSH2_ERROR_AUTHENTICATION_FAILED: .done(.refused)
-    // The signature itself was refused, or it was not enough: libssh2 does not tell them apart.
+    // libssh2 returns the same code for a rejected signature and for partial success.
     case LIBSSH2_ERROR_PUBLICKEY_UNVERIFIED: .done(.partialSuccess)
     default: .failed(code)
     }
@@ -76,7 +76,7 @@ extension SSHSession {
 // MARK: - Keys
 
 extension SSHSession {
-  /// Shows keys, one after the other, until one is let in.
+  /// Offers keys in order until the server accepts one; returns whether the login is complete.
   private func offerKeys(_ login: inout Login, _ files: KeyFiles) async throws(SSHError) -> Bool {
     if login.keys == nil {
       let found = try await SigningKeys(login.settings, files: files, agent: agent)
@@ -127,7 +127,7 @@ extension SSHSession {
         handle, user, signature.blob, signature.blob.count, Signature.callback, &context)
       if case .failed(let error) = signature.state { throw error }
       if let data = signature.takeRequest() { sign(data, signature, key, files) }
-      // Before it asks for a signature, libssh2 says so only when no answer came.
+      // Before a signature is requested, this code means that the server did not reply.
       if case .unasked = signature.state, code == LIBSSH2_ERROR_PUBLICKEY_UNVERIFIED {
         return .failed(LIBSSH2_ERROR_SOCKET_DISCONNECT)
       }
@@ -135,7 +135,7 @@ extension SSHSession {
     }
   }
 
-  /// Has a signature made while libssh2 waits; whoever is parked tries again when it is there.
+  /// Computes a signature asynchronously, then wakes the parked operations.
   private func sign(
     _ data: [UInt8], _ signature: Signature, _ key: SigningKey, _ files: KeyFiles
   ) {
@@ -165,7 +165,7 @@ extension SSHSession {
     }
   }
 
-  /// The private key of a file; a person's typing does not count against the login's time.
+  /// Returns a file's private key, pausing the login timeout during a passphrase prompt.
   private func unlock(_ key: SigningKey, _ files: KeyFiles) async throws(SSHError) -> PrivateKey {
     guard case .file(let file) = key.signer else { throw .closed }
     let isAsked = await files.mustAsk(for: file)

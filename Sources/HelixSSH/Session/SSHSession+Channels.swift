@@ -1,7 +1,7 @@
 private import CLibSSH2
 
 extension SSHSession {
-  /// Opens a channel, waiting while the server lets us have no more of them.
+  /// Opens a channel, waiting while the server's session limit is reached.
   func openChannel(for execution: Execution) async throws(SSHError) {
     var pauses = Self.channelPauses[...]
     while true {
@@ -21,7 +21,7 @@ extension SSHSession {
         returnSlot()
         guard case .channelRefused = error else { throw error }
         if channels > 0 {
-          // The server's own limit may be lower than sshd's default: learn it while others run.
+          // A refusal while other channels are open means that the server's limit is lower than assumed.
           channelLimit = channels
         } else if let pause = pauses.popFirst() {
           await sleep(pause)
@@ -32,7 +32,7 @@ extension SSHSession {
     }
   }
 
-  /// A server may count a command that was given up until its last process has ended.
+  /// The retry delays for a refused channel; the server may count an abandoned command until its processes exit.
   private static let channelPauses: [Duration] = [
     .milliseconds(50), .milliseconds(200), .milliseconds(750),
   ]
@@ -57,10 +57,9 @@ extension SSHSession {
     }
   }
 
-  /// Asks the server to begin the command, and writes what it will read without waiting for the
-  /// server's word: a round trip less.
+  /// Starts the command and writes its initial input before the server replies, which saves a round trip.
   ///
-  /// `sent` is told how many bytes were written. After an error the command may have begun all the same.
+  /// `sent` receives the number of bytes written. The command may have started even if this method throws.
   func start(
     _ execution: Execution, ahead bytes: [UInt8], _ onRequest: @Sendable () -> Void,
     sent: (Int) -> Void
@@ -89,10 +88,10 @@ extension SSHSession {
   }
 }
 
-// MARK: - Ending
+// MARK: - Cleanup
 
 extension SSHSession {
-  /// Ends an abandoned or broken command's process and channel.
+  /// Kills an abandoned or failed command and closes its channel.
   func dispose(of execution: Execution) async {
     defer { returnSlot() }
     guard failure == nil else { return }
@@ -104,9 +103,9 @@ extension SSHSession {
     await killer.value
   }
 
-  /// Reads on until the command has told its process.
+  /// Reads output until the command reports its PID, so that a command abandoned right after starting can be killed.
   ///
-  /// One that was given up in its first moments would else live on. The last chance bounds the wait.
+  /// `abandonedCommandTimeout` limits the wait.
   private func learnProcess(of execution: Execution) async throws(SSHError) {
     try await drive("get a command's process ID") { _ throws(SSHError) -> Step<Void> in
       while execution.streams.process == nil {
@@ -125,12 +124,12 @@ extension SSHSession {
     execution.channel = nil
   }
 
-  /// Asks the host to end the command's processes; the best that can be done without signals.
+  /// Kills the command's remote processes with a second command, because libssh2 1.10 cannot send signals.
   private func kill(_ execution: Execution) async {
     guard let process = execution.streams.process else { return }
     let script = RemoteScript.killer(of: process, escalation: execution.streams.script.escalation)
     channels += 1
-    // The connection may go first; with it the host ends what it can.
+    // Ignore errors: if the connection is lost, cleanup is left to the host.
     try? await runUnwatched(Execution(script, outputLimit: 0))
   }
 

@@ -1,15 +1,15 @@
 private import CLibSSH2
 import HelixModel
 
-/// A host key that was unknown, and is trusted from now on.
+/// A host key that was added to known_hosts during the login.
 struct AcceptedKey: Hashable, Sendable {
   var fingerprint: String
-  /// Where it was written down.
+  /// The known_hosts file that the key was added to.
   var file: String
 }
 
 extension SSHSession {
-  /// Greets the server, checks its key and logs in, all within one limit of time.
+  /// Performs the handshake, verifies the host key and authenticates, all within the login timeout.
   func logIn(_ settings: SSHSettings, keyStore: KeyStore) async throws -> AcceptedKey? {
     deadline = Deadline(limit: settings.loginTimeout)
     resumeDeadline()
@@ -51,7 +51,7 @@ extension SSHSession {
     for purpose in Algorithms.Purpose.allCases {
       let usual = purpose == .hostKey ? hostKeys : purpose.usual
       let usable = prefer(settings.algorithms.applied(purpose, to: usual), for: purpose)
-      // An empty list would leave libssh2 to its own choice.
+      // With an empty list, libssh2 would fall back to its own defaults.
       guard !usable.isEmpty else {
         throw .noCommonAlgorithm(.init(purpose: purpose.rawValue, offered: [], ours: []))
       }
@@ -69,10 +69,10 @@ extension SSHSession {
     }
   }
 
-  /// Asks for algorithms in some order; returns those that this libssh2 knows.
+  /// Sets the algorithm preference order, and returns the algorithms that libssh2 supports.
   private func prefer(_ names: [String], for purpose: Algorithms.Purpose) -> [String] {
     guard let handle else { return [] }
-    // libssh2 1.10 would drop unknown names itself, with a memcpy on overlapping memory.
+    // Filter unsupported names here, because libssh2 1.10 removes them with a memcpy on overlapping memory.
     let supported = Algorithms.supported(by: handle, for: purpose)
     let usable = names.filter(supported.contains)
     // libssh2 1.11.0 omits these unless they are listed, which breaks RSA logins and strict key exchange
@@ -109,17 +109,17 @@ extension SSHSession {
   }
 }
 
-// MARK: - Time
+// MARK: - Login timeout
 
-/// How long a login may still take; it stands still while a person is asked.
+/// The state of the login timeout, which is paused during prompts.
 struct Deadline {
   let limit: Duration
   var left: Duration
   var since = ContinuousClock.now
-  /// It has stood still for somebody's answer, for which servers do not wait long.
+  /// Whether the user was prompted, which may have exceeded the server's `LoginGraceTime`.
   var wasPersonAsked = false
   var timer: Timers.ID?
-  /// How many wait for a person.
+  /// The number of active pauses; the timer runs only at zero.
   var pauses = 1
 
   init(limit: Duration) {
@@ -129,7 +129,7 @@ struct Deadline {
 }
 
 extension SSHSession {
-  /// Lets the login's time stand still.
+  /// Pauses the login timeout.
   func pauseDeadline(forPerson: Bool = false) {
     deadline?.pauses += 1
     if forPerson { deadline?.wasPersonAsked = true }
@@ -140,7 +140,7 @@ extension SSHSession {
     deadline?.since = .now
   }
 
-  /// Lets the login's time go on.
+  /// Resumes the login timeout.
   func resumeDeadline() {
     deadline?.pauses -= 1
     guard let deadline, deadline.pauses == 0 else { return }
@@ -151,14 +151,14 @@ extension SSHSession {
   }
 }
 
-/// What sessions share about keys: files read once for all hosts.
+/// The known_hosts and private key caches that all sessions share.
 struct KeyStore: Sendable {
   let files = KnownHostsFiles()
   let keyFiles: KeyFiles
 
   init(prompter: any Prompter = TerminalPrompter()) { keyFiles = KeyFiles(prompter: prompter) }
 
-  /// The check that one host's key has to pass.
+  /// Returns the host key check for a host.
   func check(for settings: SSHSettings) async throws(SSHError) -> HostKeyCheck {
     let known = try await files.read(settings.userKnownHostsFiles + settings.globalKnownHostsFiles)
     let name = settings.knownHostsName

@@ -1,9 +1,9 @@
 private import CLibSSH2
 import HelixSystem
 
-/// A shell of a session that waits for queries, or answers one.
+/// A remote shell that stays open to run queries.
 ///
-/// Lives inside its session's isolation.
+/// Confined to the session's actor.
 final class PersistentShell {
   let escalation: PrivilegeEscalation?
   let execution: Execution
@@ -15,18 +15,18 @@ final class PersistentShell {
   }
 }
 
-/// A query in progress and its answer so far.
+/// A running query and its output so far.
 ///
-/// Lives inside its session's isolation.
+/// Confined to the session's actor.
 private final class PendingQuery {
   let mark: String
-  /// What is still to be written: first of all, perhaps, a password.
+  /// The unsent bytes of the sudo password, which is written before the query.
   private(set) var password: ArraySlice<UInt8> = []
   private(set) var question: ArraySlice<UInt8>
   var output: AnswerReader
   var errors: AnswerReader
 
-  /// The question for a shell that runs, or, for one that is to be started, only what follows.
+  /// Encodes a query; for a shell's first query, omits the part that is in the command line.
   init(_ question: ShellQuery, isFirst: Bool, outputLimit: Int) {
     mark = "helix-" + RemoteScript.freshNonce()
     self.question =
@@ -37,7 +37,7 @@ private final class PendingQuery {
     errors = AnswerReader(mark: mark, limit: outputLimit)
   }
 
-  /// What may be written now.
+  /// Returns the bytes that can be written now.
   func next(_ streams: inout CommandStreams) -> ArraySlice<UInt8> {
     if let password = streams.takePassword() { self.password = password[...] }
     if !password.isEmpty { return password }
@@ -47,13 +47,13 @@ private final class PendingQuery {
   func wrote(_ count: Int) {
     if password.isEmpty {
       question = question.dropFirst(count)
-      // What is left of a slice keeps all of it.
+      // Release the storage that the empty slice still retains.
       if question.isEmpty { question = [] }
     }
     password = password.dropFirst(count)
   }
 
-  /// The answer, once both streams have ended.
+  /// The result, or nil until both streams have reached the end marker.
   var result: RemoteResult? {
     guard let ending = output.ending, errors.ending != nil else { return nil }
     return RemoteResult(
@@ -62,10 +62,9 @@ private final class PendingQuery {
 }
 
 extension SSHSession {
-  /// Runs a query in a shell that is kept open for more of them.
+  /// Runs a query in a persistent shell.
   ///
-  /// A kept shell may have ended since the last question, because somebody killed it there: the
-  /// question is then asked in another one.
+  /// If the shell has exited since the last query, for example because it was killed, another shell is used.
   func ask(
     _ question: ShellQuery, escalation: PrivilegeEscalation?, _ task: RunTask
   ) async throws(SSHError) -> RemoteResult {
@@ -101,7 +100,7 @@ extension SSHSession {
     return try await finalOutput(of: shell)
   }
 
-  /// A new shell's command line, with the first question in it if it fits, and what is to follow.
+  /// Returns a new shell's script and pending query; the query is embedded in the command line if it fits.
   private func opening(
     _ question: ShellQuery, _ escalation: PrivilegeEscalation?
   ) -> (RemoteScript, PendingQuery) {
@@ -117,7 +116,7 @@ extension SSHSession {
     )
   }
 
-  /// Writes the question and reads the answer; nil when the shell ended instead.
+  /// Sends a query and reads its result; returns nil if the shell exited.
   private func performQuery(
     _ exchange: PendingQuery, in shell: PersistentShell
   ) async throws(SSHError) -> RemoteResult? {
@@ -145,7 +144,7 @@ extension SSHSession {
     }
   }
 
-  /// Whether anything could be written; a shell that has ended shows when it is read from.
+  /// Returns whether any bytes were written; errors are ignored, because the next read detects a closed shell.
   private func write(_ exchange: PendingQuery, to execution: Execution) -> Bool {
     let bytes = exchange.next(&execution.streams)
     guard !bytes.isEmpty else { return false }
@@ -155,9 +154,9 @@ extension SSHSession {
     return true
   }
 
-  /// One read of each stream: what could be read, or a libssh2 code.
+  /// Reads once from each stream; returns a byte count or a libssh2 error code.
   ///
-  /// The shell's own announcement comes before its first answer.
+  /// The shell's start marker precedes the output of its first query.
   private func read(_ exchange: PendingQuery, from execution: Execution) -> Int32 {
     let output = read(execution.channel, stream: 0) { bytes in
       execution.streams.output.take(bytes) { exchange.output.take($0) }
@@ -168,7 +167,7 @@ extension SSHSession {
     return errors > 0 ? errors : output > 0 || errors == LIBSSH2_ERROR_EAGAIN ? output : errors
   }
 
-  /// What a shell that ended before its first answer said, and with which status.
+  /// Closes a shell and returns its remaining output and exit status.
   private func finalOutput(of shell: PersistentShell) async throws(SSHError) -> RemoteResult {
     let execution = shell.execution
     shells.removeAll { $0 === shell }
@@ -181,7 +180,7 @@ extension SSHSession {
       await dispose(of: execution)
       throw error
     }
-    // The channel is gone by now: nothing is left to be ended.
+    // The channel is already freed, so an error here needs no cleanup.
     return try execution.streams.result(status: status)
   }
 
@@ -190,11 +189,11 @@ extension SSHSession {
     await dispose(of: shell.execution)
   }
 
-  /// Ends a shell that nobody is asking, so that its channel can serve a command.
+  /// Closes an idle shell to free its channel slot.
   func retireIdleShell() {
     guard let index = shells.firstIndex(where: { !$0.isBusy }) else { return }
     let shell = shells.remove(at: index)
-    // The server counts a session as long as its process lives, whatever its channel is.
+    // Let the shell exit, because the server counts a session until its process exits.
     Task { _ = try? await finalOutput(of: shell) }
   }
 }

@@ -1,17 +1,17 @@
 import Glibc
 
-/// One call of `run`, which somebody waits for or has given up.
+/// The state of one call to `run`.
 ///
-/// Lives inside its session's isolation.
+/// Confined to the session's actor.
 final class RunTask {
   let onRequest: @Sendable () -> Void
-  /// What it uses at the moment.
+  /// The execution that currently runs the command.
   private var execution: Execution?
-  /// Nobody waits for the result any more.
+  /// Whether the caller has stopped waiting for the result.
   private(set) var isAbandoned = false
-  /// Nothing of it is left in the session.
+  /// Whether the session has finished cleaning up the command.
   private(set) var isOver = false
-  /// Ends the session when an abandoned command does not go away.
+  /// The timer that fails the session if an abandoned command does not exit.
   var lastChance: Timers.ID?
 
   init(onRequest: @escaping @Sendable () -> Void) { self.onRequest = onRequest }
@@ -33,14 +33,13 @@ final class RunTask {
 }
 
 extension SSHSession: RemoteSession {
-  /// What is kept of each stream of a command.
+  /// The maximum number of bytes to keep from each output stream.
   static let outputLimit = 4 * 1024 * 1024
 
-  /// How long an abandoned command may hold up the session before the session is given up.
+  /// The time limit for cleaning up an abandoned command, after which the session fails.
   private static let abandonedCommandTimeout = Duration.seconds(30)
 
-  /// Runs a command; one that is given up is ended in the background while others go on using the
-  /// session.
+  /// Runs a command; on timeout or cancellation, kills the command in the background and keeps the session usable.
   func run(
     _ request: RemoteRequest, onRequest: @escaping @Sendable () -> Void
   ) async throws -> RemoteResult {
@@ -76,8 +75,7 @@ extension SSHSession: RemoteSession {
     abandonedCommands.begin()
     wakeAll()
     wakeSlots()
-    // A request that libssh2 has begun cannot be taken back: if the server does not answer even
-    // now, nobody can use this session any more.
+    // A pending libssh2 request cannot be cancelled, so the session is unusable if the server never replies.
     task.lastChance = loop.schedule(after: Self.abandonedCommandTimeout) {
       self.assumeIsolated { $0.fail(.timedOut(.run, after: Self.abandonedCommandTimeout)) }
     }
@@ -95,7 +93,7 @@ extension SSHSession: RemoteSession {
     }
   }
 
-  /// Runs a command on a channel of its own.
+  /// Runs a command on a dedicated channel.
   private func execute(
     _ request: RemoteRequest, _ task: RunTask
   ) async throws(SSHError) -> RemoteResult {
@@ -118,22 +116,22 @@ extension SSHSession: RemoteSession {
       await dispose(of: execution)
       throw error
     }
-    // The channel is gone by now: nothing is left to be ended.
+    // The channel is already freed, so an error here needs no cleanup.
     return try execution.streams.result(status: status)
   }
 }
 
-/// One command on its way over a libssh2 channel.
+/// The state of a command on a libssh2 channel.
 ///
-/// Lives inside its session's isolation.
+/// Confined to the session's actor.
 final class Execution {
   var channel: OpaquePointer?
   var streams: CommandStreams
-  /// The server has begun it.
+  /// Whether the server has started the command.
   var isStarted = false
-  /// Nobody waits for the result any more.
+  /// Whether the caller has stopped waiting for the result.
   var isAbandoned = false
-  /// The far side closed the channel: what is still to be written has no reader.
+  /// Whether the server has closed the channel, after which remaining input is discarded.
   var isOver = false
   var inputFailure: SSHError?
 

@@ -3,7 +3,7 @@ import Glibc
 import HelixSystem
 
 extension SSHSession {
-  /// Feeds the command while reading what it says, and returns its status.
+  /// Writes the command's input while reading its output, and returns its exit status.
   func exchange(
     _ execution: Execution, _ source: InputSource, begun: ArraySlice<UInt8>
   ) async throws(SSHError) -> Int {
@@ -39,7 +39,7 @@ extension SSHSession {
     }
   }
 
-  /// A command may close its streams and go on reading: only the channel's close ends it.
+  /// Waits for the channel to close, because a command can close its output and continue to read input.
   private func waitClosed(_ channel: OpaquePointer?) -> Step<Void> {
     switch libssh2_channel_wait_closed(channel) {
     case 0: .done(())
@@ -48,7 +48,7 @@ extension SSHSession {
     }
   }
 
-  /// One read of a channel's stream; the count, or a libssh2 code.
+  /// Reads once from a channel's stream; returns the byte count or a libssh2 error code.
   func read(
     _ channel: OpaquePointer?, stream: Int32, _ take: (UnsafeRawBufferPointer) -> Void
   ) -> Int32 {
@@ -60,12 +60,12 @@ extension SSHSession {
       take(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
     }
     let code = Int32(truncatingIfNeeded: count)
-    // Whoever reads on after a loss would miss what was lost.
+    // Fail the session on a fatal error now, because later reads would silently skip the lost data.
     if code < 0, code != LIBSSH2_ERROR_EAGAIN { _ = error(of: code, in: "read from a command") }
     return code
   }
 
-  /// The status, which has come for sure only after the channel's close.
+  /// Closes the channel and returns the exit status, which is reliable only after the close.
   func finish(_ execution: Execution) async throws(SSHError) -> Int {
     try await driveCode("close a channel") { _ in libssh2_channel_close(execution.channel) }
     let status = exitStatus(of: execution.channel)
@@ -104,8 +104,7 @@ extension SSHSession {
       execution.isAbandoned = true
       wakeAll()
     } catch {
-      // The far side stopped reading, which is its right, or the session ended, which shows in
-      // what is read from it.
+      // Ignore write errors: a command may close its stdin early, and the reader reports session failures.
     }
   }
 
@@ -115,7 +114,7 @@ extension SSHSession {
     }
   }
 
-  /// Answers a prompt for a password, and comes back when the command itself reads.
+  /// Answers sudo's password prompt, if any, and waits until the command itself reads stdin.
   private func giveLeave(_ execution: Execution) async throws(SSHError) {
     while !execution.streams.mayWriteInput, !execution.isOver {
       let password = try await drive("wait for a prompt") { _ throws(SSHError) -> Step<[UInt8]> in
@@ -144,7 +143,7 @@ extension SSHSession {
     }
   }
 
-  /// Writes what goes without waiting; the count, or a libssh2 code.
+  /// Writes without blocking; returns the byte count or a libssh2 error code.
   func write(_ bytes: ArraySlice<UInt8>, to execution: Execution) -> Int {
     bytes.withUnsafeBufferPointer { buffer in
       buffer.withMemoryRebound(to: CChar.self) { buffer in
@@ -162,7 +161,7 @@ extension SSHSession {
   }
 }
 
-/// Signals by the names that the SSH protocol has for them.
+/// Signal numbers by SSH protocol name.
 private let signals: [String: Int32] = [
   "ABRT": SIGABRT, "ALRM": SIGALRM, "FPE": SIGFPE, "HUP": SIGHUP, "ILL": SIGILL, "INT": SIGINT,
   "KILL": SIGKILL, "PIPE": SIGPIPE, "QUIT": SIGQUIT, "SEGV": SIGSEGV, "TERM": SIGTERM,

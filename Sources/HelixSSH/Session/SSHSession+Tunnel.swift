@@ -1,23 +1,23 @@
 private import CLibSSH2
 import Glibc
 
-/// A channel that leads on to another host, and the local descriptor that stands for it.
+/// A direct-tcpip channel that is bridged to one end of a local socket pair.
 ///
-/// Lives inside its session's isolation. The other end of the descriptor belongs to whoever asked
-/// for the tunnel, on any event loop, and looks to them like a connection of their own.
+/// Confined to the session's actor. The caller owns the other end, and can use it as an ordinary connection on any
+/// event loop.
 private final class Tunnel {
   static let chunk = 32 * 1024
 
   let channel: OpaquePointer
   let descriptor: Int32
   var watch: EventLoop.WatchID?
-  /// What came through the channel and the local side has not taken yet.
+  /// Data from the channel that has not been written to the local socket yet.
   var inward: ArraySlice<UInt8> = []
-  /// What the local side sent and the channel has not taken yet.
+  /// Data from the local socket that has not been written to the channel yet.
   var outward: ArraySlice<UInt8> = []
-  /// The local side has said all.
+  /// Whether the local socket has reached EOF or failed.
   var isLocalOver = false
-  /// The code with which libssh2 gave the channel up, often since the connection is gone.
+  /// The channel's libssh2 error code, often caused by a lost connection.
   var failure: Int32?
 
   init(channel: OpaquePointer, descriptor: Int32) {
@@ -25,14 +25,14 @@ private final class Tunnel {
     self.descriptor = descriptor
   }
 
-  /// Takes what libssh2 answered when it moved nothing.
+  /// Records a libssh2 result if it is an error other than EAGAIN.
   func note(_ code: Int) {
     if code < 0, code != Int(LIBSSH2_ERROR_EAGAIN) { failure = Int32(truncatingIfNeeded: code) }
   }
 }
 
 extension SSHSession {
-  /// A connection of bytes from the host to another one; the descriptor is the caller's to close.
+  /// Opens a tunnel through this host to another host; the caller must close the returned descriptor.
   func tunnel(to host: String, port: Int) async throws -> Int32 {
     if let failure { throw failure }
     var ends: [Int32] = [-1, -1]
@@ -52,8 +52,8 @@ extension SSHSession {
     }
   }
 
-  /// A channel's address, in the hands of this session alone.
-  // @unchecked: only made and used inside the session's isolation.
+  /// A `Sendable` wrapper for a channel pointer.
+  // @unchecked: created and used only on the session's actor.
   private struct Opened: @unchecked Sendable {
     let pointer: OpaquePointer
   }
@@ -74,7 +74,7 @@ extension SSHSession {
     }
   }
 
-  /// Carries bytes both ways until one side ends.
+  /// Forwards data in both directions until either side closes.
   private func serve(_ tunnel: Tunnel) async {
     tunnel.watch = loop.watch(tunnel.descriptor) { _ in self.assumeIsolated { $0.wakeAll() } }
     try? await drive("forward data to the next host") { _ throws(SSHError) -> Step<Void> in
@@ -90,13 +90,13 @@ extension SSHSession {
     }
     if let watch = tunnel.watch { loop.unwatch(tunnel.descriptor, watch) }
     Glibc.close(tunnel.descriptor)
-    // The session's end frees its channels too.
+    // Ignore errors, because freeing the session also frees its channels.
     try? await driveCode("close a tunnel") { _ in libssh2_channel_close(tunnel.channel) }
     try? await driveCode("free a tunnel") { _ in libssh2_channel_free(tunnel.channel) }
     working -= 1
   }
 
-  /// Takes from the local side and writes into the channel; whether anything moved.
+  /// Forwards data from the local socket to the channel; returns whether any bytes were written.
   private func send(_ tunnel: Tunnel) -> Bool {
     if tunnel.outward.isEmpty, !tunnel.isLocalOver {
       var count = 0
@@ -121,7 +121,7 @@ extension SSHSession {
     return true
   }
 
-  /// Reads from the channel and gives to the local side; whether anything moved.
+  /// Forwards data from the channel to the local socket; returns whether any bytes were written.
   private func receive(_ tunnel: Tunnel) -> Bool {
     if tunnel.inward.isEmpty {
       let count = read(tunnel.channel, stream: 0) { tunnel.inward = Array($0)[...] }

@@ -1,34 +1,34 @@
 private import CLibSSH2
 import Glibc
 
-/// One SSH connection: every libssh2 call of it happens here, on its event loop's thread.
+/// An SSH connection that makes all its libssh2 calls on one event loop thread.
 ///
-/// The event loop holds the session until it is closed, so whoever makes one must close it.
+/// The event loop retains the session, so the owner must call `close`.
 actor SSHSession {
   nonisolated let loop: EventLoop
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
   let transport: Transport
   var stage = SSHError.Stage.greet
-  /// What ended the session; every operation from then on fails with it.
+  /// The error that ended the session, which all later operations throw.
   private(set) var failure: SSHError?
   /// The libssh2 session, until it is freed.
   private(set) var handle: OpaquePointer?
-  /// What we ask for, to tell what a server lacks.
+  /// The algorithms that the client offered, for negotiation errors.
   var ours: Greeting.Offer = [:]
-  /// The agent in use during login, so that a failure can end the wait for it.
+  /// The agent connection during login, kept so that a session failure can abort its requests.
   var agent: AgentConnection?
-  /// A signature in the making, which may wait for a person.
+  /// The running signing task, which may be waiting for a passphrase.
   var signing: Task<Void, Never>?
-  /// How long the login may still take.
+  /// The login timeout.
   var deadline: Deadline?
-  /// Commands and tunnels under way.
+  /// The number of active commands and tunnels.
   var working = 0
   /// Shells that are kept open for queries, each on a channel.
   var shells: [PersistentShell] = []
-  /// Channels that are open or being opened.
+  /// The number of channels that are open or opening.
   var channels = 0
-  /// How many channels the server lets us have; sshd's default is ten.
+  /// The server's channel limit; sshd's default is ten.
   var channelLimit = 10
   var slotQueue: [CheckedContinuation<Void, Never>] = []
 
@@ -41,7 +41,7 @@ actor SSHSession {
   let abandonedCommands = AbandonedCommands()
   private let proxy: ChildProcess?
 
-  /// Takes over a connected, non-blocking socket, and the program that carries its bytes.
+  /// Takes ownership of a connected, non-blocking socket and its `ProxyCommand` process, if any.
   init(descriptor: Int32, loop: EventLoop, proxy: ChildProcess? = nil) {
     self.loop = loop
     self.proxy = proxy
@@ -51,7 +51,7 @@ actor SSHSession {
   /// `libssh2_init` is not thread-safe; a `static let` runs once.
   static let isLibraryReady = libssh2_init(0) == 0
 
-  /// Makes the libssh2 session and starts to listen to the socket.
+  /// Creates the libssh2 session and registers the socket with the event loop.
   func begin() throws(SSHError) {
     guard Self.isLibraryReady, let handle = libssh2_session_init_ex(nil, nil, nil, nil) else {
       throw .libssh2(operation: "start libssh2", code: -6, detail: "out of memory")
@@ -69,25 +69,24 @@ actor SSHSession {
 // MARK: - Driving libssh2
 
 extension SSHSession {
-  /// What one try of a libssh2 call came to.
+  /// The result of one attempt at a libssh2 call.
   enum Step<Value: Sendable> {
     case done(Value)
-    /// It cannot go on before the socket, or somebody else's call, has moved something.
+    /// The call would block, and must be retried after a socket event or progress in another call.
     case again
     case failed(Int32)
   }
 
-  /// Bytes that may come for nobody, for each that works with the session.
+  /// The limit on received but unconsumed bytes, per active command or tunnel.
   ///
-  /// libssh2 keeps packets that nobody has asked for, without end. What channels may have in flight
-  /// is bounded by their windows, and they are read from again and again.
+  /// libssh2 buffers unsolicited packets without a limit. Legitimate channel data is bounded by the window size and
+  /// is read continuously.
   private static let unclaimedLimit = 4 * 1024 * 1024
 
-  /// Repeats a step until it is done, parked in between until something has moved.
+  /// Retries a step until it completes, suspending between attempts until there is I/O progress.
   ///
-  /// Steps are synchronous, so no two libssh2 calls ever overlap. A call may read packets meant for
-  /// another one, and the socket does not become readable again for them: whoever moved bytes
-  /// wakes all others.
+  /// Steps are synchronous, so libssh2 calls never overlap. A call may read packets that belong to another operation,
+  /// which then gets no socket event, so a step that receives data wakes all other operations.
   func drive<Value: Sendable>(
     _ operation: String, _ step: (OpaquePointer) throws(SSHError) -> Step<Value>
   ) async throws(SSHError) -> Value {
@@ -95,7 +94,7 @@ extension SSHSession {
       let handle = try usableHandle()
       transport.beginTurn()
       let outcome = try step(handle)
-      // What was read beside a loss is not the whole.
+      // If the session failed during the step, the step's result may be incomplete.
       if let failure { throw failure }
       switch outcome {
       case .done(let value):
@@ -115,7 +114,7 @@ extension SSHSession {
     }
   }
 
-  /// The same for calls that return zero, `EAGAIN` or an error.
+  /// Calls `drive` for a libssh2 function that returns zero, `EAGAIN` or an error code.
   func driveCode(
     _ operation: String, _ call: (OpaquePointer) -> Int32
   ) async throws(SSHError) {
@@ -128,7 +127,7 @@ extension SSHSession {
     }
   }
 
-  /// Runs requests that wait for a reply one at a time: libssh2 keeps their state in the session.
+  /// Serializes requests that expect a reply, because libssh2 stores their state in the session.
   func gated<Value: Sendable>(
     _ body: () async throws(SSHError) -> Value
   ) async throws(SSHError) -> Value {
@@ -151,12 +150,12 @@ extension SSHSession {
     await withCheckedContinuation { parked.append($0) }
   }
 
-  /// Lets every parked operation try again.
+  /// Resumes all parked operations.
   func wakeAll() { parked.resumeAll() }
 
   private func socketReady(_ readiness: EventLoop.Readiness) {
     transport.noteReady(readiness)
-    // With nobody reading, the end of the connection must show by itself.
+    // An idle session has no reader to detect the disconnect.
     if readiness.contains(.hangup), stage == .run, working == 0 {
       fail(.disconnected(.run, said: nil))
     }
@@ -164,10 +163,10 @@ extension SSHSession {
   }
 }
 
-// MARK: - The end
+// MARK: - Shutdown
 
 extension SSHSession {
-  /// Ends the session's usefulness: all that wait, and all that come, get this error.
+  /// Fails all pending and future operations with an error.
   func fail(_ error: SSHError) {
     guard failure == nil else { return }
     failure = error
@@ -178,7 +177,7 @@ extension SSHSession {
     wakeSlots()
   }
 
-  /// Says goodbye if the session still works, and frees everything; later calls do nothing.
+  /// Sends a disconnect message if the session is usable, and frees its resources; later calls do nothing.
   func close() async {
     guard !isClosing else { return }
     isClosing = true
@@ -198,7 +197,7 @@ extension SSHSession {
     watch = nil
     if let handle {
       self.handle = nil
-      // The transport is sealed, so this cannot wait for the far side.
+      // The transport is shut down, so freeing the session cannot wait for the server.
       var tries = 0
       while libssh2_session_free(handle) == LIBSSH2_ERROR_EAGAIN, tries < 100 { tries += 1 }
     }
@@ -206,14 +205,14 @@ extension SSHSession {
     proxy?.end()
   }
 
-  /// Frees waiting for a channel slot.
+  /// Resumes the tasks that are waiting for a channel slot.
   func wakeSlots() { slotQueue.resumeAll() }
 }
 
-// MARK: - Staying alive
+// MARK: - Keepalives
 
 extension SSHSession {
-  /// Asks the server for a sign of life every so often, and gives up when none comes.
+  /// Sends periodic keepalives, and fails the session if the server stops responding.
   func keepAlive(every interval: Duration, giveUpAfter count: Int) {
     guard interval > .zero, let handle else { return }
     libssh2_keepalive_config(handle, 1, UInt32(interval.components.seconds))
@@ -239,26 +238,24 @@ extension SSHSession {
   }
 }
 
-/// Cancelled commands that may still run on the host: a session does not
-/// end before they do.
+/// Counts cancelled commands that may still be running, so that a session can wait for them before closing.
 final class AbandonedCommands {
-  /// How long the end of a session waits: as long as the host needs to end what does not heed a
-  /// gentle word.
+  /// The maximum wait, which is long enough for the host to kill a command that ignores SIGTERM.
   private static let limit = Duration.seconds(8)
 
   private var leaving = 0
   private var end: Promise<Void>?
 
-  /// Notes that a command was given up, and must be ended on the host.
+  /// Records that a command was abandoned and must be killed.
   func begin() { leaving += 1 }
 
-  /// Notes that nothing is left of a command that was given up.
+  /// Records that an abandoned command has been cleaned up.
   func finish() {
     leaving -= 1
     if leaving == 0 { end?.settle(.success(())) }
   }
 
-  /// Waits until the host has ended what was given up, but not for ever.
+  /// Waits up to `limit` for all abandoned commands to be cleaned up.
   func wait(on loop: EventLoop) async {
     guard leaving > 0 else { return }
     let end = Promise<Void>()
@@ -267,10 +264,10 @@ final class AbandonedCommands {
   }
 }
 
-// What a libssh2 code means, which only the whole state of the connection tells.
+// MARK: - Error mapping
 
 extension SSHSession {
-  /// The error behind a libssh2 code, from all that is known about the connection.
+  /// Maps a libssh2 code to an error using the connection state, and fails the session if the connection is broken.
   func error(of code: Int32, in operation: String) -> SSHError {
     if let failure { return failure }
     let greeting = transport.greeting
@@ -292,7 +289,7 @@ extension SSHSession {
       return error
     }
     let error = SSHError.libssh2(operation: operation, code: code, detail: lastMessage())
-    // libssh2 drops a packet that was changed on its way, and would go on with the next one.
+    // Fail the session on a corrupted packet, because libssh2 would drop the packet and continue.
     let isSpoiled = [
       LIBSSH2_ERROR_INVALID_MAC, LIBSSH2_ERROR_DECRYPT, LIBSSH2_ERROR_OUT_OF_BOUNDARY,
     ].contains(code)

@@ -1,30 +1,29 @@
 import HelixModel
 import HelixSystem
 
-/// The output of a command so far, and the input that it may get now.
+/// Collects a command's output and decides when its input can be written.
 ///
-/// sudo reads its password from the command's own input, so nothing of the input may be written
-/// before it is clear which of the two is being read.
+/// sudo reads its password from the command's stdin, so input is withheld until the command itself has started.
 struct CommandStreams: Sendable {
   let script: RemoteScript
   var output: OutputCollector
   var errors: OutputCollector
   private var promptsAnswered = 0
 
-  /// Of each stream, `outputLimit` bytes are kept.
+  /// Creates collectors that keep at most `outputLimit` bytes of each stream.
   init(_ script: RemoteScript, outputLimit: Int) {
     self.script = script
     output = OutputCollector(marker: script.marker, limit: outputLimit)
     errors = OutputCollector(marker: script.marker, limit: outputLimit)
   }
 
-  /// The remote process, once it has announced itself.
+  /// The remote PID, or nil until the start marker is received.
   var process: Int? { output.announcement.flatMap { Int($0) } }
 
-  /// Nobody on the far side takes the input for a password any more.
+  /// Whether input can be written without sudo reading it as a password.
   var mayWriteInput: Bool { script.escalation?.mayPrompt != true || output.announcement != nil }
 
-  /// The password and a line's end, once for the first prompt.
+  /// Returns the password and a newline for the first prompt only.
   mutating func takePassword() -> [UInt8]? {
     guard let password = script.escalation?.password, promptsAnswered < min(answers, prompts) else {
       return nil
@@ -38,10 +37,10 @@ struct CommandStreams: Sendable {
 
   private var answers: Int { script.escalation?.answers ?? 0 }
 
-  /// What is left behind when the channel has closed with a status.
+  /// Returns the command's result after the channel has closed.
   ///
-  /// A channel that closes without one looks to libssh2 like success: only the command's own last
-  /// line, with its status, proves that it came to its end.
+  /// libssh2 reports success if a channel closes without an exit status, so only the script's final status line
+  /// proves that the command finished.
   ///
   /// - Throws: `missingExitStatus` for a success without that line.
   func result(status: Int) throws(SSHError) -> RemoteResult {
@@ -54,7 +53,7 @@ struct CommandStreams: Sendable {
     return RemoteResult(status: status, output: output, errors: errors, script: script)
   }
 
-  /// What must be written is known to be nothing more than what was.
+  /// The number of password prompts received; zero after the command has started.
   private var prompts: Int {
     output.announcement == nil ? errors.count(ofNoise: script.prompt) : 0
   }

@@ -1,8 +1,8 @@
 import HelixModel
 
-/// The one connection to a host: made when first asked for, shared, and made again when it broke.
+/// Manages the shared connection to a host: connects on first use, and reconnects after a failure.
 actor HostLink {
-  /// Gives the link to a host that others are reached through.
+  /// Returns the link to a jump host.
   typealias JumpHostLinks = @Sendable (SSHSettings) async throws -> HostLink
 
   let settings: SSHSettings
@@ -16,7 +16,7 @@ actor HostLink {
   private var session: (any RemoteSession)?
   private let connecting = SharedTask<any RemoteSession>()
   private var isRetired = false
-  /// Why the system's `ssh` connects, once that was decided for what libssh2 cannot do.
+  /// The reason for falling back from libssh2 to the system's `ssh`, if a fallback has occurred.
   private var switchReason: String?
 
   init(
@@ -33,7 +33,7 @@ actor HostLink {
     self.report = report
   }
 
-  /// A session that works; whoever asks while one is being made gets the same one.
+  /// Returns a usable session; concurrent callers share one connection attempt.
   func liveSession() async throws -> any RemoteSession {
     guard !isRetired else { throw SSHError.closed }
     if let session {
@@ -47,20 +47,20 @@ actor HostLink {
     }
   }
 
-  /// Forgets a session that broke, so that the next command gets a new one.
+  /// Discards a failed session, so that the next command reconnects.
   func drop(_ broken: any RemoteSession) {
     guard session === broken else { return }
     session = nil
     Task { await broken.close() }
   }
 
-  /// Ends the session, but not a persistent master; no command makes a new one.
+  /// Closes the session and prevents reconnection; a persistent master keeps running.
   func retire() async {
     isRetired = true
     await closeSession()
   }
 
-  /// Ends the connection, even a persistent one, so that the next command logs in again.
+  /// Closes the connection, even if it is persistent, so that the next command logs in again.
   func close() async {
     await closeSession()
     await persistence?.master.stop()
@@ -77,13 +77,12 @@ actor HostLink {
 // MARK: - Connecting
 
 extension HostLink {
-  /// Pauses before a server that turned us away in its greeting is tried again.
+  /// The retry delays after a `MaxStartups` rejection.
   private static let greetingPauses: [Duration] = [.milliseconds(300), .seconds(1), .seconds(3)]
 
-  /// Connects, again if the server turned us away at its door.
+  /// Connects, and retries if the server rejects the connection before sending its banner.
   ///
-  /// A server with too many logins under way drops some at random, and says so at most in place of
-  /// its greeting. Nothing has happened there, so it may be tried again.
+  /// sshd randomly drops connections when too many logins are in progress. No command has run yet, so a retry is safe.
   private func makeSession() async throws -> any RemoteSession {
     for pause in Self.greetingPauses {
       do {
@@ -97,7 +96,7 @@ extension HostLink {
     return try await trySession()
   }
 
-  /// libssh2 first; what it cannot do the system's `ssh` does, for as long as the link lives.
+  /// Connects with libssh2 if possible, and otherwise uses the system's `ssh` for the lifetime of the link.
   private func trySession() async throws -> any RemoteSession {
     if persistence != nil { return try await tryOpenSSHSession(nil) }
     switch TransportSwitch(settings) {
@@ -139,9 +138,9 @@ extension HostLink {
     }
   }
 
-  /// Logs in with libssh2, once more when somebody typed for longer than the server waits.
+  /// Logs in with libssh2, and retries once if the server's `LoginGraceTime` expired during a prompt.
   ///
-  /// What they typed is known by then, so that nobody is asked for it again.
+  /// The decrypted key is cached, so the retry does not prompt again.
   private func tryLibssh2Session() async throws -> any RemoteSession {
     do {
       return try await tryLibssh2Login()
@@ -184,7 +183,7 @@ extension HostLink {
       .acceptedHostKey(settings.host, fingerprint: accepted.fingerprint, file: accepted.file))
   }
 
-  /// A connection that ended before a greeting was ended by the program that should have made it.
+  /// Converts a disconnect before the SSH banner to a `ProxyCommand` failure, if a proxy is in use.
   private func blamed(_ error: any Error, on proxy: ChildProcess?) async -> any Error {
     guard let proxy, let error = error as? SSHError, error.isMaxStartupsRejection else {
       return error
@@ -198,13 +197,13 @@ extension HostLink {
 // MARK: - Commands
 
 extension HostLink {
-  /// Pauses before a question is asked again on a new connection.
+  /// The delays before a query is retried on a new connection.
   private static let questionPauses: [Duration] = [.zero, .milliseconds(500), .seconds(2)]
 
-  /// Runs a command on a working session.
+  /// Runs a command, and reconnects if necessary.
   ///
-  /// A connection may have ended unnoticed since its last use: a command that was not even sent yet
-  /// is tried once more on a new one. A question may be asked again even when it was under way.
+  /// An idle connection may have been lost undetected, so a command that was not sent is retried once on a new
+  /// connection. A query is retried even if it was sent.
   func run(_ request: RemoteRequest) async throws -> RemoteResult {
     let end = ContinuousClock.now + request.limit
     var pauses = Self.questionPauses.prefix(request.isQuery ? .max : 1)
@@ -226,7 +225,7 @@ extension HostLink {
     }
   }
 
-  /// A connection of bytes from the host to another one.
+  /// Opens a tunnel through this host to another host, and reconnects once if the connection was lost.
   func tunnel(to host: String, port: Int) async throws -> Int32 {
     let session = try await liveSession()
     do {
@@ -238,13 +237,13 @@ extension HostLink {
   }
 }
 
-/// Chooses between libssh2 and the system's `ssh`, and when to switch.
+/// The choice between libssh2 and the system's `ssh`.
 enum TransportSwitch: Hashable, Sendable {
   case libssh2
-  /// The system's `ssh`; with the reason when it is not the user's own choice.
+  /// The system's `ssh`, with the fallback reason unless the user selected this transport.
   case openSSH(String?)
 
-  /// What to begin with.
+  /// Selects the initial transport.
   init(_ settings: SSHSettings) {
     switch settings.transport {
     case .ssh: self = .openSSH(nil)
@@ -256,10 +255,9 @@ enum TransportSwitch: Hashable, Sendable {
     }
   }
 
-  /// Why the system's `ssh` should try what libssh2 failed at; nil when it would fail too, or must
-  /// not.
+  /// Returns the reason to retry with the system's `ssh`, or nil if a fallback is disabled or would also fail.
   static func reason(for error: SSHError, _ settings: SSHSettings) -> String? {
-    // ssh cannot be told a password, and without it the login fails for a worse reason.
+    // A password cannot be passed to ssh, so the fallback would fail with a less useful error.
     guard settings.transport == .auto, settings.password == nil else { return nil }
     switch error {
     case .noCommonAlgorithm(let mismatch):

@@ -3,7 +3,7 @@ import HelixModel
 /// Returns a command line that makes any login shell run a POSIX script with `sh`.
 ///
 /// sshd passes a command to the user's login shell, and shells agree on single quotes except for four characters:
-/// the quote itself, a backslash (fish), and a newline or `!` (tcsh). These travel as control characters, which
+/// the quote itself, a backslash (fish), and a newline or `!` (tcsh). These are encoded as control characters, which
 /// `tr` restores. Unlike base64 or escapes, this keeps the length, and it leaves standard input to the command.
 ///
 /// - Precondition: `script` contains none of the four control characters; the arguments may.
@@ -19,7 +19,7 @@ func loginShellLine(running script: String, arguments: [String]) -> String {
 }
 
 private let unsafeBytes = Array("'\\\n!".utf8)
-/// bash uses 0x01 internally.
+/// The control characters that replace `unsafeBytes`; 0x01 is excluded because bash uses it internally.
 private let standIns: ClosedRange<UInt8> = 2...5
 
 private func octal(_ bytes: some Sequence<UInt8>) -> String {

@@ -1,21 +1,20 @@
-/// Keeps the first part of a stream, from a marker on.
+/// Collects the output that follows a start marker, up to a size limit.
 ///
-/// Login shells and their start files may print before a command gets its turn; the command is
-/// wrapped so that it announces itself with a marker line, and what came before is not its output.
+/// Login shells and their startup files may print text before a command runs. The command wrapper therefore prints a
+/// marker line first, and everything before that line is treated as noise.
 struct OutputCollector {
-  /// Noise before the marker that is remembered, for errors.
+  /// The maximum number of bytes before the marker to keep for error messages.
   private static let noiseLimit = 64 * 1024
 
   private let marker: [UInt8]
   private let limit: Int
   private var noise: [UInt8] = []
-  /// Where in the noise the marker may still begin: a host that says little at a time must not make
-  /// us look through all of it each time.
+  /// The offset at which the marker search resumes, so that small reads do not rescan the whole buffer.
   private var unsearched = 0
   private var kept: [UInt8] = []
-  /// What follows the marker on its own line, once it has come.
+  /// The text after the marker on the same line; nil until the marker is received.
   private(set) var announcement: String?
-  /// Output beyond the limit was thrown away.
+  /// Whether output beyond the limit was discarded.
   private(set) var isTruncated = false
 
   init(marker: String, limit: Int) {
@@ -23,20 +22,20 @@ struct OutputCollector {
     self.limit = limit
   }
 
-  /// A collector of a stream whose marker has come already.
+  /// Creates a collector for a stream whose marker was already received.
   init(announced announcement: String, limit: Int) {
     self.init(marker: "", limit: limit)
     self.announcement = announcement
   }
 
-  /// Takes the stream's next bytes.
+  /// Processes the next bytes of the stream.
   mutating func take(_ bytes: UnsafeRawBufferPointer) {
     guard announcement == nil else { return keep(bytes) }
     let rest = takeNoise(bytes)
     rest.withUnsafeBytes { keep($0) }
   }
 
-  /// Takes the stream's next bytes, and passes on what follows the marker instead of keeping it.
+  /// Processes the next bytes of the stream, and forwards the output after the marker instead of storing it.
   mutating func take(
     _ bytes: UnsafeRawBufferPointer, passingOn pass: (UnsafeRawBufferPointer) -> Void
   ) {
@@ -45,7 +44,7 @@ struct OutputCollector {
     if !rest.isEmpty { rest.withUnsafeBytes { pass($0) } }
   }
 
-  /// Looks for the marker; what follows it is not noise.
+  /// Searches for the marker line and returns the bytes that follow it.
   private mutating func takeNoise(_ bytes: UnsafeRawBufferPointer) -> ArraySlice<UInt8> {
     noise.append(contentsOf: bytes)
     let start = noise[unsearched...].firstRange(of: marker)?.lowerBound
@@ -72,7 +71,7 @@ struct OutputCollector {
     kept.append(contentsOf: UnsafeRawBufferPointer(rebasing: bytes.prefix(max(0, room))))
   }
 
-  /// Takes the last line that begins with a word out of what is kept; what followed the word.
+  /// Removes the last line that starts with `word`, and returns the rest of that line.
   mutating func removeLine(_ word: String) -> String? {
     guard let start = kept.lastRange(of: Array("\n\(word) ".utf8)),
       let end = kept[start.upperBound...].firstIndex(of: UInt8(ascii: "\n"))
@@ -84,7 +83,7 @@ struct OutputCollector {
   /// The command's own output; invalid UTF-8 is replaced.
   var text: String { String(decoding: kept, as: UTF8.self) }
 
-  /// How often some text stands in what came before the marker.
+  /// Returns the number of occurrences of `text` before the marker.
   func count(ofNoise text: String) -> Int {
     let pattern = Array(text.utf8)
     var count = 0
@@ -96,13 +95,13 @@ struct OutputCollector {
     return count
   }
 
-  /// The last lines of what came before the marker, or in its place.
+  /// The last lines before the marker, or the last lines of the stream if no marker was received.
   var noiseLines: [String] {
     noise.split { $0 == UInt8(ascii: "\n") }.suffix(5).map { printableLine($0) }
   }
 }
 
-/// A line of remote output for a diagnostic.
+/// Formats a line of remote output for a diagnostic.
 ///
 /// A long line is omitted instead of truncated, because part of a secret cannot be redacted later.
 func printableLine(_ bytes: some Collection<UInt8>) -> String {
@@ -110,7 +109,7 @@ func printableLine(_ bytes: some Collection<UInt8>) -> String {
 }
 
 extension [UInt8] {
-  /// Where some bytes stand last.
+  /// Returns the range of the last occurrence of `bytes`.
   fileprivate func lastRange(of bytes: [UInt8]) -> Range<Int>? {
     var start = count - bytes.count
     while start >= 0 {

@@ -1,24 +1,24 @@
 import HelixModel
 import HelixSystem
 
-/// A command as it travels: wrapped so that it announces itself, and as the user it should run as.
+/// A command wrapped with start and end markers and optional privilege escalation.
 struct RemoteScript: Sendable {
-  /// The limit for the command line, which leaves 30 KiB for the command next to the launcher.
+  /// The maximum length of the command line, which allows 30 KiB for the command in addition to the launcher.
   ///
   /// A request is one packet, and servers need only accept 32768 bytes (RFC 4253, section 6.1).
   static let lengthLimit = 32_000
 
   let escalation: PrivilegeEscalation?
-  /// Comes before the command's own output, on both streams.
+  /// The start marker, printed on both streams before the command's output.
   let marker: String
-  /// What sudo asks for its password with; nothing else on the host can know it.
+  /// The sudo password prompt, which is random so that no other output can match it.
   let prompt: String
-  /// Comes last on the errors with the command's status, when it has come to its end.
+  /// The end marker, printed on stderr with the exit status when the command finishes.
   let ending: String
   /// The command line for the login shell.
   let line: String
 
-  /// The arguments are the command's `$1` and on.
+  /// Wraps a command, which receives `arguments` as positional parameters.
   init(
     _ command: String, arguments: [String] = [], escalation: PrivilegeEscalation?,
     nonce: String = Self.freshNonce()
@@ -27,7 +27,7 @@ struct RemoteScript: Sendable {
     marker = "helix-\(nonce)"
     prompt = "password-\(nonce):"
     ending = "end-\(nonce)"
-    // The process's number lets us end it later: libssh2 1.10 cannot send signals.
+    // Print the PID so that the command can be killed later: libssh2 1.10 cannot send signals.
     let restore = escalation == nil ? "" : "; \(PrivilegeEscalation.restoreLanguage)"
     let announced = """
       echo \(marker) $$; echo \(marker) >&2\(restore)
@@ -45,7 +45,7 @@ struct RemoteScript: Sendable {
 
   static func freshNonce() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
 
-  /// Kills the process group of a command.
+  /// Returns a script that kills a command's process group.
   static func killer(of process: Int, escalation: PrivilegeEscalation?) -> RemoteScript {
     RemoteScript("\(killCommand)\nhelix_kill_command \(process)", escalation: escalation)
   }

@@ -2,11 +2,11 @@ import HelixModel
 
 /// An open route to a host.
 struct OpenRoute: Sendable {
-  /// Connected and non-blocking.
+  /// The connected, non-blocking socket.
   let descriptor: Int32
-  /// What is at the other end, in words.
+  /// The remote address, for messages.
   let address: String
-  /// The program that carries the bytes, to be ended with the connection.
+  /// The `ProxyCommand` process, which must be terminated when the connection closes.
   var proxy: ChildProcess?
 }
 
@@ -16,7 +16,7 @@ struct Route: Sendable {
   private let settings: SSHSettings
   private let jumpHost: (settings: SSHSettings, link: HostLink)?
 
-  /// Makes the way ready up to the last host before the end.
+  /// Connects to the jump hosts, if any.
   init(_ settings: SSHSettings, jumpHosts: HostLink.JumpHostLinks) async throws {
     self.settings = settings
     loop = .next()
@@ -31,7 +31,7 @@ struct Route: Sendable {
     }
   }
 
-  /// Opens the last part of the way, which ends at the host's sshd.
+  /// Opens the final hop to the host's sshd.
   func open() async throws -> OpenRoute {
     if let command = settings.proxyCommand {
       let (descriptor, child) = try ChildProcess.connected(command, loop: loop)
@@ -50,7 +50,7 @@ struct Route: Sendable {
     return OpenRoute(descriptor: descriptor, address: address.text)
   }
 
-  /// Errors at a jump host name that host.
+  /// Runs `body` and attributes any `SSHError` to the jump host.
   private static func named<Value: Sendable>(
     _ jumpHost: SSHSettings, _ body: () async throws -> Value
   ) async throws -> Value {
@@ -63,16 +63,16 @@ struct Route: Sendable {
 }
 
 extension SSHSettings {
-  /// The last host on the way to this one, itself reached through those before it.
+  /// The last jump host, with the preceding hops as its own `jumps`.
   var jumpHost: SSHSettings? {
     guard var jumpHost = jumps.last else { return nil }
     jumpHost.jumps = Array(jumps.dropLast())
     return jumpHost
   }
 
-  /// What stands for the server where logins under way are counted.
+  /// The key that identifies the server in `ConnectionLimiter`.
   ///
-  /// Whoever logs in, it is the same sshd.
+  /// The key excludes the user, because all users share one sshd.
   var limitedName: String {
     ([self] + jumps).map { "\($0.address):\($0.port)" }.joined(separator: " ")
   }

@@ -17,9 +17,9 @@ struct SSHShell: Shell {
     host = settings.host
   }
 
-  /// Makes sure that the host can be reached.
+  /// Connects to the host unless a connection is already open.
   ///
-  /// - Throws: a `Diagnostic` that says what was tried and how to fix it.
+  /// - Throws: a `Diagnostic` with the cause and the fix.
   func open() async throws {
     do {
       _ = try await link.liveSession()
@@ -67,7 +67,7 @@ struct SSHShell: Shell {
       method: settings.becomeMethod.method, user: wanted, password: settings.becomeMethod.password)
   }
 
-  /// The time for a password check, which includes PAM's delay after a failure.
+  /// The timeout for a password check, which includes PAM's delay after a failure.
   private static let checkTimeout = Duration.seconds(120)
 
   private func perform(_ request: RemoteRequest) async throws -> CommandOutput {
@@ -93,7 +93,7 @@ struct SSHShell: Shell {
     return try result.mapError { SSHError.escalation(escalation, $0) }.get()
   }
 
-  /// A command that never announced itself has not run, whatever the status says.
+  /// Returns a command's output; throws if the start marker is missing, regardless of the exit status.
   private func output(of result: RemoteResult) throws(SSHError) -> CommandOutput {
     guard result.output.announcement != nil else {
       if result.hasStarted { throw .outputLost }

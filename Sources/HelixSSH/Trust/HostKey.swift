@@ -1,26 +1,26 @@
 private import CLibSSH2
 import HelixModel
 
-/// A public key as the SSH protocol writes it.
+/// A public key in SSH wire format.
 struct HostKey: Hashable, Sendable {
   let blob: [UInt8]
 
   init(blob: [UInt8]) { self.blob = blob }
 
-  /// A key of which each field is a string.
+  /// Creates a key by encoding each field as an SSH string.
   init(fields: [[UInt8]]) {
     var blob: [UInt8] = []
     for field in fields { blob.appendString(field) }
     self.init(blob: blob)
   }
 
-  /// `ssh-ed25519`, `ecdsa-sha2-nistp256`: the name inside the key.
+  /// The key type encoded in the blob, such as `ssh-ed25519` or `ecdsa-sha2-nistp256`.
   var algorithm: String {
     var reader = WireReader(blob)
     return reader.text() ?? ""
   }
 
-  /// `SHA256:…`, as `ssh-keygen -l` prints it.
+  /// The `SHA256:…` fingerprint, as printed by `ssh-keygen -l`.
   var fingerprint: String {
     var digest = [UInt8](repeating: 0, count: 32)
     _ = helix_sha256(blob, blob.count, &digest)
@@ -28,7 +28,7 @@ struct HostKey: Hashable, Sendable {
     return "SHA256:" + encoded.prefix { $0 != "=" }
   }
 
-  /// How long an RSA key's modulus is; nil for other keys.
+  /// The size of the RSA modulus in bits; nil for other key types.
   var rsaBits: Int? {
     var reader = WireReader(blob)
     guard reader.text() == "ssh-rsa", reader.string() != nil, let modulus = reader.string() else {
@@ -38,7 +38,7 @@ struct HostKey: Hashable, Sendable {
     return digits.count * 8 - (digits.first?.leadingZeroBitCount ?? 0)
   }
 
-  /// `ED25519`, `ECDSA`, `RSA`: the word people know the algorithm by.
+  /// The display name of the key type, such as `ED25519`, `ECDSA` or `RSA`.
   var typeName: String { Self.typeName(for: algorithm) }
 
   static func typeName(for algorithm: String) -> String {
@@ -52,9 +52,9 @@ struct HostKey: Hashable, Sendable {
 }
 
 extension HostKey {
-  /// The key that an inventory pins, as a `.pub` file has it: `ssh-ed25519 AAAA… comment`.
+  /// Parses a pinned key from the inventory, in `.pub` format: `ssh-ed25519 AAAA… comment`.
   ///
-  /// - Throws: a `Diagnostic` when it is no public key.
+  /// - Throws: a `Diagnostic` if the text is not a valid public key.
   init(pinned text: Located<String>) throws(Diagnostic) {
     let fields = text.value.split(maxSplits: 2) { $0 == " " || $0 == "\t" || $0.isNewline }
     guard fields.count >= 2, let blob = Base64.decode(fields[1]),
@@ -69,7 +69,7 @@ extension HostKey {
     self.init(blob: blob)
   }
 
-  /// A key that was cut while being copied would never match, and look like an attack.
+  /// Returns whether a blob is complete; a truncated key would never match, and would look like an attack.
   private static func isWhole(_ blob: [UInt8]) -> Bool {
     var reader = WireReader(blob)
     var count = 0

@@ -1,32 +1,31 @@
 /// Decides whether a host key is trusted, and which algorithms to request.
 struct HostKeyCheck: Sendable {
-  /// What to do with a key.
+  /// The result of verifying a host key.
   enum Verdict: Hashable, Sendable {
     case trusted
-    /// Unknown, and the user asked for new keys to be taken.
+    /// The key is unknown, and the policy accepts new keys.
     case acceptNew
     case refused(HostKeyProblem)
   }
 
-  /// The name that known_hosts has, or would have, for the host.
+  /// The host's name in known_hosts.
   let name: String
   let answer: KnownHosts.Answer
   let policy: HostKeyPolicy
-  /// The file an unknown key would go into, for the words of an error.
+  /// The known_hosts file that new keys are added to.
   let file: String?
-  /// The only key that counts; it stands in the inventory.
+  /// The key pinned in the inventory; if set, no other key is trusted.
   var pinned: HostKey?
 
-  /// The algorithms to ask for, those of known keys first; a host that has a key we know must show
-  /// that one, whatever it would prefer.
+  /// Returns the host key algorithms to offer, with known key types first so that the host presents a known key.
   func algorithms(supported: [String]) -> Result<[String], HostKeyProblem> {
     if let refusal = refusalBeforeMeeting(supported: supported) { return .failure(refusal) }
     let wanted = Self.preferred.filter(supported.contains)
     if let pinned {
       return .success(wanted.filter(Self.signatures(with: pinned.algorithm).contains))
     }
-    // Best first: a type with a revoked key is passed over for another, as ssh does it
-    // (order_hostkeyalgs in sshconnect2.c), though the host may have a good one of it, too.
+    // Like ssh (order_hostkeyalgs in sshconnect2.c), prefer key types without a revoked key, even if the host also
+    // has a valid key of the revoked type.
     let known = answer.keys + answer.portless
     let good = signatures(with: known.filter { !isRevoked($0.key) })
     let spoilt = signatures(with: known.filter { isRevoked($0.key) })
@@ -56,13 +55,13 @@ struct HostKeyCheck: Sendable {
     if answer.keys.isEmpty, answer.portless.isEmpty, let place = answer.authorities.first {
       return .onlyAuthority(name: name, at: place)
     }
-    // With none but revoked ones, the host is met, and refused for the key that it shows.
+    // If all known keys are revoked, connect anyway so that the error names the key that the host presents.
     let good = answer.keys.filter { !isRevoked($0.key) }
     return good.isEmpty || good.contains { isUsable($0.key) }
       ? nil : .onlyUnsupported(name: name, known: good)
   }
 
-  /// Judges the key that the host has shown.
+  /// Verifies the key that the host presented.
   func verdict(on key: HostKey) -> Verdict {
     if let revoked = answer.revoked.first(where: { $0.key == key }) {
       return .refused(.revoked(key, at: revoked.place))
@@ -80,22 +79,22 @@ struct HostKeyCheck: Sendable {
     }
   }
 
-  /// Without SHA-1 and DSA, which no host should still need.
+  /// The host key algorithms in order of preference, excluding the obsolete SHA-1 and DSA.
   static let preferred = [
     "ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521",
     "rsa-sha2-512", "rsa-sha2-256",
   ]
 
-  /// The signature algorithms that a key of some type can be asked for with.
+  /// Returns the signature algorithms for a key type.
   private static func signatures(with algorithm: String) -> [String] {
     algorithm == "ssh-rsa" ? ["rsa-sha2-512", "rsa-sha2-256"] : [algorithm]
   }
 }
 
-/// What happens to a key that no file knows.
+/// The policy for host keys that are not in known_hosts.
 package enum HostKeyPolicy: Hashable, Sendable {
-  /// It is refused.
+  /// Rejects unknown keys.
   case strict
-  /// It is written down and trusted from then on.
+  /// Adds unknown keys to known_hosts and trusts them.
   case acceptNew
 }

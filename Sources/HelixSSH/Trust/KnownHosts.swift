@@ -1,25 +1,25 @@
 private import CLibSSH2
 import HelixModel
 
-/// The host keys that known_hosts files hold, and the rules by which a name finds its own.
+/// The parsed entries of known_hosts files, with lookup by hostname.
 struct KnownHosts: Sendable {
-  /// A line of a file.
+  /// The file and line of an entry.
   struct Place: Hashable, Sendable, CustomStringConvertible {
     let file: String
     let line: Int
     var description: String { "\(file):\(line)" }
   }
 
-  /// A key that is known for some name.
+  /// A known key and the location of its entry.
   struct Known: Hashable, Sendable {
     let key: HostKey
     let place: Place
   }
 
-  /// All that the files say about one host.
+  /// The entries that match one host.
   struct Answer: Hashable, Sendable {
     var keys: [Known] = []
-    /// Known for the host's name without its port; good enough to trust, not to distrust.
+    /// The keys listed for the hostname without the port; a match is trusted, but a mismatch is not a changed key.
     var portless: [Known] = []
     var revoked: [Known] = []
     var authorities: [Place] = []
@@ -43,7 +43,7 @@ struct KnownHosts: Sendable {
 
   init() {}
 
-  /// Adds the keys of a file; a line that is not one is passed over, as OpenSSH does.
+  /// Adds the entries of a file, and skips invalid lines as OpenSSH does.
   mutating func add(_ text: String, file: String) {
     var number = 0
     for line in text.split(separator: "\n", omittingEmptySubsequences: false) {
@@ -52,7 +52,7 @@ struct KnownHosts: Sendable {
     }
   }
 
-  /// What is known about a host; `name` is what a line must match: an alias, a host or `[host]:port`.
+  /// Returns the entries that match `name`, which is an alias, a hostname or `[host]:port`.
   func answer(for name: String, portless: String?) -> Answer {
     let name = name.lowercased()
     let portless = portless?.lowercased()
@@ -71,13 +71,13 @@ struct KnownHosts: Sendable {
     return answer
   }
 
-  /// The name under which OpenSSH keeps a host's key.
+  /// Returns the name under which OpenSSH stores a host's key.
   static func name(host: String, port: Int) -> String {
     port == 22 ? host : "[\(host)]:\(port)"
   }
 }
 
-// MARK: - Lines
+// MARK: - Parsing
 
 extension KnownHosts {
   private static func entry(_ line: Substring, at place: Place) -> Entry? {

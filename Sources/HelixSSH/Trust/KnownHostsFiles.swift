@@ -2,19 +2,18 @@ import Glibc
 import HelixModel
 import HelixSystem
 
-/// Reads known_hosts files once for many hosts, again when they have changed, and adds keys that
-/// the user lets in.
+/// Caches known_hosts files until they change, and appends accepted keys.
 final class KnownHostsFiles: Sendable {
   private struct Reading {
     let known: KnownHosts
-    /// The files as they were before they were read.
+    /// The file stamps taken before reading, to detect changes.
     let stamps: [FileStamp?]
   }
 
-  /// What was read, by the files' paths, joined.
+  /// The parsed files, keyed by the list of paths.
   private let cache = Lock<[[String]: Reading]>([:])
 
-  /// What the files say; a missing file says nothing.
+  /// Returns the entries of the files; a missing file is treated as empty.
   func read(_ paths: [String]) async throws(SSHError) -> KnownHosts {
     let earlier = cache.withLock { $0[paths] }
     let result = await blocking { () -> Result<Reading, HostKeyProblem> in
@@ -27,7 +26,7 @@ final class KnownHostsFiles: Sendable {
     return reading.known
   }
 
-  /// Writes a key at the end of a file, in one piece, and forgets what was read before.
+  /// Appends a key to a file in a single write, and invalidates the cache.
   func append(_ key: HostKey, name: String, to path: String) async throws(SSHError) {
     let line = "\(name) \(key.algorithm) \(Base64.encode(key.blob))\n"
     let result = await blocking { Self.append(line, to: path) }
@@ -41,12 +40,12 @@ final class KnownHostsFiles: Sendable {
       switch Result(catching: { () throws(SystemError) in
         try LocalFile.read(path, limit: 64 * 1024 * 1024)
       }) {
-      // Passed over, it would have every key in it forgotten, and the next one shown trusted.
+      // Do not skip such a file: its hosts would become unknown, and any new key could be accepted for them.
       case .success(let bytes?) where bytes.contains(0):
         return .failure(
           .unreadable(path: path, reason: "the file is not UTF-8 text (it may be UTF-16)"))
       case .success(let bytes?):
-        // A mark at the start would hide the first line.
+        // Strip a byte-order mark, which would prevent the first entry from matching.
         let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
         let text = bytes.starts(with: mark) ? bytes.dropFirst(mark.count) : bytes[...]
         known.add(String(decoding: text, as: UTF8.self), file: path)
@@ -68,9 +67,9 @@ final class KnownHostsFiles: Sendable {
     let descriptor = open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else { return failed() }
     defer { close(descriptor) }
-    // Given back with the descriptor.
+    // Closing the descriptor releases the lock.
     guard flock(descriptor, LOCK_EX) == 0 else { return failed() }
-    // A last line without its end would swallow ours.
+    // Add a newline first if the last line is unterminated.
     var last: UInt8 = UInt8(ascii: "\n")
     let end = lseek(descriptor, 0, SEEK_END)
     if end > 0 { pread(descriptor, &last, 1, end - 1) }

@@ -12,7 +12,7 @@ package struct UnknownHostKey: Hashable, Sendable {
   package var host: HostName { settings.host }
   /// The name in known_hosts, such as `[192.0.2.1]:2222`.
   package var address: String { settings.knownHostsName.full }
-  /// `ED25519 SHA256:…`.
+  /// The key type and fingerprint, such as `ED25519 SHA256:…`.
   package var fingerprint: String { key.label }
   /// The known_hosts file that an accepted key is added to.
   package var file: String? { settings.userKnownHostsFiles.first }

@@ -1,7 +1,7 @@
 private import CLibSSH2
 import HelixModel
 
-/// Feeds one command with a file from a block on, to its end or to where packing would be faster.
+/// Streams a file to one command from a given block, until EOF or until compression would be faster.
 actor PieceFeed: InputFeed {
   private let file: SharedFile
   private let level: Int?
@@ -11,12 +11,12 @@ actor PieceFeed: InputFeed {
   private var number: Int
   private var halfway: ContinuousClock.Instant?
   private var sampling: Task<[Compression.Sample], Never>?
-  /// Why it could not go on; the command's own end says less.
+  /// The error that stopped the feed, which is more specific than the command's error.
   private(set) var failure: SSHError?
-  /// The level at which the rest should travel.
+  /// The compression level for the rest of the file.
   private(set) var nextLevel: Int?
 
-  /// Plain pieces, without a level, may give way to packed ones where the host can unpack them.
+  /// Creates a feed; with `mayCompress` and no `level`, the feed may stop early to switch to compression.
   init(
     _ file: SharedFile, from block: Int, level: Int?, mayCompress: Bool, meter: ProgressMeter
   ) {
@@ -29,7 +29,7 @@ actor PieceFeed: InputFeed {
     nextLevel = level
   }
 
-  /// Bytes of the file that were given away, from its beginning on.
+  /// The file offset up to which pieces have been returned.
   var position: Int { min(file.size, number * SharedFile.pieceSize) }
 
   func next() async throws(SSHError) -> [UInt8]? {
@@ -41,15 +41,15 @@ actor PieceFeed: InputFeed {
       return piece
     } catch {
       failure = error
-      // A session ends the command on this error alone; others mean that it stopped reading.
+      // Only `inputUnreadable` aborts the command; the session treats other errors as a closed stdin.
       if case .inputUnreadable = error { throw error }
       throw .inputUnreadable(path: file.path, reason: "the file changed during the upload")
     }
   }
 
-  /// Looks after one block, four, sixteen and so on whether the line is slow enough for packing.
+  /// Returns whether the connection is slow enough for compression; checks after 1, 4, 16 blocks and so on.
   ///
-  /// The rate is that of a block's second half: the first fills buffers on the way.
+  /// Throughput is measured over the second half of a block, because the first half fills the network buffers.
   private func shouldChange() async throws(SSHError) -> Bool {
     guard mayCompress else { return false }
     let (blocks, pieces) = (number - start).quotientAndRemainder(
@@ -70,14 +70,14 @@ actor PieceFeed: InputFeed {
     blocks.nonzeroBitCount == 1 && blocks.trailingZeroBitCount.isMultiple(of: 2)
   }
 
-  /// Packs a part of what comes next, on another thread while sending goes on.
+  /// Compresses a sample of the next block in the background.
   private func sampleNextBlock() {
     let piece = min(number + SharedFile.piecesPerBlock / 2, file.pieceCount - 1)
     sampling = Task { [file] in (try? await file.samples(ofPiece: piece)) ?? [] }
   }
 }
 
-/// Reports the progress of a transfer: never backwards, and not too often.
+/// Reports transfer progress, which never decreases, at a limited rate.
 final class ProgressMeter: Sendable {
   private struct State {
     var reported = -1
@@ -95,9 +95,9 @@ final class ProgressMeter: Sendable {
     self.report = report
   }
 
-  /// Takes how many of the file's bytes are on their way or there.
+  /// Records the number of bytes sent.
   ///
-  /// The last of them count only when the host has found the whole file right.
+  /// Completion is reported only by `finish`, after the host has verified the checksum.
   func reached(_ sent: Int) {
     let isWorthReporting = state.withLock { state in
       let isEarly = state.last.map { ContinuousClock.now - $0 < Self.pause } ?? false
@@ -109,33 +109,33 @@ final class ProgressMeter: Sendable {
     if isWorthReporting { report(.init(sent: sent, total: total)) }
   }
 
-  /// What was reported last.
+  /// The last reported byte count.
   var sent: Int { max(0, state.withLock { $0.reported }) }
 
-  /// The whole file is there.
+  /// Reports that the transfer is complete.
   func finish() { report(.init(sent: total, total: total)) }
 }
 
-/// Whether compressing a file makes its upload faster, and at which level.
+/// Compresses upload data, and chooses the level that makes an upload fastest.
 enum Compression {
-  /// zlib's levels worth a thought: the fastest, and the one that gzip uses unless told otherwise.
+  /// The zlib levels to consider: the fastest level and gzip's default.
   static let levels = [1, 6]
-  /// What packing must win to be worth another command.
+  /// The minimum speedup factor and seconds saved that justify starting another command with compression.
   private static let leastGain = 1.25
   private static let leastSaving = 0.3
 
-  /// What came of packing a part of a file on this machine.
+  /// The measurements from compressing part of a file locally.
   struct Sample: Hashable, Sendable {
     var level: Int
-    /// How many bytes become one.
+    /// The original size divided by the compressed size.
     var ratio: Double
-    /// Bytes of the file per second.
+    /// The compression speed in input bytes per second.
     var rate: Double
   }
 
-  /// The level at which the rest of a file gets over a line soonest; nil when plain is best.
+  /// Returns the level that transfers the remaining bytes fastest, or nil if compression is not worthwhile.
   ///
-  /// Compression goes on beside sending, so the slower of the two decides.
+  /// Compression and sending run concurrently, so the slower of the two determines the throughput.
   static func level(line: Double, rest: Int, _ samples: [Sample]) -> Int? {
     guard line > 0 else { return nil }
     let offers = samples.map { ($0.level, rate: min($0.rate, line * $0.ratio)) }
@@ -145,7 +145,7 @@ enum Compression {
     return best.0
   }
 
-  /// Bytes as one gzip member; members in a row unpack to what they hold in a row.
+  /// Compresses bytes into one gzip member; concatenated members decompress to the concatenated data.
   static func gzip(_ bytes: [UInt8], level: Int) -> [UInt8] {
     let room = helix_gzip_bound(bytes.count)
     return [UInt8](unsafeUninitializedCapacity: room) { member, count in
@@ -153,7 +153,7 @@ enum Compression {
     }
   }
 
-  /// Packs some bytes to see what comes of it.
+  /// Measures the compression ratio and speed for some bytes.
   static func sample(_ bytes: [UInt8], level: Int) -> Sample {
     let clock = ContinuousClock()
     let start = clock.now

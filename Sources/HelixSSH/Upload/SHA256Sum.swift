@@ -2,16 +2,15 @@ private import CLibSSH2
 import Glibc
 import HelixSystem
 
-/// SHA-256 sums in the form in which `sha256sum` prints them.
+/// Computes SHA-256 checksums in the format of `sha256sum`.
 enum SHA256Sum {
-  /// The sum of some bytes.
   static func of(_ bytes: [UInt8]) -> String {
     var digest = [UInt8](repeating: 0, count: 32)
     helix_sha256(bytes, bytes.count, &digest)
     return hexadecimal(digest)
   }
 
-  /// The sum of an open file, whatever its size; blocks.
+  /// Returns the checksum of an open file, reading it in chunks; blocks.
   static func ofFile(_ descriptor: Int32) throws(SystemError) -> String {
     let context = EVP_MD_CTX_new()
     defer { EVP_MD_CTX_free(context) }
@@ -29,7 +28,7 @@ enum SHA256Sum {
   }
 }
 
-/// Two lower-case digits for each byte.
+/// Encodes bytes as lowercase hexadecimal.
 func hexadecimal(_ bytes: [UInt8]) -> String {
   let digits = Array("0123456789abcdef".utf8)
   let text = bytes.flatMap { [digits[Int($0 >> 4)], digits[Int($0 & 15)]] }

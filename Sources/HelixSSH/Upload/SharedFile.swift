@@ -10,7 +10,7 @@ actor SharedFiles {
 
   private var places: [SharedFile.Identity: Place] = [:]
 
-  /// A file for as long as somebody holds it; the same one for all who ask meanwhile.
+  /// Opens a file, or returns the existing instance if another upload is still using the file.
   func file(at path: String) async throws(SSHError) -> SharedFile {
     let (descriptor, identity) = try await readingInput(at: path) { SharedFile.open(path) }
     if let file = places[identity]?.file {
@@ -24,21 +24,20 @@ actor SharedFiles {
   }
 }
 
-/// A local file on its way to hosts; a piece is read, and packed, once for all that are near it.
+/// A local file being uploaded, with a cache of recently read and compressed pieces that all hosts share.
 ///
-/// A slow host finds its pieces gone and has them read again, so it neither holds up the others nor
-/// makes anybody keep more than a few.
+/// Evicted pieces are read again for a slow host, so that it neither delays other hosts nor increases memory use.
 actor SharedFile {
-  /// What a transfer that was cut can be gone on with: whole blocks.
+  /// The granularity at which an interrupted transfer resumes.
   static let blockSize = 4 * 1024 * 1024
   static let pieceSize = 256 * 1024
   static let piecesPerBlock = blockSize / pieceSize
-  /// Pieces that are kept for hosts which come after the first.
+  /// The maximum number of cached pieces.
   private static let keptCount = 32
-  /// As much of a piece as tells how well it packs.
+  /// The number of bytes used to estimate compressibility.
   private static let sampleSize = 64 * 1024
 
-  /// Which file it is, and of when.
+  /// Identifies a version of a file by device, inode, size and modification time.
   struct Identity: Hashable, Sendable {
     fileprivate let device: UInt
     fileprivate let inode: UInt
@@ -55,10 +54,10 @@ actor SharedFile {
     }
   }
 
-  /// A piece as it travels.
+  /// The cache key of a piece.
   private struct Form: Hashable {
     let number: Int
-    /// zlib's level; nil for the plain bytes.
+    /// The zlib level; nil for uncompressed data.
     let level: Int?
   }
 
@@ -68,10 +67,10 @@ actor SharedFile {
   nonisolated var pieceCount: Int { (size + Self.pieceSize - 1) / Self.pieceSize }
   private let descriptor: Int32
   private var kept: [Form: Task<Result<[UInt8], SSHError>, Never>] = [:]
-  /// What is kept, the longest unused first.
+  /// The cache keys, least recently used first.
   private var order: [Form] = []
   private var samples: [Int: [Compression.Sample]] = [:]
-  /// How often a piece was read.
+  /// The number of pieces read from disk.
   private(set) var readCount = 0
 
   fileprivate init(_ path: String, _ descriptor: Int32, _ identity: Identity) {
@@ -83,7 +82,7 @@ actor SharedFile {
   deinit { close(descriptor) }
 
   fileprivate static func open(_ path: String) -> Result<(Int32, Identity), SystemError> {
-    // Without O_NONBLOCK a named pipe would be waited for.
+    // Without O_NONBLOCK, opening a named pipe would block.
     let descriptor = Glibc.open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
     guard descriptor >= 0 else { return .failure(.current) }
     var status = stat()
@@ -99,7 +98,7 @@ actor SharedFile {
 }
 
 extension SharedFile {
-  /// A piece as it travels, at some level of packing; the one behind it is read ahead.
+  /// Returns a piece at the given compression level, and prefetches the next piece.
   func piece(_ number: Int, level: Int?) async throws(SSHError) -> [UInt8] {
     let task = task(for: Form(number: number, level: level))
     if number + 1 < pieceCount { _ = self.task(for: Form(number: number + 1, level: level)) }
@@ -130,7 +129,7 @@ extension SharedFile {
     return start..<min(size, start + Self.pieceSize)
   }
 
-  /// Reads away from all event loops what must still be the file that was opened.
+  /// Reads a range outside the event loops; fails if the file has changed since it was opened.
   private nonisolated func read<Value: Sendable>(
     _ range: Range<Int>, _ use: @escaping @Sendable ([UInt8]) -> Value
   ) async -> Result<Value, SSHError> {
@@ -153,10 +152,10 @@ extension SharedFile {
   }
 }
 
-// MARK: - What is asked about the file
+// MARK: - Samples and checksums
 
 extension SharedFile {
-  /// How well a piece packs, and how fast this machine does it.
+  /// Measures a piece's compression ratio and speed at each level.
   func samples(ofPiece number: Int) async throws(SSHError) -> [Compression.Sample] {
     if let known = samples[number] { return known }
     let start = number * Self.pieceSize
@@ -168,7 +167,7 @@ extension SharedFile {
     return found
   }
 
-  /// How many of these sums are those of the file's own blocks, from the first on.
+  /// Returns the number of leading blocks whose checksums match `sums`.
   func countOfBlocks(with sums: [String]) async throws(SSHError) -> Int {
     for (number, sum) in sums.enumerated() {
       let start = number * Self.blockSize
@@ -179,7 +178,7 @@ extension SharedFile {
     return sums.count
   }
 
-  /// The whole file's SHA-256.
+  /// Returns the SHA-256 of the whole file.
   func checksum() async throws(SSHError) -> String {
     let descriptor = descriptor
     return try await readingInput(at: path) {

@@ -13,9 +13,9 @@ struct Upload {
   private let meter: ProgressMeter
   private let deadline: ContinuousClock.Instant
   private var retryPolicy = RetryPolicy()
-  /// The host has answered, so that its silence is a cut and not a host that is down.
+  /// Whether the host has responded at least once, after which connection failures are treated as transient.
   private var hasBegun = false
-  /// How pieces are packed; nil as long as they travel plain.
+  /// The compression level; nil for uncompressed data.
   private var level: Int?
 
   init(
@@ -81,7 +81,7 @@ struct Upload {
 }
 
 extension Upload {
-  /// One command that takes the file from a block on; the size it reached.
+  /// Runs the receive script from a given block, and returns the resulting size of the remote file.
   private func receive(
     _ feed: PieceFeed, behind block: Int, _ state: UploadState
   ) async throws -> Int {
@@ -111,7 +111,7 @@ extension Upload {
     }
   }
 
-  /// What the host could not take leaves nothing there: on a full disk every byte counts.
+  /// Removes the partial upload, because the disk may be full, and returns the write error.
   private func refused(_ output: CommandOutput) async -> SSHError {
     _ = try? await run(UploadScripts.discard(transfer.destination))
     return unwritten(output)
@@ -142,23 +142,23 @@ extension Upload {
   }
 }
 
-/// How often an interrupted transfer is retried, and after which pause.
+/// The retry limit and exponential backoff for an interrupted transfer.
 struct RetryPolicy {
-  /// Tries in a row that bring nothing forward.
+  /// The maximum number of consecutive retries without progress.
   private static let tries = 6
   private static let firstPause = Duration.milliseconds(500)
 
   private var failures = 0
   private var blocks = 0
 
-  /// Takes how many good blocks a host has; more than ever allows new tries.
+  /// Records the number of valid blocks on the host; a new maximum resets the failure count.
   mutating func noteProgress(blocks count: Int) {
     guard count > blocks else { return }
     blocks = count
     failures = 0
   }
 
-  /// The pause before the next try, twice as long each time; nil when it is time to give up.
+  /// Returns the delay before the next retry, which doubles each time, or nil if no retries remain.
   mutating func pause() -> Duration? {
     guard failures < Self.tries else { return nil }
     defer { failures += 1 }
@@ -166,15 +166,15 @@ struct RetryPolicy {
   }
 }
 
-/// Why an upload failed.
+/// The reason that an upload failed.
 enum UploadProblem: Hashable, Sendable {
-  /// The local file is no longer what it was when sending began.
+  /// The local file changed during the upload.
   case changed(path: String)
-  /// The local file never had the SHA-256 that was asked for.
+  /// The local file does not have the expected SHA-256.
   case unexpected(path: String, sum: String)
-  /// The host found another SHA-256, though the local file's is right.
+  /// The remote copy has the wrong SHA-256, although the local file is correct.
   case damaged(destination: String)
-  /// The host could not take it; what it said.
+  /// The host could not write the file; `lines` holds its error output.
   case unwritten(destination: String, status: Int, lines: [String])
   case overtaken(destination: String)
   case timedOut(destination: String, after: Duration, sent: Int, total: Int)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixSSH
 
-/// A file to send, and where on the "host" it should arrive.
+/// A source file and destination path for an upload test.
 struct Cargo: Sendable {
   let folder: ScratchFolder
   let source: String
@@ -22,13 +22,13 @@ struct Cargo: Sendable {
     sum = String(try runLocally("/usr/bin/sha256sum", source).prefix(64))
   }
 
-  /// Bytes that do not pack, different each time.
+  /// Creates a file of random, incompressible bytes.
   init(random count: Int) throws {
     let noise = try #require(FileHandle(forReadingAtPath: "/dev/urandom"))
     try self.init(noise.read(upToCount: count) ?? Data())
   }
 
-  /// Lines that pack well.
+  /// Creates a file of highly compressible log lines.
   init(lines count: Int) throws {
     let lines = (0..<1000).map { "level=info msg=\"reconciled object \($0)\" controller=node\n" }
     var bytes = Data()
@@ -45,17 +45,17 @@ struct Cargo: Sendable {
       timeout: timeout, progress: progress)
   }
 
-  /// What stands at the destination; nil for nothing.
+  /// The contents of the destination file; nil if it does not exist.
   var arrived: Data? { FileManager.default.contents(atPath: destination) }
 
-  /// Puts something at the destination.
+  /// Creates the destination file with the given contents.
   func leave(_ bytes: Data) throws {
     try FileManager.default.createDirectory(
       atPath: folder.file("there"), withIntermediateDirectories: true)
     try bytes.write(to: URL(fileURLWithPath: destination))
   }
 
-  /// All names beside the destination.
+  /// The file names in the destination directory.
   var namesThere: [String] {
     (try? FileManager.default.contentsOfDirectory(atPath: folder.file("there")).sorted()) ?? []
   }

@@ -9,6 +9,6 @@ final class EventLog: Sendable {
   var add: @Sendable (SSHEvent) -> Void { { event in self.events.withLock { $0.append(event) } } }
   func count(_ matches: (SSHEvent) -> Bool) -> Int { all.filter(matches).count }
 
-  /// How many connections were logged in to.
+  /// The number of successful logins.
   var logins: Int { count { if case .connected = $0 { true } else { false } } }
 }

@@ -5,7 +5,7 @@ import TestSupport
 struct FakeSudo {
   let folder: ScratchFolder
 
-  /// A nil password stands for NOPASSWD, which the user `open` always has.
+  /// Creates the script; a nil password means NOPASSWD, which always applies to the user `open`.
   ///
   /// With `countsNonInteractive`, a refused `sudo -n` is a failure too, as with sudo-rs 0.2.5.
   init(password: String?, countsNonInteractive: Bool = false) throws {
@@ -33,6 +33,6 @@ struct FakeSudo {
   }
 
   var failures: Int { folder.text(of: "failures").utf8.count }
-  /// The setting that makes an `SSHServer` find it.
+  /// The `PATH` assignment that makes an `SSHServer` use this sudo.
   var path: String { "PATH=\(folder.path):/usr/bin:/bin" }
 }

@@ -3,36 +3,35 @@ import HelixModel
 
 @testable import HelixSSH
 
-/// Stands between clients and a server, counts what passes and treats it badly.
+/// A TCP proxy that counts traffic and injects faults.
 ///
-/// One thread polls everything; a connection ends when either side ends it, or the relay stops.
+/// One thread polls all sockets. A connection closes when either side closes it or the relay stops.
 final class FaultRelay: Sendable {
-  /// Which way bytes go.
   enum Way: String, Sendable { case toServer, toClient }
 
-  /// What is done to a connection.
+  /// A fault to inject into a connection.
   enum Fault: Sendable {
     case none
-    /// The connection ends after so many bytes.
+    /// Closes the connection after the given number of bytes.
     case cut(Way, after: Int)
-    /// After so many bytes nothing more passes that way, but the connection stays.
+    /// Discards data in one direction after the given number of bytes, but keeps the connection open.
     case silence(Way, after: Int)
-    /// One bit of a byte is turned over.
+    /// Flips one bit of the byte at the given offset.
     case corrupt(Way, at: Int)
-    /// Everything arrives later, both ways.
+    /// Adds latency in both directions.
     case delay(Duration)
-    /// What the server says arrives byte by byte.
+    /// Delivers the server's data one byte at a time.
     case trickle(every: Duration)
   }
 
-  /// What has passed, over all connections.
+  /// Traffic totals for all connections.
   struct Traffic: Sendable {
     var connections = 0
     var toServer = 0
     var toClient = 0
-    /// How often a client, having said something, heard the server before it went on.
+    /// The number of round trips, counted whenever server data follows client data.
     var waits = 0
-    /// The server's part that may still be in plain text: its greeting and its key exchange.
+    /// The first bytes from the server, including its unencrypted banner and key exchange.
     var beginning: [UInt8] = []
     fileprivate var clientSpoke = false
 
@@ -55,9 +54,9 @@ final class FaultRelay: Sendable {
   private let tally = Lock(Traffic())
 
   /// - Parameters:
-  ///   - address: Where the server is.
-  ///   - port: Its port.
-  ///   - fault: What happens to every connection.
+  ///   - address: The server's address.
+  ///   - port: The server's port.
+  ///   - fault: The fault to inject into every connection.
   /// - Throws: A `Diagnostic` when no port is free.
   init(to address: String, port: Int, _ fault: Fault = .none) throws {
     let listener = try Listener()
@@ -73,11 +72,11 @@ final class FaultRelay: Sendable {
 
   var traffic: Traffic { tally.withLock { $0 } }
 
-  /// Ends all connections within a moment.
+  /// Asks the relay thread to close all connections and exit.
   func stop() { isStopped.withLock { $0 = true } }
 }
 
-/// One direction of a connection: bytes on their way, each with the time at which they may go on.
+/// One direction of a connection, with its queued data and delivery times.
 private struct Lane {
   private static let roomLimit = 1024 * 1024
 
@@ -92,7 +91,7 @@ private struct Lane {
 
   func isDue(_ now: ContinuousClock.Instant) -> Bool { queue.first.map { $0.due <= now } ?? false }
 
-  /// Applies the fault to what has come; false when the connection has to end now.
+  /// Applies the fault to received data; returns false if the connection must close.
   mutating func accept(_ bytes: [UInt8], _ fault: FaultRelay.Fault, now: ContinuousClock.Instant)
     -> Bool
   {
@@ -119,7 +118,7 @@ private struct Lane {
     return true
   }
 
-  /// Sends what is due; false when nobody takes it any more.
+  /// Sends the data that is due; returns false if this direction is closed.
   mutating func pass(now: ContinuousClock.Instant, _ note: (ArraySlice<UInt8>) -> Void) -> Bool {
     while isDue(now), let bytes = queue.first?.bytes {
       let sent = bytes.withUnsafeBytes {
@@ -134,8 +133,8 @@ private struct Lane {
   }
 }
 
-/// What the relay's thread works on.
-// @unchecked: made on one thread, handed to another one, and from then on used only there.
+/// The state and poll loop of the relay thread.
+// @unchecked: after initialization, only the relay thread uses the instance.
 private final class FaultRelayWork: @unchecked Sendable {
   private let listener: Listener
   private let server: (address: String, port: Int)
@@ -160,7 +159,7 @@ private final class FaultRelayWork: @unchecked Sendable {
     listener.stop()
   }
 
-  /// Sleeps until something may have come, at most for a moment so that a stop is noticed.
+  /// Polls the sockets with a short timeout, so that a stop request is detected promptly.
   private func waitForEvents() {
     let now = ContinuousClock.now
     var ends = [pollfd(fd: listener.descriptor, events: Int16(POLLIN), revents: 0)]
@@ -193,7 +192,7 @@ private final class FaultRelayWork: @unchecked Sendable {
     ])
   }
 
-  /// Moves a connection's bytes; nil when it has ended.
+  /// Forwards a connection's data; returns nil if the connection has closed.
   private func serve(
     _ pair: [Lane], _ now: ContinuousClock.Instant, _ tally: Lock<FaultRelay.Traffic>
   ) -> [Lane]? {
@@ -212,7 +211,7 @@ private final class FaultRelayWork: @unchecked Sendable {
     return nil
   }
 
-  /// Takes what has come; false when the connection has to end.
+  /// Reads the available data; returns false if the connection must close.
   private func read(_ lane: inout Lane, _ now: ContinuousClock.Instant) -> Bool {
     guard lane.mayRead else { return true }
     let count = recv(lane.source, &buffer, buffer.count, Int32(MSG_DONTWAIT))
@@ -224,7 +223,7 @@ private final class FaultRelayWork: @unchecked Sendable {
 
   private func end(_ pair: [Lane]) {
     for lane in pair {
-      // A child that was started meanwhile may hold the descriptor too.
+      // Shut down explicitly, because a child process may have inherited the descriptor.
       shutdown(lane.source, Int32(SHUT_RDWR))
       close(lane.source)
     }

@@ -1,6 +1,6 @@
 import Foundation
 
-/// What this process holds of the system at some moment.
+/// A snapshot of this process's resource usage.
 struct Footprint: Sendable {
   var descriptors = 0
   var threads = 0
@@ -17,7 +17,7 @@ struct Footprint: Sendable {
         * Int(sysconf(Int32(_SC_PAGESIZE))))
   }
 
-  /// The most memory this process has ever used, in bytes.
+  /// The peak resident memory of this process, in bytes.
   static var peak: Int {
     let status = (try? String(contentsOfFile: "/proc/self/status", encoding: .utf8)) ?? ""
     let line = status.split(separator: "\n").first { $0.hasPrefix("VmHWM:") }

@@ -4,7 +4,7 @@ import TestSupport
 
 @testable import HelixSSH
 
-/// An SSH server that breaks the rules: `Fixtures/hostile_server.py`, with a port per scenario.
+/// Runs `Fixtures/hostile_server.py`, an SSH server that violates the protocol, with one port per scenario.
 final class HostileServer: Sendable {
   private static let python = [
     ProcessInfo.processInfo.environment["HELIX_ORACLES"].map { "\($0)/bin/python" },
@@ -18,7 +18,7 @@ final class HostileServer: Sendable {
       (try? runLocally(python, "-c", "import cryptography; print('there')")) == "there\n"
     } ?? false
 
-  /// One for all tests of a process; it ends when the process does.
+  /// A server that all tests share, which exits with the test process.
   static let shared = Result { try HostileServer() }
 
   private let folder: ScratchFolder
@@ -51,7 +51,7 @@ final class HostileServer: Sendable {
     process.wait()
   }
 
-  /// Settings that reach the server in one of its moods, with its key known.
+  /// Returns settings that connect to a scenario and trust the server's host key.
   func settings(_ scenario: String, login: Duration = .seconds(20)) throws -> SSHSettings {
     guard let port = ports[scenario] else { throw Diagnostic("no scenario \(scenario)") }
     var settings = try peerSettings(port: port, login: login)
@@ -63,7 +63,7 @@ final class HostileServer: Sendable {
 }
 
 extension SSHServer {
-  /// Settings that reach the server through another door, with its key known.
+  /// Returns settings that connect through another port, such as a relay's, and trust the server's host key.
   func settings(through port: Int, login: Duration = .seconds(20)) throws -> SSHSettings {
     var settings = try peerSettings(port: port, login: login)
     settings.user = NSUserName()
@@ -76,7 +76,7 @@ extension SSHServer {
   }
 }
 
-/// Settings for some port of this machine, with no keys and nothing known.
+/// Returns settings for a local port, without private keys or known hosts.
 func peerSettings(
   _ name: String = "peer", address: String = "127.0.0.1", port: Int,
   login: Duration = .seconds(20)
@@ -91,7 +91,7 @@ func peerSettings(
   return settings
 }
 
-/// A link of its own to a host.
+/// Returns a link with its own key store and connection limiter.
 func peerLink(
   _ settings: SSHSettings, report: @escaping @Sendable (SSHEvent) -> Void = { _ in }
 ) -> HostLink {
@@ -100,7 +100,7 @@ func peerLink(
     report: report)
 }
 
-/// Does something for each case, some of them at the same time.
+/// Runs `body` for each case, with limited concurrency.
 func concurrently<Case: Sendable>(
   _ cases: some Sequence<Case>, atOnce: Int = 16,
   _ body: @escaping @Sendable (Case) async throws -> Void

@@ -1,13 +1,13 @@
 import TestSupport
 
-/// Runs a program of this machine to its end; its output.
+/// Runs a local program and returns its stdout followed by its stderr.
 @discardableResult
 func runLocally(_ command: String...) throws -> String {
   let ran = try run(command[0], Array(command.dropFirst()))
   return ran.output + ran.errors
 }
 
-/// A new key pair; the path of its private half.
+/// Generates a key pair and returns the path of the private key.
 func makeKey(
   in folder: ScratchFolder, _ name: String, type: String = "ed25519", passphrase: String = ""
 ) throws -> String {

@@ -1,14 +1,14 @@
 import Foundation
 import HelixModel
 
-/// A TCP listener on a port that the system picks, with a thread that plays the other side.
+/// A TCP listener that handles each connection on its own thread.
 final class Listener: Sendable {
   let port: Int
   let descriptor: Int32
 
   /// - Parameters:
-  ///   - address: Any of 127.0.0.0/8.
-  ///   - port: 0 for any that is free.
+  ///   - address: An address in 127.0.0.0/8.
+  ///   - port: The port, or 0 to choose a free port.
   ///   - answer: Called with each connection on a thread of its own; the connection is closed when
   ///     it returns.
   /// - Throws: A `Diagnostic` when no port is free.
@@ -38,7 +38,7 @@ final class Listener: Sendable {
         guard peer >= 0 else { return }
         Thread.detachNewThread {
           answer(peer)
-          // A child that was started meanwhile may hold the descriptor too.
+          // Shut down explicitly, because a child process may have inherited the descriptor.
           shutdown(peer, Int32(SHUT_RDWR))
           close(peer)
         }

@@ -3,12 +3,12 @@ import HelixModel
 
 @testable import HelixSSH
 
-/// A program of this machine.
+/// A child process for tests.
 ///
-/// Not Foundation's `Process`: that one learns of an end through descriptors which children started
-/// at the same time inherit, so that a long-lived sshd would hold up everybody else's wait.
+/// Foundation's `Process` detects an exit through descriptors that concurrently started children inherit, so a
+/// long-lived sshd would block the waits of other tests.
 ///
-/// It is reaped as soon as it ends: a zombie would keep the exit tests from learning of theirs.
+/// The process is reaped immediately, because a zombie would prevent exit tests from detecting their own child's exit.
 final class LocalProcess: Sendable {
   private let id: pid_t
   private let hasEnded = Lock(false)
@@ -16,8 +16,8 @@ final class LocalProcess: Sendable {
 
   /// - Parameters:
   ///   - command: The program's path and its arguments.
-  ///   - log: The file that gets the program's output.
-  /// - Throws: A `Diagnostic` when it cannot be started.
+  ///   - log: The file that receives the program's output.
+  /// - Throws: A `Diagnostic` when the program cannot be started.
   init(_ command: [String], log: String) throws {
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)
@@ -25,9 +25,9 @@ final class LocalProcess: Sendable {
     posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
     posix_spawn_file_actions_addopen(&actions, 1, log, O_WRONLY | O_CREAT | O_TRUNC, 0o600)
     posix_spawn_file_actions_adddup2(&actions, 1, 2)
-    // Nothing of ours lives on in a child that outlives us, and no child does for long.
+    // A child may outlive the tests, so close inherited descriptors; `timeout` below limits its lifetime.
     for descriptor: Int32 in 3..<256 { posix_spawn_file_actions_addclose(&actions, descriptor) }
-    // Swift's threads block signals, and a child would go on doing so.
+    // Clear the signal mask, which the child would otherwise inherit from Swift's threads.
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
@@ -54,17 +54,16 @@ final class LocalProcess: Sendable {
     }
   }
 
-  /// Whether it has not ended yet.
   var isRunning: Bool { !hasEnded.withLock { $0 } }
 
-  /// Asks it to end, if it has not yet.
+  /// Sends SIGTERM if the process is still running.
   func terminate() {
     hasEnded.withLock { hasEnded in
       if !hasEnded { kill(id, SIGTERM) }
     }
   }
 
-  /// Waits for its end.
+  /// Blocks until the process exits.
   func wait() {
     end.wait()
     end.signal()

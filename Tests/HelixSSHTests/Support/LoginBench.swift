@@ -3,7 +3,7 @@ import TestSupport
 
 @testable import HelixSSH
 
-/// Logs in to a server of the test's own, with settings and answers of the test's own.
+/// Logs in to a test server with custom settings and scripted prompt answers.
 struct LoginBench {
   let server: SSHServer
   let keyStore: KeyStore
@@ -14,7 +14,7 @@ struct LoginBench {
     keyStore = KeyStore(prompter: prompter)
   }
 
-  /// Settings that name no key, agent or password.
+  /// Returns settings without a key, agent or password.
   func settings(
     knownHosts: String? = nil, _ change: (inout SSHSettings) -> Void = { _ in }
   ) throws -> SSHSettings {
@@ -26,13 +26,13 @@ struct LoginBench {
     return settings
   }
 
-  /// Lets the server accept the public half of a key, alone.
+  /// Makes a key the server's only authorized key.
   func authorize(_ key: String) throws {
     try server.folder.write(
       server.folder.text(of: "\(key.split(separator: "/").last ?? "").pub"), to: "authorized_keys")
   }
 
-  /// Logs in and runs a command; its output.
+  /// Logs in, runs a command and returns its output.
   @discardableResult
   func logIn(
     _ settings: SSHSettings, report: @escaping @Sendable (SSHEvent) -> Void = { _ in }
@@ -49,12 +49,12 @@ struct LoginBench {
     }
   }
 
-  /// Logs in with one key file and nothing else.
+  /// Logs in using only the given key file.
   func logIn(key: String) async throws -> String {
     try await logIn(settings { $0.identityFiles = [key] })
   }
 
-  /// Logs in by whichever transport can: the output, and why the system's `ssh` took over.
+  /// Logs in, and returns the output and the reason for any fallback to the system's `ssh`.
   func logInAnyhow(_ settings: SSHSettings) async throws -> (output: String?, reason: String?) {
     let events = EventLog()
     let output = try? await logIn(settings, report: events.add)
@@ -62,7 +62,7 @@ struct LoginBench {
     return (output, nil)
   }
 
-  /// What a login that must fail fails with.
+  /// Returns the login error, or nil if the login succeeds.
   func refusal(_ settings: SSHSettings) async throws -> SSHError? {
     do {
       _ = try await logIn(settings)
@@ -73,14 +73,14 @@ struct LoginBench {
   }
 }
 
-/// Runs what blocks, as starting programs does, away from the few threads that all tests share.
+/// Runs blocking work, such as starting a process, outside the cooperative thread pool.
 func aside<Value: Sendable>(
   _ work: @escaping @Sendable () throws -> Value
 ) async throws -> Value {
   try await blocking { Result { try work() } }.get()
 }
 
-/// Answers questions from a list, and remembers them.
+/// Answers prompts from a list and records the prompts.
 final class ScriptedPrompter: Prompter {
   private let answers: Lock<[String]>
   private let asked = Lock<[String]>([])

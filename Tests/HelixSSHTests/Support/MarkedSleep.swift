@@ -1,23 +1,23 @@
 import HelixModel
 import TestSupport
 
-/// A `sleep` on a host, told from all others by its odd time.
+/// A remote `sleep` command, identifiable by its random duration.
 struct MarkedSleep {
   private let mark = UInt32.random(in: 1_000_000...9_999_999)
 
   var command: String { "sleep \(mark)" }
 
-  /// Waits until it is there.
+  /// Waits for the process to start; returns false on timeout.
   func isThere(_ shell: any Shell) async throws -> Bool {
     try await find("^[s]leep.\(mark)", shell) { $0 }
   }
 
-  /// Waits until neither it nor a shell that would start it is left.
+  /// Waits for the process and its parent shells to exit; returns false on timeout.
   func isGone(_ shell: any Shell) async throws -> Bool {
     try await find("[s]leep.\(mark)", shell) { !$0 }
   }
 
-  /// Brackets in the pattern keep the search from finding itself.
+  /// Polls the process list; brackets in the pattern prevent it from matching the search command itself.
   private func find(
     _ pattern: String, _ shell: any Shell, _ isRight: (Bool) -> Bool
   ) async throws -> Bool {

@@ -4,13 +4,13 @@ import TestSupport
 
 @testable import HelixSSH
 
-/// Runs that keep their connections in a runtime directory of the test.
+/// Simulates runs that share persistent connections in a temporary runtime directory.
 final class PersistentRuns: Sendable {
   let runtime: String
   let events = EventLog()
 
   init() throws {
-    // Short, because it contains sockets.
+    // Keep the path short, because socket paths have a length limit.
     runtime = "/tmp/helix-run-\(UUID().uuidString.prefix(8))"
     try FileManager.default.createDirectory(
       atPath: runtime, withIntermediateDirectories: false, attributes: [.posixPermissions: 0o700])
@@ -27,7 +27,7 @@ final class PersistentRuns: Sendable {
       environment: OpenSSHEnvironment(lines: ["XDG_RUNTIME_DIR=\(runtime)", "PATH=\(path)"]))
   }
 
-  /// The provider of one run.
+  /// Returns the shell provider for a new run.
   func start(
     _ server: SSHServer, keep: Duration = .seconds(120), policy: HostKeyPolicy = .strict,
     path: String = "/usr/bin:/bin", prompter: any Prompter = ScriptedPrompter([])
@@ -54,7 +54,7 @@ final class PersistentRuns: Sendable {
     return events.logins - before
   }
 
-  /// The process IDs of the masters, as they report them.
+  /// Returns the PIDs of the masters, from `ssh -O check`.
   func masters() throws -> [pid_t] {
     try sockets.compactMap { socket in
       let answer = try runLocally(SSHClient.program, "-F", "none", "-S", socket, "-O", "check", "h")

@@ -4,11 +4,11 @@ import TestSupport
 
 @testable import HelixSSH
 
-/// A relay in front of a server, which counts what passes to it, and may be slow or cut it off.
+/// A TCP proxy that counts the bytes sent to a server, and can throttle or drop connections.
 final class Relay: Sendable {
-  /// What becomes of one connection.
+  /// The limits for one connection.
   struct Fate: Sendable {
-    /// It is cut when so many bytes have passed to the server.
+    /// The number of bytes sent to the server after which the connection is dropped.
     var cutAfter = Int.max
     /// Bytes per second to the server.
     var rate = Double.infinity
@@ -19,8 +19,8 @@ final class Relay: Sendable {
   var port: Int { listener.port }
 
   /// - Parameters:
-  ///   - server: Where connections go.
-  ///   - fate: What becomes of a connection, by its number from 0 on.
+  ///   - server: The server to forward connections to.
+  ///   - limits: Returns the limits for a connection, given its zero-based index.
   /// - Throws: A `Diagnostic` when no port is free.
   init(to server: SSHServer, _ fate: @escaping @Sendable (Int) -> Fate) throws {
     let (address, port, counts) = (server.address, server.port, counts)
@@ -33,7 +33,7 @@ final class Relay: Sendable {
       Self.relay(between: peer, far, fate(number)) { count in
         counts.withLock { $0[number] += count }
       }
-      // What was relayed must arrive, however abruptly the other side was left.
+      // Close the server side gracefully, so that all forwarded data is delivered.
       shutdown(peer, Int32(SHUT_RDWR))
       shutdown(far, Int32(SHUT_WR))
       var rest = [UInt8](repeating: 0, count: 4096)
@@ -42,12 +42,12 @@ final class Relay: Sendable {
     }
   }
 
-  /// Bytes that passed to the server, by connection.
+  /// The number of bytes sent to the server on each connection.
   var passed: [Int] { counts.withLock { $0 } }
 
   func stop() { listener.stop() }
 
-  /// The server as a host that is reached through the relay.
+  /// Returns an inventory host that connects to the server through the relay.
   func host(_ server: SSHServer, _ name: String = "h1") throws -> HelixModel.Host {
     let known = try server.folder.write(
       "[\(server.address)]:\(port) \(server.publicKey())\n", to: "known-\(port)")

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixSSH
 
-/// The real `ssh`, asked how it understands a configuration.
+/// Queries the system's `ssh` for its effective configuration.
 enum SSHClient {
   static let program = "/usr/bin/ssh"
   /// In CI a missing ssh fails the tests rather than skipping them.
@@ -13,7 +13,7 @@ enum SSHClient {
     FileManager.default.isExecutableFile(atPath: program)
     || ProcessInfo.processInfo.environment["CI"] == "true"
 
-  /// What `ssh -G` prints, by keyword; nil when it refuses.
+  /// Returns the output of `ssh -G` by keyword, or nil if ssh rejects the configuration.
   static func understands(_ arguments: [String]) throws -> [String: [String]]? {
     let folder = try ScratchFolder()
     try LocalProcess([program, "-G"] + arguments, log: folder.file("output")).wait()
@@ -25,12 +25,12 @@ enum SSHClient {
     return values["hostname"] == nil ? nil : values
   }
 
-  /// Algorithms that it knows for a keyword.
+  /// Returns the algorithms that `ssh -Q` lists for a keyword.
   static func algorithms(_ keyword: String) throws -> [String] {
     try runLocally(program, "-Q", keyword).split(separator: "\n").map(String.init)
   }
 
-  /// The person whom ssh takes for the caller: it looks into the user database only.
+  /// The local user according to the passwd database, which is the only source that ssh uses.
   static var local: LocalUser {
     guard let entry = getpwuid(getuid()) else { return .current }
     return LocalUser(
@@ -39,17 +39,17 @@ enum SSHClient {
   }
 }
 
-/// A configuration and the calls of ssh that it is read for.
+/// A config file fixture and the `ssh` command lines to evaluate against it.
 struct SSHConfigCase: CustomTestStringConvertible, Sendable {
   var title: String
   var calls: [String] = []
   var config: [String] = []
-  /// Further files by name.
+  /// Additional files and their contents.
   var files: [(name: String, lines: [String])] = []
 
   var testDescription: String { title }
 
-  /// All cases of the fixture folder.
+  /// All cases in the fixture directory.
   static let all: [SSHConfigCase] = {
     let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
       .deletingLastPathComponent().appendingPathComponent("Fixtures/ssh-config").path
@@ -81,7 +81,7 @@ struct SSHConfigCase: CustomTestStringConvertible, Sendable {
     return cases
   }
 
-  /// Writes the case into a folder; the configuration's path.
+  /// Writes the case's files to a directory and returns the config file's path.
   func write(to folder: ScratchFolder) throws -> String {
     func text(_ lines: [String]) -> String {
       lines.joined(separator: "\n").replacing("@HERE@", with: folder.path)
@@ -90,7 +90,7 @@ struct SSHConfigCase: CustomTestStringConvertible, Sendable {
     return try folder.write(text(config), to: "config")
   }
 
-  /// A call's words, with the configuration named unless it names one itself.
+  /// Splits a command line into arguments, and adds `-F config` unless `-F` is present.
   func words(_ call: String, _ folder: ScratchFolder, config: String) throws -> [String] {
     let text = call.replacing("@HERE@", with: folder.path)
     let place = SourceLocation(file: "", line: 1, column: 1)

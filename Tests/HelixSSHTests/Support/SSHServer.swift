@@ -11,11 +11,11 @@ extension Tag {
 }
 
 extension TransportChoice {
-  /// libssh2, which is taken where it can do all that is needed, and the system's `ssh`.
+  /// Both transports: `.auto`, which prefers libssh2, and the system's `ssh`.
   static let both: [TransportChoice] = [.auto, .ssh]
 }
 
-/// A real sshd of our own on a loopback address, with its own keys and config.
+/// A real sshd on a loopback address, with temporary keys and configuration.
 final class SSHServer: Sendable {
   static let program = "/usr/sbin/sshd"
   /// In CI a missing sshd fails the tests rather than skipping them.
@@ -31,14 +31,14 @@ final class SSHServer: Sendable {
   private let isStopped = Lock(false)
 
   /// - Parameters:
-  ///   - address: Any of 127.0.0.0/8.
-  ///   - hostKeys: Types of host keys to make.
-  ///   - config: Lines of sshd_config beside the usual ones.
-  ///   - environment: Variables that commands get; their home is empty, since the start files of
-  ///     whoever runs the tests could do anything.
+  ///   - address: An address in 127.0.0.0/8.
+  ///   - hostKeys: The types of host keys to generate.
+  ///   - config: Additional sshd_config lines.
+  ///   - environment: Variables for remote commands. `HOME` is a temporary directory, so that the user's shell
+  ///     startup files cannot affect the tests.
   ///   - authority: A private key that signs the host keys.
   ///   - certified: The name that the host keys are signed for.
-  /// - Throws: A `Diagnostic` with sshd's own words when it does not start.
+  /// - Throws: A `Diagnostic` with sshd's log if sshd fails to start.
   init(
     address: String = "127.0.0.1", hostKeys: [String] = ["ed25519"], config: [String] = [],
     environment: [String] = [], authority: String? = nil, certified: String = "127.0.0.1"
@@ -75,7 +75,7 @@ final class SSHServer: Sendable {
 
   deinit { stop() }
 
-  /// Ends the listener; its connections live on.
+  /// Stops the listener; established connections stay open.
   func stop() {
     let isFirst = isStopped.withLock { isStopped in
       defer { isStopped = true }
@@ -86,24 +86,23 @@ final class SSHServer: Sendable {
     process.wait()
   }
 
-  /// What sshd wrote.
   var log: String { folder.text(of: "log") }
 
-  /// The public key of one type, `ssh-ed25519 AAAA…`.
+  /// Returns a public host key, such as `ssh-ed25519 AAAA…`.
   func publicKey(_ type: String = "ed25519") -> String {
     folder.text(of: "host_\(type).pub").split(separator: " ").prefix(2).joined(separator: " ")
   }
 
-  /// A known_hosts file with the server's keys.
+  /// Writes a known_hosts file with the server's keys and returns its path.
   func knownHosts(_ types: [String] = ["ed25519"]) throws -> String {
     let lines = types.map { "[\(address)]:\(port) \(publicKey($0))\n" }
     return try folder.write(lines.joined(), to: "known_hosts")
   }
 
-  /// The person who asks, with a home of their own and no agent.
+  /// The local user, with a temporary home directory and no agent.
   var local: LocalUser { LocalUser(name: NSUserName(), home: folder.path, agentSocket: nil) }
 
-  /// The server as an inventory host.
+  /// Returns an inventory host for the server.
   func host(
     _ name: String = "h1", key: String? = nil, knownHosts: String? = nil, user: String? = nil,
     options: [String] = [], address: String? = nil, transport: TransportChoice = .auto
@@ -131,7 +130,7 @@ final class SSHServer: Sendable {
     throw Diagnostic("sshd did not start: \(log)")
   }
 
-  /// Below those that the system hands out: such a one could be somebody else's before sshd has it.
+  /// Returns a free port below the ephemeral range, so that the kernel cannot assign it before sshd binds it.
   private static func freePort() throws -> Int {
     for _ in 0..<1000 {
       let port = nextPort.withLock { port in
@@ -149,7 +148,7 @@ final class SSHServer: Sendable {
   private static let nextPort = Lock(Int.random(in: 20_000..<32_000))
 }
 
-/// A blocking connection to a port.
+/// Opens a blocking TCP connection.
 func connectedSocket(to address: String, port: Int) throws -> Int32 {
   let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
   var target = internetAddress(address, port)

@@ -2,18 +2,18 @@ import HelixModel
 
 @testable import HelixSSH
 
-/// What ours makes of a call of ssh, in the words of `ssh -G`.
+/// Our resolved settings for an `ssh` command line, in the format of `ssh -G`.
 struct Understanding {
   private(set) var values: [String: [String]] = [:]
 
   private static let place = SourceLocation(file: "hosts.yaml", line: 1, column: 1)
-  /// What ssh says when nothing is configured, and all algorithms that it knows.
+  /// OpenSSH's default settings and supported algorithms.
   private static let usual = try? SSHClient.understands(["-F", "none", "h"])
   private static let known = ["kexalgorithms", "ciphers", "macs", "hostkeyalgorithms"].reduce(
     into: [String: [String]]()
   ) { $0[$1] = try? SSHClient.algorithms($1 == "hostkeyalgorithms" ? "HostKeyAlgorithms" : $1) }
 
-  /// Nil when ours refuses the call.
+  /// Resolves a command line; returns nil if our resolver rejects it.
   init?(_ words: [String]) throws {
     guard let destination = words.last else { return nil }
     let arguments = words.dropLast().map { Located($0, at: Self.place) }
@@ -68,7 +68,7 @@ struct Understanding {
     values["userknownhostsfile"] = [Self.list(settings.userKnownHostsFiles)]
     values["globalknownhostsfile"] = [Self.list(settings.globalKnownHostsFiles)]
     guard let agent = options.identityAgent?.value else { return }
-    // ssh prints special words and names of variables as they stand.
+    // ssh prints special values and variable names unexpanded.
     values["identityagent"] =
       agent.hasPrefix("$") && !agent.hasPrefix("${") || ["none", "SSH_AUTH_SOCK"].contains(agent)
       ? [agent] : settings.agentSocket.map { [$0] } ?? []
