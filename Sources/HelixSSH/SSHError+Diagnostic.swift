@@ -40,7 +40,7 @@ extension SSHError {
       return .init(command: command, status: status, lastLines: lines)
     case .escalation(_, .other(let line)), .escalation(_, .notAllowed(let line)):
       return .init(command: command, status: nil, lastLines: [line])
-    case .upload(.unwritten(_, let status, let lines)):
+    case .upload(.writeFailed(_, let status, let lines)):
       return .init(command: command, status: status, lastLines: lines)
     default: return .init(command: command, status: nil, lastLines: [])
     }
@@ -65,23 +65,25 @@ extension SSHError {
           + " \(stage.expectedAction)",
         reason: "the host is responding too slowly",
         remedy: "check the host's load and sshd, or raise the timeout with -o ConnectTimeout=60")
-    case .notSSH(let said) where Self.isRejection(banner: said):
+    case .notSSH(let serverMessage) where Self.isRejection(banner: serverMessage):
       Message(
         summary: "\(settings.target) is temporarily refusing SSH connections",
-        reason: "sshd sent \"\(said)\": it penalizes this address after failed or incomplete logins"
+        reason:
+          "sshd sent \"\(serverMessage)\": it penalizes this address after failed or incomplete logins"
           + " (PerSourcePenalties), or too many logins are in progress (MaxStartups)",
         remedy: "wait and try again; a penalty lasts up to 10 minutes by default. To exempt this"
           + " address, add it to PerSourcePenaltyExemptList in the host's sshd_config")
-    case .notSSH(let said):
+    case .notSSH(let serverMessage):
       Message(
-        summary: "\(settings.target) is not an SSH server", reason: "the server sent \"\(said)\"",
+        summary: "\(settings.target) is not an SSH server",
+        reason: "the server sent \"\(serverMessage)\"",
         remedy: "check ansible_host and ansible_port")
-    case .disconnected(let stage, let said):
-      disconnectedMessage(stage, said, settings)
-    case .loginGraceTimeExpired(let said):
+    case .disconnected(let stage, let serverMessage):
+      disconnectedMessage(stage, serverMessage, settings)
+    case .loginGraceTimeExpired(let serverMessage):
       Message(
         summary: "\(settings.target) closed the connection while a prompt was waiting for input",
-        reason: said.map { "the server reported \"\($0)\"" }
+        reason: serverMessage.map { "the server reported \"\($0)\"" }
           ?? "sshd closes the connection when a login takes longer than LoginGraceTime",
         remedy: "add the key to ssh-agent first: ssh-add")
     case .keepaliveTimeout(let time):
@@ -188,9 +190,10 @@ extension SSHError {
   }
 
   private func disconnectedMessage(
-    _ stage: Stage, _ said: String?, _ settings: SSHSettings
+    _ stage: Stage, _ serverMessage: String?, _ settings: SSHSettings
   ) -> Message {
-    let reason = said.map { "the server reported \"\($0)\"" } ?? "the server gave no reason"
+    let reason =
+      serverMessage.map { "the server reported \"\($0)\"" } ?? "the server gave no reason"
     let remedy: String
     switch stage {
     case .greet, .exchangeKeys:

@@ -18,10 +18,10 @@ indirect enum SSHError: Error, Hashable, Sendable {
   case unresolvedHostname(reason: String)
   case unreachable([Attempt])
   case timedOut(Stage, after: Duration)
-  case notSSH(said: String)
-  case disconnected(Stage, said: String?)
+  case notSSH(serverMessage: String)
+  case disconnected(Stage, serverMessage: String?)
   /// The server closed the connection while, or after, a prompt was open.
-  case loginGraceTimeExpired(said: String?)
+  case loginGraceTimeExpired(serverMessage: String?)
   /// The server has not answered keepalives.
   case keepaliveTimeout(Duration)
   /// The server floods the connection with unrequested data.
@@ -119,7 +119,7 @@ extension SSHError {
   var isMaxStartupsRejection: Bool {
     switch self {
     case .disconnected(.greet, _): true
-    case .notSSH(let said): Self.isRejection(banner: said)
+    case .notSSH(let serverMessage): Self.isRejection(banner: serverMessage)
     default: false
     }
   }

@@ -24,7 +24,7 @@ struct BrokenConfigTests {
   }
 
   @Test("two hosts with the same address are an error if the run changes both")
-  func names() throws {
+  func duplicateAddresses() throws {
     try folder.write("Host alias\n  HostName 10.0.0.2\n", to: ".ssh/config", mode: 0o600)
     let place = SourceLocation(file: "hosts.yaml", line: 3, column: 5)
     func host(_ name: HostName, _ address: String, through jump: String? = nil) -> Host {
@@ -71,16 +71,16 @@ struct BrokenConfigTests {
       ("Ciphers ,", "1:9-1: \",\" lists no algorithms"),
       ("ServerAliveCountMax -1", "1:21-2: \"-1\" is not a valid count"),
     ])
-  func mistakes(text: String, expected: String) throws {
+  func errorPositions(text: String, expected: String) throws {
     let path = try folder.write(text + "\n", to: ".ssh/config")
-    let told = problems().map { problem in
+    let reported = problems().map { problem in
       let place = problem.location
       #expect(place?.file == path)
       let remedy = problem.remedy.flatMap { $0.hasPrefix("did you") ? " · \($0)" : nil } ?? ""
       return "\(place?.line ?? 0):\(place?.column ?? 0)-\(place?.length ?? 0):"
         + " \(problem.summary)\(remedy)"
     }
-    #expect(told.joined(separator: "\n") == expected)
+    #expect(reported.joined(separator: "\n") == expected)
   }
 
   @Test("rejects a config file that other users can write")

@@ -15,29 +15,32 @@ struct BrokenPeerTests {
   }
 
   @Test("a web server is not mistaken for an ssh server")
-  func foreign() async throws {
-    let listener = try Listener { say("HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n", to: $0) }
+  func webServer() async throws {
+    let listener = try Listener {
+      sendText("HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n", to: $0)
+    }
     defer { listener.stop() }
     #expect(
       try await failure(peerSettings(port: listener.port))
-        == .notSSH(said: "HTTP/1.1 400 Bad Request")
+        == .notSSH(serverMessage: "HTTP/1.1 400 Bad Request")
     )
   }
 
   @Test("a peer that sends endless data is disconnected")
   func endless() async throws {
     let listener = try Listener { peer in
-      for _ in 0..<100_000 where say("\u{1B}[2Jblah blah\n", to: peer) {}
+      for _ in 0..<100_000 where sendText("\u{1B}[2Jblah blah\n", to: peer) {}
     }
     defer { listener.stop() }
     #expect(
-      try await failure(peerSettings(port: listener.port)) == .notSSH(said: "\u{FFFD}[2Jblah blah")
+      try await failure(peerSettings(port: listener.port))
+        == .notSSH(serverMessage: "\u{FFFD}[2Jblah blah")
     )
   }
 
   @Test("times out in the banner stage when the peer sends nothing")
-  func silence() async throws {
-    let listener = try Listener { waitForEnd(of: $0) }
+  func bannerTimeout() async throws {
+    let listener = try Listener { waitForDisconnect(of: $0) }
     defer { listener.stop() }
     let limit = Duration.milliseconds(400)
     #expect(
@@ -46,10 +49,10 @@ struct BrokenPeerTests {
   }
 
   @Test("times out in the key exchange stage when the peer stalls after its banner")
-  func lateSilence() async throws {
+  func keyExchangeTimeout() async throws {
     let listener = try Listener { peer in
-      say("SSH-2.0-Test_1.0\r\n", to: peer)
-      waitForEnd(of: peer)
+      sendText("SSH-2.0-Test_1.0\r\n", to: peer)
+      waitForDisconnect(of: peer)
     }
     defer { listener.stop() }
     let limit = Duration.milliseconds(400)
@@ -63,23 +66,26 @@ struct BrokenPeerTests {
     let listener = try Listener { _ in }
     defer { listener.stop() }
     #expect(
-      try await failure(peerSettings(port: listener.port)) == .disconnected(.greet, said: nil))
+      try await failure(peerSettings(port: listener.port))
+        == .disconnected(.greet, serverMessage: nil))
   }
 
-  @Test("fails cleanly when the peer sends garbage instead of packets", arguments: [0, 1, 5, 100, 20_000])
+  @Test(
+    "fails cleanly when the peer sends garbage instead of packets",
+    arguments: [0, 1, 5, 100, 20_000])
   func noise(count: Int) async throws {
     let listener = try Listener { peer in
-      say("SSH-2.0-Test_1.0\r\n", to: peer)
-      say(String(repeating: "\u{7F}x\u{0}", count: count), to: peer)
+      sendText("SSH-2.0-Test_1.0\r\n", to: peer)
+      sendText(String(repeating: "\u{7F}x\u{0}", count: count), to: peer)
     }
     defer { listener.stop() }
     _ = try await failure(peerSettings(port: listener.port, login: .seconds(5)))
   }
 
   @Test("sixty-four unresponsive peers time out together")
-  func manySilent() async throws {
+  func concurrentTimeouts() async throws {
     let open = OpenPeers()
-    let listener = try Listener { peer in open.during { waitForEnd(of: peer) } }
+    let listener = try Listener { peer in open.during { waitForDisconnect(of: peer) } }
     defer { listener.stop() }
     let settings = try peerSettings(port: listener.port, login: .seconds(5))
     await withTaskGroup(of: Void.self) { group in
@@ -87,7 +93,7 @@ struct BrokenPeerTests {
         group.addTask { await #expect(throws: SSHError.self) { try await failing(settings) } }
       }
     }
-    #expect(open.most > 32)
+    #expect(open.peak > 32)
   }
 
   private func failing(_ settings: SSHSettings) async throws {
@@ -97,7 +103,7 @@ struct BrokenPeerTests {
   @Test("cancellation returns immediately, and closing the link aborts the connection attempt")
   func cancel() async throws {
     let open = OpenPeers()
-    let listener = try Listener { peer in open.during { waitForEnd(of: peer) } }
+    let listener = try Listener { peer in open.during { waitForDisconnect(of: peer) } }
     defer { listener.stop() }
     let link = peerLink(try peerSettings(port: listener.port, login: .seconds(3600)))
     let task = Task { _ = try await link.liveSession() }
@@ -106,12 +112,12 @@ struct BrokenPeerTests {
     await #expect(throws: CancellationError.self) { try await task.value }
     await link.close()
     #expect(await eventually { open.now == 0 })
-    #expect(open.most == 1)
+    #expect(open.peak == 1)
   }
 
   @Test("failed connections do not leak descriptors")
   func descriptors() async throws {
-    let listener = try Listener { say("hello\n", to: $0) }
+    let listener = try Listener { sendText("hello\n", to: $0) }
     defer { listener.stop() }
     let port = listener.port
     try await concurrently(0..<20) { _ in _ = try await failure(peerSettings(port: port)) }
@@ -135,28 +141,28 @@ private func peerPort(of descriptor: Int32) -> Int? {
 
 /// Sends text; returns false if the peer has disconnected.
 @discardableResult
-func say(_ text: String, to peer: Int32) -> Bool {
+func sendText(_ text: String, to peer: Int32) -> Bool {
   let bytes = Array(text.utf8)
   return send(peer, bytes, bytes.count, Int32(MSG_NOSIGNAL)) == bytes.count
 }
 
 /// Reads until the peer disconnects.
-func waitForEnd(of peer: Int32) {
+func waitForDisconnect(of peer: Int32) {
   var buffer = [UInt8](repeating: 0, count: 4096)
   while recv(peer, &buffer, buffer.count, 0) > 0 {}
 }
 
 /// Tracks the current and peak number of open connections.
 private final class OpenPeers: Sendable {
-  private let counts = Mutex((now: 0, most: 0))
+  private let counts = Mutex((now: 0, peak: 0))
 
   var now: Int { counts.withLock { $0.now } }
-  var most: Int { counts.withLock { $0.most } }
+  var peak: Int { counts.withLock { $0.peak } }
 
   func during(_ work: () -> Void) {
     counts.withLock { counts in
       counts.now += 1
-      counts.most = max(counts.most, counts.now)
+      counts.peak = max(counts.peak, counts.now)
     }
     work()
     counts.withLock { $0.now -= 1 }

@@ -16,7 +16,7 @@ struct ChildProcessTests {
   }
 
   @Test("reports the exit status and the last lines of stderr")
-  func ending() async throws {
+  func exitStatusAndStderr() async throws {
     let child = try start("echo first >&2; printf 'a\\033[31mb\\n' >&2; exit 7")
     #expect(await child.ended(within: .seconds(30)) == 7)
     #expect(child.standardErrorTail == ["first", "a\u{FFFD}[31mb"])
@@ -61,8 +61,8 @@ struct ChildProcessTests {
 
   @Test("connects a command to a socket without leaking other descriptors")
   func connected() async throws {
-    let stranger = open("/dev/null", O_RDONLY)
-    defer { close(stranger) }
+    let unrelated = open("/dev/null", O_RDONLY)
+    defer { close(unrelated) }
     let (descriptor, child) = try ChildProcess.connected(
       "sh -c 'ls /proc/self/fd >&2; read -r line; echo \"got $line\"'", loop: loop)
     defer { close(descriptor) }

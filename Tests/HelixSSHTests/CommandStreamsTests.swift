@@ -13,7 +13,7 @@ struct CommandStreamsTests {
       RemoteScript("true", escalation: escalation, nonce: "x"), outputLimit: 1000)
   }
 
-  private func say(_ text: String, _ take: (UnsafeRawBufferPointer) -> Void) {
+  private func feed(_ text: String, _ take: (UnsafeRawBufferPointer) -> Void) {
     Array(text.utf8).withUnsafeBytes { take($0) }
   }
 
@@ -27,13 +27,13 @@ struct CommandStreamsTests {
     var streams = streams(password: "secret")
     #expect(!streams.mayWriteInput)
     #expect(streams.takePassword() == nil)
-    say("We trust you have received the usual lecture\npass") { streams.errors.take($0) }
+    feed("We trust you have received the usual lecture\npass") { streams.errors.take($0) }
     #expect(streams.takePassword() == nil)
-    say("word-x:") { streams.errors.take($0) }
+    feed("word-x:") { streams.errors.take($0) }
     #expect(streams.takePassword() == Array("secret\n".utf8))
     #expect(streams.takePassword() == nil)
     #expect(!streams.mayWriteInput)
-    say("helix-x 42\n") { streams.output.take($0) }
+    feed("helix-x 42\n") { streams.output.take($0) }
     #expect(streams.mayWriteInput)
     #expect(streams.process == 42)
     #expect(!streams.isPromptUnanswered)
@@ -42,23 +42,23 @@ struct CommandStreamsTests {
   @Test("a second prompt means that the password was wrong")
   func refused() {
     var streams = streams(password: "secret")
-    say("password-x:") { streams.errors.take($0) }
+    feed("password-x:") { streams.errors.take($0) }
     _ = streams.takePassword()
     #expect(!streams.isPromptUnanswered)
-    say("Sorry, try again.\npassword-x:") { streams.errors.take($0) }
+    feed("Sorry, try again.\npassword-x:") { streams.errors.take($0) }
     #expect(streams.isPromptUnanswered)
     #expect(streams.takePassword() == nil)
     #expect(!streams.mayWriteInput)
   }
 
   @Test("reads the exit status from the end marker, and rejects success without the marker")
-  func ending() throws {
+  func endMarker() throws {
     var streams = streams(password: nil)
-    say("helix-x 42\nout\n") { streams.output.take($0) }
-    say("helix-x\nerr\n") { streams.errors.take($0) }
+    feed("helix-x 42\nout\n") { streams.output.take($0) }
+    feed("helix-x\nerr\n") { streams.errors.take($0) }
     #expect(throws: SSHError.missingExitStatus) { try streams.result(status: 0) }
     #expect(try streams.result(status: 3).errors.text == "err\n")
-    say("\nend-x 7\nlate\n") { streams.errors.take($0) }
+    feed("\nend-x 7\nlate\n") { streams.errors.take($0) }
     let result = try streams.result(status: 0)
     #expect(result.status == 7)
     #expect(result.errors.text == "err\nlate\n")
@@ -104,7 +104,7 @@ struct CommandStreamsTests {
       ]))
   func refusals(line: String, problem: BecomeProblem) {
     var errors = OutputCollector(marker: "helix-x", limit: 1000)
-    say(line) { errors.take($0) }
+    feed(line) { errors.take($0) }
     let status = line.hasPrefix("bash") ? 127 : 1
     let escalation = PrivilegeEscalation(
       method: line.hasPrefix("doas") ? .doas : .sudo, user: "root",

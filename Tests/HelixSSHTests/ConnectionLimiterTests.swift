@@ -10,26 +10,26 @@ struct ConnectionLimiterTests {
     arguments: [(3, 100), (100, 3), (2, 3)])
   func limits(atAddress: Int, total: Int) async {
     let limiter = ConnectionLimiter(limit: atAddress, total: total, handshakeTimeout: .seconds(600))
-    let counts = Lock((now: [String: Int](), most: 0, mostOfAll: 0, all: 0))
+    let counts = Lock((now: [String: Int](), peak: 0, totalPeak: 0, all: 0))
     await withTaskGroup(of: Void.self) { group in
       for number in 0..<40 {
         let address = number.isMultiple(of: 2) ? "a" : "b"
         group.addTask {
-          let turn = await limiter.enter(address)
+          let permit = await limiter.enter(address)
           counts.withLock { counts in
             counts.now[address, default: 0] += 1
             counts.all += 1
-            counts.most = max(counts.most, counts.now[address, default: 0])
-            counts.mostOfAll = max(counts.mostOfAll, counts.now.values.reduce(0, +))
+            counts.peak = max(counts.peak, counts.now[address, default: 0])
+            counts.totalPeak = max(counts.totalPeak, counts.now.values.reduce(0, +))
           }
           await Task.yield()
           counts.withLock { $0.now[address, default: 0] -= 1 }
-          await limiter.leave(turn)
+          await limiter.leave(permit)
         }
       }
     }
-    #expect(counts.withLock { $0.most } <= atAddress)
-    #expect(counts.withLock { $0.mostOfAll } <= total)
+    #expect(counts.withLock { $0.peak } <= atAddress)
+    #expect(counts.withLock { $0.totalPeak } <= total)
     #expect(counts.withLock { $0.all } == 40)
   }
 
@@ -43,7 +43,7 @@ struct ConnectionLimiterTests {
   }
 
   @Test("stalled handshakes do not block later connections")
-  func stallers() async {
+  func stalledHandshakes() async {
     let limiter = ConnectionLimiter(limit: 10, total: 2, handshakeTimeout: .milliseconds(50))
     _ = await limiter.enter("silent-1")
     _ = await limiter.enter("silent-2")

@@ -12,7 +12,7 @@ struct DialerTests {
   }
 
   /// Returns a listener with a full backlog, so that connection attempts hang.
-  private func silent() throws -> (listener: Listener, callers: [Int32]) {
+  private func unresponsiveListener() throws -> (listener: Listener, callers: [Int32]) {
     let listener = try Listener(on: "127.0.0.2")
     listen(listener.descriptor, 0)
     let callers = (0..<4).map { _ in
@@ -31,17 +31,17 @@ struct DialerTests {
 
   @Test("an unresponsive address and a refused connection do not delay the others")
   func headStart() async throws {
-    let (mute, callers) = try silent()
+    let (unresponsive, callers) = try unresponsiveListener()
     let (closed, open) = (try Listener(on: "127.0.0.3"), try Listener(on: "127.0.0.4"))
     let refusing = closed.port
     closed.stop()
     defer {
       for caller in callers { close(caller) }
-      mute.stop()
+      unresponsive.stop()
       open.stop()
     }
     let addresses = [
-      try address("127.0.0.2", mute.port), try address("127.0.0.3", refusing),
+      try address("127.0.0.2", unresponsive.port), try address("127.0.0.3", refusing),
       try address("127.0.0.4", open.port),
     ]
     // Sequential attempts would wait ten minutes for the unresponsive address.
@@ -52,15 +52,17 @@ struct DialerTests {
 
   @Test("when no address accepts a connection, the reason for each is listed in order")
   func refusals() async throws {
-    let (mute, callers) = try silent()
+    let (unresponsive, callers) = try unresponsiveListener()
     let closed = try Listener(on: "127.0.0.3")
     let refusing = closed.port
     closed.stop()
     defer {
       for caller in callers { close(caller) }
-      mute.stop()
+      unresponsive.stop()
     }
-    let addresses = [try address("127.0.0.2", mute.port), try address("127.0.0.3", refusing)]
+    let addresses = [
+      try address("127.0.0.2", unresponsive.port), try address("127.0.0.3", refusing),
+    ]
     let error = await #expect(throws: SSHError.self) {
       try await Dialer(loop: .next()).dial(addresses, limit: .seconds(1))
     }

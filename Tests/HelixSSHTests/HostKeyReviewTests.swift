@@ -52,7 +52,9 @@ struct HostKeyReviewTests {
       prompts: prompts.withLock { $0 }, remaining: remaining.map(\.host), errors: errors)
   }
 
-  @Test("lists all unknown keys in one prompt and stores them when confirmed", arguments: TransportChoice.both)
+  @Test(
+    "lists all unknown keys in one prompt and stores them when confirmed",
+    arguments: TransportChoice.both)
   func accepted(transport: TransportChoice) async throws {
     let other = try SSHServer()
     let outcome = try await review([
@@ -63,7 +65,9 @@ struct HostKeyReviewTests {
     #expect(stored == entry(server) + entry(other))
   }
 
-  @Test("does not store a declined key or send credentials to its host", arguments: TransportChoice.both)
+  @Test(
+    "does not store a declined key or send credentials to its host", arguments: TransportChoice.both
+  )
   func declined(transport: TransportChoice) async throws {
     let outcome = try await review([server.host(knownHosts: file, transport: transport)]) { false }
     #expect(outcome.remaining == ["h1"] && stored.isEmpty)
@@ -111,13 +115,13 @@ struct HostKeyReviewTests {
     "a jump host's key is confirmed once, before those of the hosts behind it",
     arguments: cases([TransportChoice.auto], long: [.ssh]))
   func jumpHost(transport: TransportChoice) async throws {
-    let gate = try SSHServer()
+    let bastion = try SSHServer()
     try server.folder.write(
       """
       Host gate
         HostName 127.0.0.1
-        Port \(gate.port)
-        IdentityFile \(gate.userKey)
+        Port \(bastion.port)
+        IdentityFile \(bastion.userKey)
         UserKnownHostsFile \(file)
 
       """, to: ".ssh/config")
@@ -125,16 +129,17 @@ struct HostKeyReviewTests {
       ["a", "b"].map {
         try server.host($0, knownHosts: file, options: ["ProxyJump=gate"], transport: transport)
       })
-    #expect(outcome.prompts == [[fingerprint(gate)], [fingerprint(server), fingerprint(server)]])
+    #expect(
+      outcome.prompts == [[fingerprint(bastion)], [fingerprint(server), fingerprint(server)]])
     #expect(outcome.errors.isEmpty, "\(outcome)")
-    #expect(stored == entry(gate) + entry(server))
+    #expect(stored == entry(bastion) + entry(server))
   }
 
   @Test("classifies login failures, but not connection failures, as access denied")
   func accessDenied() {
     let settings = SSHSettings(host: "a", address: "192.0.2.1", port: 22, user: "ops")
     let logins: [SSHError] = [
-      .keyFile(.missing(path: "id")), .disconnected(.logIn, said: nil),
+      .keyFile(.missing(path: "id")), .disconnected(.logIn, serverMessage: nil),
       .jumpHost(settings, .loginRefused(LoginAttempts())),
     ]
     for error in logins { #expect(error.diagnostic(settings).isAccessDenied) }

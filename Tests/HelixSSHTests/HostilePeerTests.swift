@@ -69,8 +69,9 @@ struct HostilePeerTests {
     peerLink(try HostileServer.shared.get().settings(scenario, login: HostileCase.login))
   }
 
-  @Test("runs commands when the test server behaves normally", arguments: ["honest", "other-channel"])
-  func honest(_ scenario: String) async throws {
+  @Test(
+    "runs commands when the test server behaves normally", arguments: ["honest", "other-channel"])
+  func normalServer(_ scenario: String) async throws {
     let link = try link(scenario)
     let input = [UInt8](repeating: 7, count: 3_000_000)
     let result = try await outcome(
@@ -115,17 +116,17 @@ struct HostilePeerTests {
   ]
 
   @Test("each protocol violation fails with the expected error", arguments: cases)
-  func broken(_ one: HostileCase) async throws {
-    let link = try link(one.scenario)
+  func broken(_ testCase: HostileCase) async throws {
+    let link = try link(testCase.scenario)
     do {
-      let result = try await outcome(link, "cat", limit: one.limit).get()
-      if result.output.announcement == nil {
+      let result = try await outcome(link, "cat", limit: testCase.limit).get()
+      if result.output.markerPayload == nil {
         throw SSHError.notStarted(
           status: result.status, lines: result.errors.noiseLines + result.output.noiseLines)
       }
-      Issue.record("it went well: \(result.output.text)")
+      Issue.record("unexpected success: \(result.output.text)")
     } catch let error as SSHError {
-      #expect(one.isExpected(error), "\(error)")
+      #expect(testCase.isExpected(error), "\(error)")
       expectClean(error.diagnostic(await link.settings, command: "cat"))
     }
     await link.close()
@@ -166,7 +167,7 @@ struct HostilePeerTests {
     let input = RemoteInput.bytes([UInt8](repeating: 1, count: 8_000_000))
     for _ in 1...2 {
       guard case .failure(.commandTimedOut) = try await outcome(link, "cat", input: input) else {
-        Issue.record("it did not end with its time")
+        Issue.record("the command did not time out")
         return
       }
     }
@@ -180,7 +181,7 @@ struct HostilePeerTests {
     let second = Task { try await outcome(stuck, limit: .seconds(8)) }
     #expect(try await outcome(good, limit: .seconds(60)).get().output.text == "in\n")
     guard case .failure = try await first.value, case .failure = try await second.value else {
-      Issue.record("a command without an answer went well")
+      Issue.record("an unanswered command succeeded")
       return
     }
     await stuck.close()

@@ -27,7 +27,7 @@ struct HostileResourceTests {
       let server = try SSHServer()
       let link = peerLink(try server.settings(through: server.port))
       let size = 200_000_000
-      let before = try await warmed(link)
+      let before = try await baselineMemory(link)
       let result = try await link.run(
         RemoteRequest(
           command: "head -c \(size) /dev/zero; head -c \(size / 10) /dev/zero >&2; exit 4",
@@ -80,7 +80,7 @@ struct HostileResourceTests {
 func expectBounded(_ scenario: String) async throws {
   let hostile = try HostileServer()
   let honest = peerLink(try hostile.settings("honest"))
-  let before = try await warmed(honest)
+  let before = try await baselineMemory(honest)
   await honest.close()
   let link = peerLink(try hostile.settings(scenario, login: .seconds(3)))
   await #expect(throws: SSHError.self) {
@@ -97,7 +97,7 @@ func expectGrowth(since before: Int, below limit: Int) {
 }
 
 /// Runs a warm-up command and returns the peak memory use as a baseline.
-func warmed(_ link: HostLink) async throws -> Int {
+func baselineMemory(_ link: HostLink) async throws -> Int {
   _ = try await link.run(RemoteRequest(command: "true", limit: .seconds(60)))
   return Footprint.peak
 }

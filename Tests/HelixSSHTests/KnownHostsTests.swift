@@ -88,8 +88,8 @@ struct KnownHostsTests {
     var hashed = KnownHosts()
     hashed.add(folder.text(of: "hashed"), file: file)
     for name in ["alpha.example.com", "10.0.0.1", "[alpha.example.com]:2222", "beta"] {
-      let said = try runLocally("/usr/bin/ssh-keygen", "-F", name, "-f", file)
-      let lines = said.split(separator: "\n").filter { $0.hasPrefix("# Host") }.compactMap {
+      let printed = try runLocally("/usr/bin/ssh-keygen", "-F", name, "-f", file)
+      let lines = printed.split(separator: "\n").filter { $0.hasPrefix("# Host") }.compactMap {
         $0.split(separator: " ").last.flatMap { Int($0) }
       }
       #expect(hashed.answer(for: name, portless: nil).keys.map(\.place.line) == lines)

@@ -14,7 +14,7 @@ struct LiveCertificateTests {
   let bench: LoginBench
 
   init() async throws {
-    (folder, server) = try await aside {
+    (folder, server) = try await runBlocking {
       let folder = try ScratchFolder()
       let authority = try makeKey(in: folder, "ca")
       return (folder, try SSHServer(config: ["TrustedUserCAKeys \(authority).pub"]))
@@ -28,7 +28,7 @@ struct LiveCertificateTests {
     _ name: String, _ type: String, validity: String = "+1h", bits: String = "256"
   ) async throws -> String {
     let key = server.folder.file(name)
-    try await aside { [folder] in
+    try await runBlocking { [folder] in
       try runLocally("/usr/bin/ssh-keygen", "-q", "-t", type, "-b", bits, "-N", "", "-f", key)
       try runLocally(
         "/usr/bin/ssh-keygen", "-q", "-s", folder.file("ca"), "-I", "of \(name)", "-n",
@@ -74,16 +74,16 @@ struct LiveCertificateTests {
   @Test(
     "falls back to OpenSSH for an unsupported certificate after the plain key is rejected",
     arguments: ["ed25519", "rsa"])
-  func beyond(type: String) async throws {
+  func unsupportedCertificate(type: String) async throws {
     let key = try await certified("beyond", type, bits: "2048")
     var settings = try bench.settings { $0.identityFiles = [key] }
-    let (output, said) = try await bench.logInAnyhow(settings)
+    let (output, fallbackReason) = try await bench.logInWithFallback(settings)
     #expect(output == "in\n")
     guard !SigningKey.isSupported("ssh-\(type)-cert-v01@openssh.com") else {
-      #expect(said == nil)
+      #expect(fallbackReason == nil)
       return
     }
-    let reason = try #require(said)
+    let reason = try #require(fallbackReason)
     #expect(reason.contains("\(key)-cert.pub") && reason.contains("ssh-\(type)-cert-v01"))
     settings.transport = .libssh2
     guard case .loginRefused(let attempts) = try await bench.refusal(settings) else {
@@ -94,10 +94,10 @@ struct LiveCertificateTests {
     // No fallback is needed if the plain key is authorized.
     try bench.authorize(key)
     settings.transport = .auto
-    #expect(try await bench.logInAnyhow(settings) == ("in\n", nil))
+    #expect(try await bench.logInWithFallback(settings) == ("in\n", nil))
     // A configured certificate is tried before all keys.
     settings.certificateFiles = [key + "-cert.pub"]
-    #expect(try await bench.logInAnyhow(settings) == ("in\n", reason))
+    #expect(try await bench.logInWithFallback(settings) == ("in\n", reason))
   }
 
   @Test("falls back to OpenSSH for a hardware key")
@@ -115,13 +115,13 @@ struct LiveCertificateTests {
       "-----BEGIN OPENSSH PRIVATE KEY-----\n\(Base64.encode(container))\n"
         + "-----END OPENSSH PRIVATE KEY-----\n", to: "id_sk")
     let settings = try bench.settings { $0.identityFiles = [key] }
-    let reason = try #require(try await bench.logInAnyhow(settings).reason)
+    let reason = try #require(try await bench.logInWithFallback(settings).reason)
     #expect(reason.contains(key) && reason.contains("sk-ssh-ed25519@openssh.com"))
   }
 
   @Test("a pinned key overrides known_hosts, except for @revoked")
   func pinned() async throws {
-    let server = try await aside { try SSHServer(hostKeys: ["ed25519", "ecdsa"]) }
+    let server = try await runBlocking { try SSHServer(hostKeys: ["ed25519", "ecdsa"]) }
     let bench = LoginBench(server)
     let (shown, other) = (
       HostKey(line: server.publicKey()), HostKey(line: server.publicKey("ecdsa"))
@@ -134,15 +134,15 @@ struct LiveCertificateTests {
     }
     let name = "[127.0.0.1]:\(server.port)"
     for pin in [shown, other] { #expect(try await bench.logIn(settings(pin, "")) == "in\n") }
-    let stranger = HostKey(
+    let wrongKey = HostKey(
       line: try String(contentsOfFile: makeKey(in: folder, "x") + ".pub", encoding: .utf8))
-    let pins = try settings(stranger, "\(name) \(server.publicKey())\n")
+    let pins = try settings(wrongKey, "\(name) \(server.publicKey())\n")
     let error = try await bench.refusal(pins)
-    #expect(error == .hostKey(.notPinned(shown, name: name, pinned: stranger)))
-    let words = error?.diagnostic(pins)
-    #expect(words?.reason?.contains(stranger.fingerprint) == true)
-    #expect(words?.reason?.contains(shown.fingerprint) == true)
-    #expect(words?.remedy?.contains("inventory") == true)
+    #expect(error == .hostKey(.notPinned(shown, name: name, pinned: wrongKey)))
+    let diagnostic = error?.diagnostic(pins)
+    #expect(diagnostic?.reason?.contains(wrongKey.fingerprint) == true)
+    #expect(diagnostic?.reason?.contains(shown.fingerprint) == true)
+    #expect(diagnostic?.remedy?.contains("inventory") == true)
     let revoked = try settings(shown, "# old\n@revoked * \(server.publicKey())\n")
     #expect(
       try await LoginBench(server).refusal(revoked)
@@ -151,7 +151,7 @@ struct LiveCertificateTests {
 
   @Test("falls back to OpenSSH for host keys that libssh2 cannot verify, unless libssh2 is forced")
   func uncheckable() async throws {
-    let server = try await aside { try SSHServer(hostKeys: ["rsa"]) }
+    let server = try await runBlocking { try SSHServer(hostKeys: ["rsa"]) }
     let bench = LoginBench(server)
     let key = HostKey(line: server.publicKey("rsa"))
     let name = "[127.0.0.1]:\(server.port)"
@@ -164,10 +164,10 @@ struct LiveCertificateTests {
         $0.pinnedKey = pin
       }
       if known != authority, Algorithms.verifiesRSAHostKeys {
-        #expect(try await bench.logInAnyhow(settings) == ("in\n", nil))
+        #expect(try await bench.logInWithFallback(settings) == ("in\n", nil))
         continue
       }
-      let reason = try #require(try await bench.logInAnyhow(settings).reason)
+      let reason = try #require(try await bench.logInWithFallback(settings).reason)
       #expect(reason.contains(name))
       settings.transport = .libssh2
       guard case .hostKey(let problem) = try await bench.refusal(settings) else {

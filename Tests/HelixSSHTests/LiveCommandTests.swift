@@ -80,7 +80,8 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("a command can close its output and continue to read input", arguments: TransportChoice.both)
+  @Test(
+    "a command can close its output and continue to read input", arguments: TransportChoice.both)
   func closedOutput(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
     let path = server.folder.file("late")
@@ -157,13 +158,13 @@ struct LiveCommandTests {
     arguments: TransportChoice.both)
   func timeout(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
-    let nap = MarkedSleep()
+    let sleeper = MarkedSleep()
     let error = await #expect(throws: Diagnostic.self) {
       try await shell.run(
-        Command("\(nap.command); echo late", become: .never, timeout: .milliseconds(300)))
+        Command("\(sleeper.command); echo late", become: .never, timeout: .milliseconds(300)))
     }
     #expect(error?.summary == "the command timed out after 0.3 s")
-    #expect(try await nap.isGone(shell))
+    #expect(try await sleeper.waitUntilExited(shell))
     #expect(events.logins == 1)
     await provider.closeAll()
   }
@@ -173,26 +174,26 @@ struct LiveCommandTests {
     arguments: TransportChoice.both)
   func cancellation(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
-    let nap = MarkedSleep()
-    let task = Task { try await shell.run(Command(nap.command, become: .never)) }
+    let sleeper = MarkedSleep()
+    let task = Task { try await shell.run(Command(sleeper.command, become: .never)) }
     try await Task.sleep(for: .milliseconds(300))
     task.cancel()
     await #expect(throws: CancellationError.self) { try await task.value }
-    #expect(try await nap.isGone(shell))
+    #expect(try await sleeper.waitUntilExited(shell))
     #expect(events.logins == 1)
     await provider.closeAll()
   }
 
   @Test("kills a timed-out command even if the session is closed immediately")
-  func givenUpAndClosed() async throws {
+  func timeoutThenClose() async throws {
     let shell = try await provider.shell(to: server.host())
-    let nap = MarkedSleep()
+    let sleeper = MarkedSleep()
     await #expect(throws: Diagnostic.self) {
       try await shell.run(
-        Command("\(nap.command); echo late", become: .never, timeout: .milliseconds(300)))
+        Command("\(sleeper.command); echo late", become: .never, timeout: .milliseconds(300)))
     }
     await provider.closeAll()
-    #expect(try await nap.isGone(provider.shell(to: server.host())))
+    #expect(try await sleeper.waitUntilExited(provider.shell(to: server.host())))
     await provider.closeAll()
   }
 

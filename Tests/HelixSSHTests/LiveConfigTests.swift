@@ -75,7 +75,7 @@ struct LiveConfigTests {
       jumpHosts: { _ in throw SSHError.closed }, report: { _ in })
     let error = await #expect(throws: SSHError.self) { try await link.liveSession() }
     guard case .noCommonAlgorithm(let mismatch)? = error else {
-      Issue.record("it said \(String(describing: error))")
+      Issue.record("unexpected error: \(String(describing: error))")
       return
     }
     #expect(mismatch.ours == ["aes256-ctr", "aes192-ctr"])

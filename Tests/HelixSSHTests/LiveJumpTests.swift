@@ -96,17 +96,17 @@ struct LiveJumpTests {
   }
 
   @Test("reconnects after the jump host connection is lost")
-  func brokenGate() async throws {
+  func lostJumpHost() async throws {
     let (first, end) = (try SSHServer(), try SSHServer())
     let jumpHosts = JumpHosts()
     var target = try settings(end, "end")
     target.jumps = [try settings(first, "first")]
     let link = await jumpHosts.link(target)
-    let gate = try await jumpHosts.link(settings(first, "first"))
+    let jumpLink = try await jumpHosts.link(settings(first, "first"))
     #expect(
       try await link.run(RemoteRequest(command: "echo 1", limit: .seconds(20))).output.text == "1\n"
     )
-    _ = try? await gate.run(
+    _ = try? await jumpLink.run(
       RemoteRequest(
         command: "p=$PPID; while [ \"$(cat /proc/$p/comm)\" != sshd ]; do"
           + " p=$(cut -d' ' -f4 /proc/$p/stat); done; kill -9 $p; sleep 5", limit: .seconds(20)))
@@ -127,7 +127,7 @@ struct LiveProxyTests {
   }
 
   /// Writes a script that relays stdin and stdout to a port until either side closes.
-  private func carrier(_ folder: ScratchFolder, to port: Int) throws -> String {
+  private func proxyScript(_ folder: ScratchFolder, to port: Int) throws -> String {
     try folder.write(
       """
       import os, select, socket
@@ -146,7 +146,7 @@ struct LiveProxyTests {
   func works() async throws {
     let server = try SSHServer()
     let folder = try ScratchFolder()
-    let path = try carrier(folder, to: server.port)
+    let path = try proxyScript(folder, to: server.port)
     let link = try link(server, "python3 \(path)")
     let result = try await link.run(RemoteRequest(command: "echo in", limit: .seconds(20)))
     #expect(result.output.text == "in\n")

@@ -13,7 +13,7 @@ struct LiveLoginTests {
   let bench: LoginBench
 
   init() async throws {
-    server = try await aside { try SSHServer(config: ["MaxStartups 100"]) }
+    server = try await runBlocking { try SSHServer(config: ["MaxStartups 100"]) }
     bench = LoginBench(server)
   }
 
@@ -27,7 +27,7 @@ struct LiveLoginTests {
     ]
     if let bits { command += ["-b", bits] }
     if let form { command += ["-m", form] }
-    try await aside { [server, command] in
+    try await runBlocking { [server, command] in
       try LocalProcess(command, log: server.folder.file("keygen-log")).wait()
     }
     return path
@@ -66,7 +66,7 @@ struct LiveLoginTests {
     "logs in to a server that accepts only one RSA signature hash",
     arguments: ["rsa-sha2-256", "rsa-sha2-512"])
   func rsaHashes(algorithm: String) async throws {
-    let (server, key) = try await aside {
+    let (server, key) = try await runBlocking {
       let server = try SSHServer(config: ["PubkeyAcceptedAlgorithms \(algorithm)"])
       return (server, try makeKey(in: server.folder, "rsa", type: "rsa"))
     }
@@ -98,7 +98,7 @@ struct LiveLoginTests {
   }
 
   @Test("twelve hosts that need an encrypted key prompt for its passphrase once")
-  func oneQuestion() async throws {
+  func sharedPrompt() async throws {
     let prompter = ScriptedPrompter(["wrong", "secret"], delay: .milliseconds(100))
     let bench = LoginBench(server, prompter: prompter)
     let key = try await key("locked", "ecdsa", passphrase: "secret", form: "PKCS8")
@@ -115,7 +115,7 @@ struct LiveLoginTests {
   }
 
   @Test("there is no prompt for the passphrase of a key that the server refuses")
-  func noUselessQuestion() async throws {
+  func noPromptForRejectedKey() async throws {
     let prompter = ScriptedPrompter(["secret"])
     let bench = LoginBench(server, prompter: prompter)
     let key = try await key("locked", passphrase: "secret")
@@ -142,10 +142,10 @@ struct LiveLoginTests {
     }
     #expect(prompter.questions.count == 3)
     // If prompting is impossible, the error suggests a fix.
-    let alone = try await LoginBench(server).refusal(settings)
-    #expect(alone == .keyFile(.encrypted(path: key, .nobody)))
+    let withoutPrompt = try await LoginBench(server).refusal(settings)
+    #expect(withoutPrompt == .keyFile(.encrypted(path: key, .nobody)))
     #expect(
-      alone?.diagnostic(settings).remedy
+      withoutPrompt?.diagnostic(settings).remedy
         == "run in a terminal, or add the key to ssh-agent: ssh-add \(key)")
   }
 
@@ -168,7 +168,7 @@ struct LiveLoginTests {
   }
 
   @Test("time spent at a prompt does not count toward the login timeout")
-  func patience() async throws {
+  func slowPrompt() async throws {
     let prompter = ScriptedPrompter(["secret"], delay: .seconds(8))
     let bench = LoginBench(server, prompter: prompter)
     let key = try await key("locked", passphrase: "secret")
@@ -181,10 +181,10 @@ struct LiveLoginTests {
   }
 
   /// Logs in with prompts that outlast `LoginGraceTime`; returns the error and the number of connections.
-  private func impatience(
+  private func logInPastGraceTime(
     _ names: [String], config: [String] = [], _ prompter: ScriptedPrompter
   ) async throws -> (error: SSHError?, logins: Int) {
-    let (server, relay, keys) = try await aside {
+    let (server, relay, keys) = try await runBlocking {
       let server = try SSHServer(config: ["LoginGraceTime 2"] + config)
       let keys = try names.map { try makeKey(in: server.folder, $0, passphrase: "secret") }
       try server.folder.write(
@@ -199,14 +199,14 @@ struct LiveLoginTests {
         $0.hostKeyAlias = "[\($0.address)]:\($0.port)"
         $0.port = relay.port
       })
-    return (error, relay.passed.count)
+    return (error, relay.bytesSent.count)
   }
 
   @Test(
     "reconnects without prompting again when LoginGraceTime expires during a prompt")
   func lateAnswer() async throws {
     let prompter = ScriptedPrompter(["secret"], delay: .seconds(4))
-    let (error, logins) = try await impatience(["locked"], prompter)
+    let (error, logins) = try await logInPastGraceTime(["locked"], prompter)
     #expect(error == nil)
     #expect(prompter.questions.count == 1)
     #expect(logins == 2)
@@ -215,17 +215,17 @@ struct LiveLoginTests {
   @Test("a login that times out at a prompt is retried once, and then reported")
   func lateAnswers() async throws {
     let prompter = ScriptedPrompter(["secret", "secret"], delay: .seconds(4))
-    let (error, logins) = try await impatience(
+    let (error, logins) = try await logInPastGraceTime(
       ["first", "second"], config: ["AuthenticationMethods publickey,publickey"], prompter)
-    #expect(error == .loginGraceTimeExpired(said: nil))
-    let words = try error?.diagnostic(bench.settings())
-    #expect(words?.remedy == "add the key to ssh-agent first: ssh-add")
+    #expect(error == .loginGraceTimeExpired(serverMessage: nil))
+    let diagnostic = try error?.diagnostic(bench.settings())
+    #expect(diagnostic?.remedy == "add the key to ssh-agent first: ssh-add")
     #expect(prompter.questions.count == 2)
     #expect(logins == 2)
   }
 
   @Test("a cancelled login closes its prompt")
-  func givenUp() async throws {
+  func cancelledLogin() async throws {
     let prompter = ScriptedPrompter(["secret"], delay: .seconds(100))
     let bench = LoginBench(server, prompter: prompter)
     let key = try await key("locked", passphrase: "secret")

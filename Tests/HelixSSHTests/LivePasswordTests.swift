@@ -15,12 +15,12 @@ struct LivePasswordTests {
   private static let pam = ["UsePAM yes", "KbdInteractiveAuthentication yes"]
   private static let password = ["PasswordAuthentication yes"]
 
-  let user: ThrowawayUser
+  let user: TemporaryUser
 
-  init() async throws { user = try await aside { try ThrowawayUser() } }
+  init() async throws { user = try await runBlocking { try TemporaryUser() } }
 
   private func bench(_ config: [String]) async throws -> LoginBench {
-    let server = try await aside { try SSHServer(config: config) }
+    let server = try await runBlocking { try SSHServer(config: config) }
     // sshd reads authorized_keys with the login user's permissions.
     chmod(server.folder.path, 0o711)
     chmod(server.folder.file("authorized_keys"), 0o644)
@@ -40,7 +40,7 @@ struct LivePasswordTests {
   @Test(
     "the password works with either method",
     arguments: [Self.password, Self.pam, Self.pam + Self.password])
-  func right(config: [String]) async throws {
+  func correctPassword(config: [String]) async throws {
     let bench = try await bench(config)
     #expect(try await bench.logIn(settings(bench, password: user.password)) == "in\n")
   }
@@ -61,9 +61,9 @@ struct LivePasswordTests {
       }
       #expect(attempts.refused.last == "the password")
       #expect(attempts.refused.first?.contains(bench.server.userKey) == true)
-      let words = error.diagnostic(settings)
-      #expect(words.remedy == "correct the password or ansible_user")
-      #expect(!"\(words) \(error) \(settings)".contains("not-the-Secret"))
+      let diagnostic = error.diagnostic(settings)
+      #expect(diagnostic.remedy == "correct the password or ansible_user")
+      #expect(!"\(diagnostic) \(error) \(settings)".contains("not-the-Secret"))
     }
   }
 
@@ -137,7 +137,7 @@ struct LivePasswordTests {
     var keys = settings
     keys.methods = [.keyboardInteractive]
     guard case .noKeys? = try await bench.refusal(keys) else {
-      Issue.record("something was tried")
+      Issue.record("a method that is not configured was tried")
       return
     }
   }
@@ -165,7 +165,7 @@ struct LivePasswordTests {
 }
 
 /// A temporary local user account that is deleted after the test.
-final class ThrowawayUser: Sendable {
+final class TemporaryUser: Sendable {
   let name = "helix-\(UInt32.random(in: 0 ... .max))"
   let password = "Pw-\(UInt64.random(in: 0 ... .max))"
 

@@ -275,7 +275,7 @@ struct LiveTrustTests {
 
 extension Algorithms {
   /// Whether the linked libssh2 verifies RSA host keys with SHA-2.
-  static var verifiesRSAHostKeys: Bool { able[.hostKey]?.contains("rsa-sha2-256") == true }
+  static var verifiesRSAHostKeys: Bool { available[.hostKey]?.contains("rsa-sha2-256") == true }
 }
 
 extension HostKey {
@@ -296,7 +296,7 @@ final class LocalAgent: Sendable {
     process = try LocalProcess(
       ["/usr/bin/ssh-agent", "-D", "-a", socket], log: folder.file("agent-log"))
     // The socket file exists shortly before the agent starts listening.
-    _ = try waited { try !said("-l").contains("Error connecting") }
+    _ = try waited { try !sshAdd("-l").contains("Error connecting") }
   }
 
   deinit {
@@ -305,11 +305,11 @@ final class LocalAgent: Sendable {
   }
 
   func add(_ key: String) throws {
-    let said = try said("-q", key)
-    guard said.isEmpty else { throw Diagnostic("ssh-add: \(said)") }
+    let output = try sshAdd("-q", key)
+    guard output.isEmpty else { throw Diagnostic("ssh-add: \(output)") }
   }
 
-  private func said(_ arguments: String...) throws -> String {
+  private func sshAdd(_ arguments: String...) throws -> String {
     let ran = try run("env", ["SSH_AUTH_SOCK=\(socket)", "/usr/bin/ssh-add"] + arguments)
     return ran.output + ran.errors
   }

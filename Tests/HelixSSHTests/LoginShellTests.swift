@@ -32,9 +32,9 @@ struct LoginShellTests {
             become: become, effect: effect))
         #expect(output == CommandOutput(status: 127, output: Self.text + "in", errors: "e\n"))
       }
-      let cargo = try Cargo(random: 100_000)
-      try await shell.send(cargo.transfer(become: become))
-      #expect(cargo.arrived == cargo.bytes)
+      let fixture = try UploadFixture(random: 100_000)
+      try await shell.send(fixture.transfer(become: become))
+      #expect(fixture.destinationContents == fixture.bytes)
     }
     // The largest command that fits in 30 KiB with plain quoting, made of characters that need encoding.
     let long = String(repeating: "\\!\n", count: 10_150)
@@ -49,11 +49,11 @@ struct LoginShellTests {
       config: [#"ForceCommand exec \#(loginShell) -c "$SSH_ORIGINAL_COMMAND""#])
     let provider = SSHShellProvider(local: server.local)
     let shell = try await provider.shell(to: server.host(transport: transport))
-    let (begun, killed) = (server.folder.file("begun"), server.folder.file("killed"))
+    let (started, killed) = (server.folder.file("begun"), server.folder.file("killed"))
     let command = Command(
-      "trap 'touch \(killed)' TERM; touch \(begun); sleep 60 & wait", become: .never)
+      "trap 'touch \(killed)' TERM; touch \(started); sleep 60 & wait", become: .never)
     let task = Task { try await shell.run(command) }
-    #expect(await eventually { FileManager.default.fileExists(atPath: begun) })
+    #expect(await eventually { FileManager.default.fileExists(atPath: started) })
     task.cancel()
     #expect(await eventually { FileManager.default.fileExists(atPath: killed) })
     await provider.closeAll()

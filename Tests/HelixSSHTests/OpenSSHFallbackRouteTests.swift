@@ -47,40 +47,41 @@ struct OpenSSHFallbackRouteTests {
     settings.port = 1
     let refused = try await failure()
     #expect(refused.summary.hasPrefix("through jump host "))
-    let stranger = try makeKey(in: first.folder, "stranger")
+    let unauthorizedKey = try makeKey(in: first.folder, "stranger")
     settings.jumps[0] = try SSHSettings(
-      first.host("first", key: stranger, options: ["IdentitiesOnly=yes"]), local: first.local,
+      first.host("first", key: unauthorizedKey, options: ["IdentitiesOnly=yes"]),
+      local: first.local,
       policy: .strict)
     #expect(try await failure().summary.hasPrefix("through jump host first: "))
     #expect(try await failure().summary.hasSuffix("refused the login"))
   }
 
   @Test("tunnels through a jump host that requires OpenSSH")
-  func gate() async throws {
-    let gate = try SSHServer(config: ["Ciphers aes128-ctr", "MACs umac-128-etm@openssh.com"])
+  func bastion() async throws {
+    let bastion = try SSHServer(config: ["Ciphers aes128-ctr", "MACs umac-128-etm@openssh.com"])
     let end = try SSHServer()
     var settings = try SSHSettings(end.host("end"), local: end.local, policy: .strict)
-    settings.jumps = [try SSHSettings(gate.host("gate"), local: gate.local, policy: .strict)]
+    settings.jumps = [try SSHSettings(bastion.host("gate"), local: bastion.local, policy: .strict)]
     let keyStore = KeyStore()
-    let door = HostLink(
+    let jumpLink = HostLink(
       settings.jumps[0], keyStore: keyStore, limiter: ConnectionLimiter(), report: { _ in })
     let link = HostLink(
-      settings, keyStore: keyStore, limiter: ConnectionLimiter(), jumpHosts: { _ in door },
+      settings, keyStore: keyStore, limiter: ConnectionLimiter(), jumpHosts: { _ in jumpLink },
       report: { _ in })
     let bytes = (0..<4_000_000).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ $0 >> 8) % 64 + 32 }
     let result = try await link.run(
       RemoteRequest(command: "cat", input: .bytes(bytes), limit: .seconds(60)))
     #expect(Array(result.output.text.utf8) == bytes)
     settings.port = 1
-    let nowhere = HostLink(
-      settings, keyStore: keyStore, limiter: ConnectionLimiter(), jumpHosts: { _ in door },
+    let unreachable = HostLink(
+      settings, keyStore: keyStore, limiter: ConnectionLimiter(), jumpHosts: { _ in jumpLink },
       report: { _ in })
-    let error = await #expect(throws: SSHError.self) { _ = try await nowhere.liveSession() }
+    let error = await #expect(throws: SSHError.self) { _ = try await unreachable.liveSession() }
     #expect(
       error?.diagnostic(settings).summary.contains("refused forwarding to [127.0.0.1]:1") == true
     )
     await link.close()
-    await door.close()
+    await jumpLink.close()
   }
 
   @Test("reports a failing ProxyCommand with its output")

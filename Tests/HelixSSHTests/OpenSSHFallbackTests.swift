@@ -10,7 +10,7 @@ import Testing
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct OpenSSHFallbackTests {
   /// Runs a command on a host, and returns its output and the connection events.
-  private func ask(
+  private func runCommand(
     _ server: SSHServer, _ host: HelixModel.Host, _ command: String = "echo in",
     policy: HostKeyPolicy = .strict
   ) async throws -> (output: String, events: EventLog) {
@@ -33,16 +33,16 @@ struct OpenSSHFallbackTests {
   ) async throws -> Diagnostic {
     try #require(
       await #expect(throws: Diagnostic.self) {
-        try await ask(server, host, policy: policy)
+        try await runCommand(server, host, policy: policy)
       })
   }
 
   /// Returns the connection error, or nil if the linked libssh2 is new enough to connect.
-  private func nativeRefusal(_ server: SSHServer, _ host: HelixModel.Host) async throws
+  private func libssh2Error(_ server: SSHServer, _ host: HelixModel.Host) async throws
     -> Diagnostic?
   {
     do {
-      _ = try await ask(server, host)
+      _ = try await runCommand(server, host)
       return nil
     } catch let error as Diagnostic {
       return error
@@ -64,11 +64,11 @@ struct OpenSSHFallbackTests {
     ])
   func newerAlgorithms(config: String, purpose: String) async throws {
     let server = try SSHServer(config: [config])
-    guard let error = try await nativeRefusal(server, server.host(transport: .libssh2)) else {
+    guard let error = try await libssh2Error(server, server.host(transport: .libssh2)) else {
       return
     }
     #expect(error.summary == "no \(purpose) algorithm in common with the server")
-    let (output, events) = try await ask(server, server.host())
+    let (output, events) = try await runCommand(server, server.host())
     #expect(output == "in\n")
     #expect(reasons(events) == ["libssh2 has no \(purpose) algorithm in common with the host"])
   }
@@ -95,11 +95,11 @@ struct OpenSSHFallbackTests {
     let server = try SSHServer(hostKeys: ["rsa"])
     let file = try server.knownHosts(["rsa"])
     guard
-      let error = try await nativeRefusal(
+      let error = try await libssh2Error(
         server, server.host(knownHosts: file, transport: .libssh2))
     else { return }
     #expect(error.summary.contains("cannot be verified"))
-    let (output, events) = try await ask(server, server.host(knownHosts: file))
+    let (output, events) = try await runCommand(server, server.host(knownHosts: file))
     #expect(output == "in\n")
     #expect(reasons(events).count == 1)
     #expect(reasons(events).first?.contains("cannot verify the known host key") == true)
@@ -112,7 +112,7 @@ struct OpenSSHFallbackTests {
     let server = try SSHServer(authority: key)
     let line = "@cert-authority * \(authority.text(of: "ca.pub"))"
     let file = try server.folder.write(line, to: "authorities")
-    let (output, events) = try await ask(server, server.host(knownHosts: file))
+    let (output, events) = try await runCommand(server, server.host(knownHosts: file))
     #expect(output == "in\n")
     #expect(reasons(events).count == 1)
     #expect(reasons(events).first?.hasSuffix("cannot verify host certificates") == true)
@@ -120,9 +120,9 @@ struct OpenSSHFallbackTests {
     #expect(error.summary.contains("certificate authority"))
 
     _ = try makeKey(in: authority, "other")
-    let stranger = try server.folder.write(
+    let untrusted = try server.folder.write(
       "@cert-authority * \(authority.text(of: "other.pub"))", to: "strangers")
-    let refusal = try await refusal(server, server.host(knownHosts: stranger))
+    let refusal = try await refusal(server, server.host(knownHosts: untrusted))
     #expect(refusal.summary == "the host key of [127.0.0.1]:\(server.port) is unknown")
     let elsewhere = try SSHServer(authority: key, certified: "elsewhere")
     let mismatch = try await self.refusal(elsewhere, elsewhere.host(knownHosts: file))
@@ -138,7 +138,7 @@ struct OpenSSHFallbackTests {
     let mine = try makeKey(in: server.folder, "mine")
     try runLocally(
       "/usr/bin/ssh-keygen", "-q", "-s", key, "-I", "me", "-n", NSUserName(), "\(mine).pub")
-    let (output, _) = try await ask(server, server.host(key: mine, transport: .ssh))
+    let (output, _) = try await runCommand(server, server.host(key: mine, transport: .ssh))
     #expect(output == "in\n")
   }
 
@@ -164,12 +164,12 @@ struct OpenSSHFallbackTests {
     let host = try server.host(knownHosts: file, transport: .ssh)
     let error = try await refusal(server, host)
     #expect(error == (try await refusal(server, server.host(knownHosts: file))))
-    let (_, events) = try await ask(server, host, policy: .acceptNew)
+    let (_, events) = try await runCommand(server, host, policy: .acceptNew)
     let fingerprint = HostKey(line: server.publicKey()).fingerprint
     #expect(
       events.count { $0 == .acceptedHostKey("h1", fingerprint: fingerprint, file: file) } == 1)
     #expect(server.folder.text(of: "empty").contains(server.publicKey()))
-    let (again, quiet) = try await ask(server, host)
+    let (again, quiet) = try await runCommand(server, host)
     #expect(again == "in\n")
     #expect(quiet.count { if case .acceptedHostKey = $0 { true } else { false } } == 0)
   }
@@ -225,16 +225,16 @@ struct OpenSSHFallbackTests {
   @Test("a login error lists the rejected key and the allowed methods")
   func refusedKey() async throws {
     let server = try SSHServer()
-    let stranger = try makeKey(in: server.folder, "stranger")
+    let untrusted = try makeKey(in: server.folder, "stranger")
     let error = try await refusal(
-      server, server.host(key: stranger, options: ["IdentitiesOnly=yes"], transport: .ssh))
+      server, server.host(key: untrusted, options: ["IdentitiesOnly=yes"], transport: .ssh))
     #expect(error.summary.hasSuffix("refused the login"))
-    #expect(error.reason?.contains("\(stranger) ED25519 SHA256:") == true)
+    #expect(error.reason?.contains("\(untrusted) ED25519 SHA256:") == true)
     #expect(error.reason?.contains("allowed methods: publickey") == true)
   }
 
   @Test("an unreachable host, or one without ssh, is reported as with libssh2")
-  func nobodyThere() async throws {
+  func unreachableHost() async throws {
     let server = try SSHServer()
     server.stop()
     let error = try await refusal(server, server.host(transport: .ssh))
@@ -242,7 +242,7 @@ struct OpenSSHFallbackTests {
     let unknown = try await refusal(
       server, server.host(address: "no-such-host.invalid", transport: .ssh))
     #expect(unknown.summary == "cannot resolve \"no-such-host.invalid\"")
-    let web = try Listener { say("HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n", to: $0) }
+    let web = try Listener { sendText("HTTP/1.1 400 Bad Request\r\nServer: x\r\n\r\n", to: $0) }
     defer { web.stop() }
     var host = try server.host(transport: .ssh)
     host.connection.port = web.port
@@ -272,13 +272,13 @@ struct OpenSSHFallbackTests {
   func arguments() async throws {
     let server = try SSHServer(config: ["AcceptEnv HELIX_*"])
     let agent = try LocalAgent(in: server.folder)
-    let (output, events) = try await ask(
+    let (output, events) = try await runCommand(
       server,
       server.host(options: ["SetEnv=HELIX_SET=given", "LogLevel=QUIET", "RequestTTY=force"]),
       "echo \"$HELIX_SET ${SSH_AUTH_SOCK:-none}\"")
     #expect(output == "given none\n")
     #expect(reasons(events) == ["SetEnv HELIX_SET=given"])
-    let forwarded = try await ask(
+    let forwarded = try await runCommand(
       server, server.host(options: ["ForwardAgent=yes", "IdentityAgent=\(agent.socket)"]),
       "ssh-add -l; echo \"$?\"")
     #expect(forwarded.output.hasSuffix("1\n"))
@@ -294,20 +294,20 @@ struct OpenSSHFallbackTests {
       server.host(key: key, options: ["IdentitiesOnly=yes"], transport: .ssh),
       local: server.local, policy: .strict)
     settings.loginTimeout = .seconds(8)
-    let person = ScriptedPrompter(["it's \\ $HOME"], delay: .seconds(9))
+    let slowPrompter = ScriptedPrompter(["it's \\ $HOME"], delay: .seconds(9))
     let session = OpenSSHSession(settings, loop: .next())
-    _ = try await session.logIn(KeyStore(prompter: person))
-    #expect(person.questions == ["Enter passphrase for key '\(key)': "])
+    _ = try await session.logIn(KeyStore(prompter: slowPrompter))
+    #expect(slowPrompter.questions == ["Enter passphrase for key '\(key)': "])
     await session.close()
 
-    let nobody = ScriptedPrompter([])
+    let emptyPrompter = ScriptedPrompter([])
     let other = OpenSSHSession(settings, loop: .next())
     let error = await #expect(throws: SSHError.self) {
-      _ = try await other.logIn(KeyStore(prompter: nobody))
+      _ = try await other.logIn(KeyStore(prompter: emptyPrompter))
     }
     await other.close()
     #expect(error?.diagnostic(settings).summary.hasSuffix("refused the login") == true)
-    #expect(!nobody.questions.isEmpty)
+    #expect(!emptyPrompter.questions.isEmpty)
   }
 
   @Test("a missing ssh is an error that names the package to install")
@@ -319,9 +319,9 @@ struct OpenSSHFallbackTests {
     environment["PATH"] = server.folder.path
     let session = OpenSSHSession(settings, loop: .next(), environment: environment)
     let error = await #expect(throws: SSHError.self) { _ = try await session.logIn(KeyStore()) }
-    let words = error?.diagnostic(settings)
-    #expect(words?.summary == "cannot start ssh")
-    #expect(words?.remedy?.contains("openssh-client") == true)
+    let diagnostic = error?.diagnostic(settings)
+    #expect(diagnostic?.summary == "cannot start ssh")
+    #expect(diagnostic?.remedy?.contains("openssh-client") == true)
     await session.close()
   }
 

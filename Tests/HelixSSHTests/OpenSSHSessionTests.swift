@@ -140,7 +140,7 @@ struct OpenSSHSessionTests {
     environment["XDG_RUNTIME_DIR"] = folder.path
     let session = OpenSSHSession(settings, loop: .next(), environment: environment)
     _ = try await session.logIn(KeyStore())
-    await session.cutLifeline()
+    await session.closeWatchdogPipe()
     #expect(await eventually { await session.failure != nil })
     #expect(try masters(server).isEmpty)
     #expect(try FileManager.default.contentsOfDirectory(atPath: folder.path).isEmpty)

@@ -17,7 +17,7 @@ struct OutputCollectorTests {
     for first in 0...text.count {
       let start = text.prefix(first)
       let collector = collect([String(start), String(text.dropFirst(first))])
-      #expect(collector.announcement == "42")
+      #expect(collector.markerPayload == "42")
       #expect(collector.text == "out\nput")
       #expect(collector.noiseLines == ["noise", "more "])
     }
@@ -34,7 +34,7 @@ struct OutputCollectorTests {
   @Test("collects no output without a marker, and limits the stored noise")
   func noise() {
     let flood = collect(Array(repeating: String(repeating: "x", count: 1000) + "\n", count: 200))
-    #expect(flood.announcement == nil)
+    #expect(flood.markerPayload == nil)
     #expect(flood.text.isEmpty)
     #expect(flood.noiseLines.count == 5)
     #expect(collect(["\u{1B}[31mred"]).noiseLines == ["\u{FFFD}[31mred"])

@@ -34,14 +34,14 @@ struct PersistentCommandTests {
       hasInput ? "sh -s" : script, input: hasInput ? .text(script) : .nothing, become: .never)
     let running = Task { try await first.run(command) }
     let other = Task { try await second.run(Command(spared.command, become: .never)) }
-    #expect(try await killed.isThere(second))
-    #expect(try await spared.isThere(second))
+    #expect(try await killed.waitUntilRunning(second))
+    #expect(try await spared.waitUntilRunning(second))
     await ending.closeAll()
     _ = await running.result
-    #expect(try await killed.isGone(second))
-    #expect(try await spared.isThere(second))
+    #expect(try await killed.waitUntilExited(second))
+    #expect(try await spared.waitUntilRunning(second))
     other.cancel()
-    #expect(try await spared.isGone(second))
+    #expect(try await spared.waitUntilExited(second))
     #expect(runs.events.logins == 1)
     try await finish(staying)
   }
@@ -70,9 +70,9 @@ struct PersistentCommandTests {
     }
     let result = try await shell.run(Command("cat; echo no >&2; exit 255", become: .never))
     #expect((result.status, result.output, result.errors) == (255, "", "no\n"))
-    let cargo = try Cargo(Data(text.utf8))
-    try await shell.send(cargo.transfer())
-    #expect(cargo.arrived == Data(text.utf8))
+    let fixture = try UploadFixture(Data(text.utf8))
+    try await shell.send(fixture.transfer())
+    #expect(fixture.destinationContents == Data(text.utf8))
     try await finish(run)
   }
 

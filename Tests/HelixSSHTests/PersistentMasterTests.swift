@@ -252,7 +252,7 @@ struct PersistentMasterTests {
       bind(listener, $0.baseAddress?.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
     }
     try #require(bound == 0 && listen(listener, 1) == 0)
-    async let received = aside { () -> [UInt8] in
+    async let received = runBlocking { () -> [UInt8] in
       var waiting = pollfd(fd: listener, events: Int16(POLLIN), revents: 0)
       guard poll(&waiting, 1, 60_000) == 1 else { return [] }
       let client = accept(listener, nil, nil)

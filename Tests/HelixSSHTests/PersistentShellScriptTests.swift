@@ -7,10 +7,10 @@ import Testing
 @Suite("persistent query shell")
 struct PersistentShellScriptTests {
   /// Runs the query loop locally, and returns its stdout and stderr.
-  private func answers(_ questions: [UInt8]) throws -> (output: String, errors: String) {
+  private func runLoop(_ queries: [UInt8]) throws -> (output: String, errors: String) {
     let folder = try ScratchFolder()
     try folder.write(PersistentShellScript.loop, to: "loop")
-    try folder.write(String(decoding: questions, as: UTF8.self), to: "questions")
+    try folder.write(String(decoding: queries, as: UTF8.self), to: "questions")
     try runLocally(
       "/bin/sh", "-c",
       "sh -c \"$(cat \(folder.file("loop")))\" <\(folder.file("questions"))"
@@ -20,18 +20,18 @@ struct PersistentShellScriptTests {
 
   @Test("isolates queries and reports each exit status")
   func sequence() throws {
-    let questions = [
+    let queries = [
       ("echo one; echo two >&2", ""), ("exit 3", ""), ("(((", ""), ("cat; echo", "in put"),
       ("head -c 1", "xyz\nrest that nobody reads\n"), ("read -r a; echo \"$a\"", "line\n"),
       ("cd /; set -eu; PATH=", ""), ("printf 'a\n\nb'", ""),
       ("sh -s", "helix_secret=1; exit 4\nnot reached"), ("echo \"$helix_secret$#\"", ""),
       ("kill -9 $$ 2>/dev/null & wait", ""),
     ]
-    let bytes = questions.dropLast().enumerated().flatMap { number, question in
+    let bytes = queries.dropLast().enumerated().flatMap { number, query in
       PersistentShellScript.bytes(
-        of: ShellQuery(question.0, input: Array(question.1.utf8)), mark: "m\(number)")
+        of: ShellQuery(query.0, input: Array(query.1.utf8)), mark: "m\(number)")
     }
-    let (output, errors) = try answers(bytes)
+    let (output, errors) = try runLoop(bytes)
     let syntaxStatus = try runLocally(
       "/bin/sh", "-c", "sh -c '(eval \"(((\")' 2>/dev/null; echo $?")
     #expect(
@@ -42,22 +42,22 @@ struct PersistentShellScriptTests {
   }
 
   @Test("reports a startup file that consumes stdin", arguments: [true, false])
-  func swallowed(isEaten: Bool) throws {
-    let question = ShellQuery("sh -s", input: Array("echo answer".utf8))
-    let arguments = PersistentShellScript.arguments(for: question, mark: "m")
+  func consumedInput(isConsumed: Bool) throws {
+    let query = ShellQuery("sh -s", input: Array("echo answer".utf8))
+    let arguments = PersistentShellScript.arguments(for: query, mark: "m")
     let folder = try ScratchFolder()
     try folder.write(PersistentShellScript.loop, to: "loop")
     try folder.write(
-      String(decoding: PersistentShellScript.remainder(of: question, mark: "m"), as: UTF8.self),
+      String(decoding: PersistentShellScript.initialInput(of: query, mark: "m"), as: UTF8.self),
       to: "in")
     let words = arguments.map(shellQuoted).joined(separator: " ")
-    let said = try runLocally(
+    let printed = try runLocally(
       "/bin/sh", "-c",
-      "{ \(isEaten ? "read -r x;" : "") sh -c \"$(cat \(folder.file("loop")))\" helix \(words); "
+      "{ \(isConsumed ? "read -r x;" : "") sh -c \"$(cat \(folder.file("loop")))\" helix \(words); "
         + "echo \"status $?\"; } <\(folder.file("in")) 2>&1")
-    #expect(said.contains("answer\n\nm 0\n") == !isEaten)
-    #expect(said.hasSuffix("status \(isEaten ? 97 : 0)\n") || !isEaten)
-    #expect(said.contains("reads standard input") == isEaten)
+    #expect(printed.contains("answer\n\nm 0\n") == !isConsumed)
+    #expect(printed.hasSuffix("status \(isConsumed ? 97 : 0)\n") || !isConsumed)
+    #expect(printed.contains("reads standard input") == isConsumed)
   }
 
   @Test("runs multiline scripts of any length", arguments: [1, 511, 512, 513, 5000, 100_000])
@@ -66,14 +66,14 @@ struct PersistentShellScriptTests {
     let bytes =
       PersistentShellScript.bytes(of: ShellQuery(text), mark: "m")
       + PersistentShellScript.bytes(of: ShellQuery("printf done"), mark: "n")
-    let (output, _) = try answers(bytes)
+    let (output, _) = try runLoop(bytes)
     #expect(output == text.dropFirst(11).dropLast() + "\nm 0\ndone\nn 0\n")
   }
 
   @Test("finds the end marker regardless of chunk boundaries", arguments: 1...12)
   func pieces(size: Int) {
     let stream = Array("\nhelix-\nhelix-x\n\n\nhelix-mark 17\n".utf8)
-    var reader = AnswerReader(mark: "helix-mark", limit: 1000)
+    var reader = QueryOutputReader(mark: "helix-mark", limit: 1000)
     for start in stride(from: 0, to: stream.count, by: size) {
       #expect(reader.ending == nil)
       stream[start..<min(stream.count, start + size)].withUnsafeBytes { reader.take($0) }
@@ -83,8 +83,8 @@ struct PersistentShellScriptTests {
   }
 
   @Test("does not rescan data when the marker line is never terminated")
-  func endlessEnding() {
-    var reader = AnswerReader(mark: "m", limit: 100)
+  func unterminatedMarker() {
+    var reader = QueryOutputReader(mark: "m", limit: 100)
     Array("\nm ".utf8).withUnsafeBytes { reader.take($0) }
     var rescanned = 0
     for _ in 0..<100 {
@@ -96,7 +96,7 @@ struct PersistentShellScriptTests {
 
   @Test("truncates query output at the limit")
   func endless() {
-    var reader = AnswerReader(mark: "m", limit: 100)
+    var reader = QueryOutputReader(mark: "m", limit: 100)
     let block = [UInt8](repeating: 10, count: 64 * 1024)
     for _ in 0..<100 { block.withUnsafeBytes { reader.take($0) } }
     Array("\nm 0\n".utf8).withUnsafeBytes { reader.take($0) }

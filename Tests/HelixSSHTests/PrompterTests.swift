@@ -54,7 +54,7 @@ struct PrompterTests {
   }
 
   @Test("serializes concurrent prompts")
-  func inTurn() async throws {
+  func concurrentPrompts() async throws {
     let terminal = try PseudoTerminal()
     let prompter = TerminalPrompter(terminal: terminal.path, askpass: Self.noProgram)
     let (first, second) = (
@@ -69,7 +69,7 @@ struct PrompterTests {
   }
 
   @Test("without a terminal and SSH_ASKPASS, there is no prompt")
-  func nobody() async throws {
+  func noTerminal() async throws {
     let prompter = TerminalPrompter(terminal: "/nowhere/tty", askpass: Self.noProgram)
     await #expect(throws: PromptFailure.nobody) { try await prompter.ask("? ") }
   }

@@ -13,14 +13,14 @@ struct RoundTripTests {
   @Test(
     "the first query takes two round trips (three with input), and later queries take one",
     arguments: [false, true])
-  func question(hasInput: Bool) async throws {
-    let most = [7, hasInput ? 3 : 2, 1, 1]
-    let waits = try await fewest(most) {
+  func queryRoundTrips(hasInput: Bool) async throws {
+    let limits = [7, hasInput ? 3 : 2, 1, 1]
+    let roundTrips = try await minimumCounts(limits) {
       let server = try SSHServer()
       let relay = try FaultRelay(to: server.address, port: server.port, .delay(.milliseconds(50)))
       let link = peerLink(try server.settings(through: relay.port))
       _ = try await link.liveSession()
-      var counts = [relay.traffic.waits]
+      var counts = [relay.traffic.roundTrips]
       for number in 0..<3 {
         let script = "uname; echo \(number); cat /etc/os-release"
         let result = try await link.run(
@@ -29,19 +29,19 @@ struct RoundTripTests {
             input: hasInput ? .bytes(Array(script.utf8)) : .nothing, isQuery: true,
             limit: .seconds(30)))
         #expect(result.output.text.contains("Linux\n\(number)\n"))
-        counts.append(relay.traffic.waits - counts.reduce(0, +))
+        counts.append(relay.traffic.roundTrips - counts.reduce(0, +))
       }
       #expect(relay.traffic.connections == 1)
       await link.close()
       return counts
     }
-    #expect(zip(waits, most).allSatisfy { $0 <= $1 }, "\(waits) and not \(most)")
+    #expect(zip(roundTrips, limits).allSatisfy { $0 <= $1 }, "\(roundTrips) exceeds \(limits)")
   }
 
   /// A plan's script contains a key, so it is sent on stdin; the shorter login offsets the extra round trip.
   @Test("a login and a plan query take no more round trips than one OpenSSH command")
   func againstSSH() async throws {
-    let ours = try await fewest([8]) {
+    let ours = try await minimumCounts([8]) {
       let server = try SSHServer()
       let relay = try FaultRelay(to: server.address, port: server.port, .delay(.milliseconds(50)))
       let link = peerLink(try server.settings(through: relay.port))
@@ -51,30 +51,30 @@ struct RoundTripTests {
           limit: .seconds(30)))
       #expect(asked.output.text == "said\n")
       await link.close()
-      return [relay.traffic.waits]
+      return [relay.traffic.roundTrips]
     }
     // Use the maximum of several runs, because under load two of ssh's writes may be counted as one.
-    let theirs = try (0..<4).map { _ in try waitsOfSSH() }
-    #expect(ours[0] <= theirs.max() ?? 0, "\(ours), and of ssh \(theirs)")
+    let theirs = try (0..<4).map { _ in try openSSHRoundTrips() }
+    #expect(ours[0] <= theirs.max() ?? 0, "\(ours), OpenSSH: \(theirs)")
   }
 
   /// Counts the round trips of an OpenSSH command: the login, plus two to open a channel and start the command.
-  private func waitsOfSSH() throws -> Int {
+  private func openSSHRoundTrips() throws -> Int {
     let server = try SSHServer()
     let relay = try FaultRelay(to: server.address, port: server.port, .delay(.milliseconds(50)))
     let known = try server.folder.write(
       "[127.0.0.1]:\(relay.port) \(server.publicKey())\n", to: "known_hosts_of_ssh")
-    let said = try runLocally(
+    let printed = try runLocally(
       SSHClient.program, "-F", "none", "-i", server.userKey, "-o", "IdentitiesOnly=yes", "-o",
       "UserKnownHostsFile=\(known)", "-p", "\(relay.port)", "127.0.0.1", "echo said")
-    #expect(said == "said\n")
-    return relay.traffic.waits
+    #expect(printed == "said\n")
+    return relay.traffic.roundTrips
   }
 
   /// Returns the element-wise minimum of up to six measurements.
   ///
   /// Real round trips are always counted. System load can only add to the count, by splitting a batch of writes.
-  private func fewest(
+  private func minimumCounts(
     _ enough: [Int], of measure: () async throws -> [Int]
   ) async throws -> [Int] {
     var least = try await measure()

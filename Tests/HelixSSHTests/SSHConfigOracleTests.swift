@@ -6,20 +6,21 @@ import Testing
 
 /// Compares our evaluation of SSH config files with the output of `ssh -G`.
 @Suite(
-  "ssh_config compatibility with OpenSSH", .tags(.live), .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
+  "ssh_config compatibility with OpenSSH", .tags(.live),
+  .enabled(if: SSHClient.isAvailable, "ssh is not installed"))
 struct SSHConfigOracleTests {
   @Test("each fixture resolves to the same settings as ssh -G", arguments: SSHConfigCase.all)
-  func cases(one: SSHConfigCase) throws {
+  func cases(testCase: SSHConfigCase) throws {
     let folder = try ScratchFolder()
-    let config = try one.write(to: folder)
-    #expect(!one.calls.isEmpty)
-    for call in one.calls {
-      try compare(try one.words(call, folder, config: config), "ssh \(call)")
+    let config = try testCase.write(to: folder)
+    #expect(!testCase.calls.isEmpty)
+    for call in testCase.calls {
+      try compare(try testCase.words(call, folder, config: config), "ssh \(call)")
     }
   }
 
   @Test("loads at least 130 fixture cases")
-  func enough() {
+  func fixtureCount() {
     #expect(SSHConfigCase.all.count >= 130)
   }
 
@@ -48,9 +49,10 @@ struct SSHConfigOracleTests {
   }
 
   private func compare(_ words: [String], _ comment: String) throws {
-    let theirs = try SSHClient.understands(words)
-    let ours = try Understanding(words)?.values
-    #expect((ours == nil) == (theirs == nil), "\(comment): one refuses it")
+    let theirs = try SSHClient.effectiveConfig(words)
+    let ours = try ResolvedConfig(words)?.values
+    #expect(
+      (ours == nil) == (theirs == nil), "\(comment): only one implementation rejects the config")
     guard let ours, let theirs else { return }
     for (keyword, value) in ours.sorted(by: { $0.key < $1.key }) {
       #expect(value == theirs[keyword] ?? [], "\(comment): \(keyword)")

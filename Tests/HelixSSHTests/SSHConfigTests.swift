@@ -79,7 +79,7 @@ struct SSHConfigTests {
       $0.port = 99
       $0.privateKeyFile = key
     }
-    let theirs = try #require(try SSHClient.understands(settings.openSSHArguments))
+    let theirs = try #require(try SSHClient.effectiveConfig(settings.openSSHArguments))
     #expect(theirs["user"] == [settings.user])
     #expect(theirs["port"] == [String(settings.port)])
     #expect(theirs["hostname"] == [settings.address])
@@ -226,7 +226,7 @@ extension SSHConfigTests {
   }
 
   @Test("transport: libssh2 is an error when an option needs the system's ssh")
-  func insisting() throws {
+  func forcedLibssh2() throws {
     let error = #expect(throws: Diagnostics.self) {
       try settings("-b;10.0.0.2;-oSendEnv=LANG") { $0.transport = .libssh2 }
     }
@@ -259,13 +259,13 @@ extension SSHConfigTests {
     )
     .algorithms
     #expect(
-      choice.applied(.cipher, to: Algorithms.Purpose.cipher.usual)
+      choice.applied(.cipher, to: Algorithms.Purpose.cipher.defaults)
         == ["aes256-ctr", "aes128-gcm@openssh.com", "aes128-ctr"])
     #expect(
-      choice.applied(.mac, to: Algorithms.Purpose.mac.usual)
+      choice.applied(.mac, to: Algorithms.Purpose.mac.defaults)
         == ["hmac-sha2-256-etm@openssh.com", "hmac-sha2-256"])
     #expect(
-      choice.applied(.keyExchange, to: Algorithms.Purpose.keyExchange.usual).first
+      choice.applied(.keyExchange, to: Algorithms.Purpose.keyExchange.defaults).first
         == "ecdh-sha2-nistp256")
     #expect(choice.applied(.hostKey, to: ["ssh-ed25519"]) == ["ssh-ed25519"])
   }
@@ -306,7 +306,7 @@ extension SSHConfigTests {
   }
 
   @Test("follows a jump host's own ProxyJump")
-  func jumpsOfJumps() throws {
+  func nestedJumpHosts() throws {
     try user(
       """
       Host inner
@@ -324,7 +324,7 @@ extension SSHConfigTests {
   }
 
   @Test("jump hosts that form a loop are an error")
-  func circles() throws {
+  func jumpHostLoops() throws {
     try user("Host *\n  ProxyJump bastion\n")
     let own = #expect(throws: Diagnostics.self) { try settings() }
     #expect(own?.all.map(\.summary) == ["the jump hosts of web-1 form a loop"])

@@ -42,7 +42,7 @@ struct SSHOptionsTests {
   }
 
   @Test("parses every option syntax")
-  func ways() throws {
+  func optionSyntax() throws {
     let settings = try settings(
       "-o;User=root;-oPort=2222;-i;~/.ssh/a;-o;IdentityFile %d/b;-oIdentitiesOnly=yes"
         + ";-o;UserKnownHostsFile=~/k1 /k2;-o;ConnectTimeout=1m30s;-o;serveraliveinterval = 5"
@@ -136,7 +136,7 @@ struct SSHOptionsTests {
   }
 
   @Test("reports all errors together and suggests similar option names")
-  func severalMistakes() {
+  func multipleErrors() {
     let problems = problems(of: "-oUsr=a;-oPort=x;-oProxyJump=a,,b")
     #expect(problems.map(\.location?.column) == [1, 2, 3])
     #expect(problems[0].remedy == "did you mean \"User\"?")

@@ -10,25 +10,25 @@ import Testing
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct SlowHostTests {
   @Test("a hundred unresponsive hosts do not delay the others")
-  func hundredSilent() async throws {
+  func manyUnresponsiveHosts() async throws {
     let server = try SSHServer()
-    let (met, ended) = (Lock(0), Lock(0))
+    let (connected, ended) = (Lock(0), Lock(0))
     let dead = try (2...101).map { number in
       try Listener(on: "127.0.0.\(number)") { peer in
-        met.withLock { $0 += 1 }
-        waitForEnd(of: peer)
+        connected.withLock { $0 += 1 }
+        waitForDisconnect(of: peer)
       }
     }
     defer { for listener in dead { listener.stop() } }
     let provider = SSHShellProvider(local: server.local)
     let waits = try dead.enumerated().map { index, listener in
-      let host = try silentHost("dead-\(index)", "127.0.0.\(index + 2)", listener.port)
+      let host = try unresponsiveHost("dead-\(index)", "127.0.0.\(index + 2)", listener.port)
       return Task {
         defer { ended.withLock { $0 += 1 } }
         _ = try await provider.shell(to: host)
       }
     }
-    #expect(await eventually { met.withLock { $0 } == 100 })
+    #expect(await eventually { connected.withLock { $0 } == 100 })
     let shell = try await provider.shell(to: server.host())
     #expect(try await shell.run(Command("echo in", become: .never)).output == "in\n")
     #expect(ended.withLock { $0 } == 0)
@@ -36,7 +36,8 @@ struct SlowHostTests {
     await provider.closeAll()
   }
 
-  private func silentHost(_ name: String, _ address: String, _ port: Int) throws -> HelixModel.Host
+  private func unresponsiveHost(_ name: String, _ address: String, _ port: Int) throws
+    -> HelixModel.Host
   {
     HelixModel.Host(
       name: HostName(name), connection: Connection(address: address, port: port), groups: [],

@@ -47,7 +47,9 @@ struct SudoTests {
     }
   }
 
-  @Test("a wrong password causes only one failed attempt across all hosts", arguments: TransportChoice.both)
+  @Test(
+    "a wrong password causes only one failed attempt across all hosts",
+    arguments: TransportChoice.both)
   func wrongPassword(transport: TransportChoice) async throws {
     let machines = try [nil, "right", "right", "right"].map { try Machine(password: $0) }
     let provider = SSHShellProvider(local: machines[0].server.local)
@@ -68,7 +70,9 @@ struct SudoTests {
     await provider.closeAll()
   }
 
-  @Test("a missing password causes one failed attempt and does not block other become users", arguments: TransportChoice.both)
+  @Test(
+    "a missing password causes one failed attempt and does not block other become users",
+    arguments: TransportChoice.both)
   func missingPassword(transport: TransportChoice) async throws {
     let machine = try Machine(password: "right", countsNonInteractive: true)
     let provider = SSHShellProvider(local: machine.server.local)
@@ -117,7 +121,7 @@ struct SudoTests {
   func penalty() throws {
     let server = try SSHServer()
     let settings = try SSHSettings(server.host(), local: server.local, policy: .strict)
-    let diagnostic = SSHError.notSSH(said: "Not allowed at this time").diagnostic(settings)
+    let diagnostic = SSHError.notSSH(serverMessage: "Not allowed at this time").diagnostic(settings)
     #expect(diagnostic.reason?.contains("PerSourcePenalties") == true)
     #expect(diagnostic.remedy?.contains("ansible_port") == false)
   }

@@ -16,7 +16,7 @@ struct TransportSwitchTests {
   }
 
   @Test("an explicit transport overrides the automatic choice")
-  func beginning() throws {
+  func initialTransport() throws {
     #expect(try TransportSwitch(settings { _ in }) == .libssh2)
     #expect(try TransportSwitch(settings { $0.transport = .ssh }) == .openSSH(nil))
     #expect(
@@ -30,7 +30,7 @@ struct TransportSwitchTests {
   }
 
   @Test("falls back to OpenSSH only for libssh2 limitations, and only with transport auto")
-  func taking() throws {
+  func fallbackReason() throws {
     let mismatch = SSHError.noCommonAlgorithm(
       AlgorithmMismatch(purpose: "cipher", offered: ["a"], ours: ["b"]))
     #expect(

@@ -46,12 +46,12 @@ struct UploadTests {
   @Test(
     "uploads a file and creates missing directories",
     arguments: [0, 1, block - 1, block, block + 1, 3 * block + 4711])
-  func whole(size: Int) async throws {
-    let cargo = try Cargo(random: size)
-    try await send(cargo.transfer(), to: try SSHServer())
-    #expect(cargo.arrived == cargo.bytes)
-    #expect(cargo.namesThere == ["it's here.part"])
-    let mode = try FileManager.default.attributesOfItem(atPath: cargo.destination)[
+  func completeUpload(size: Int) async throws {
+    let fixture = try UploadFixture(random: size)
+    try await send(fixture.transfer(), to: try SSHServer())
+    #expect(fixture.destinationContents == fixture.bytes)
+    #expect(fixture.destinationFileNames == ["it's here.part"])
+    let mode = try FileManager.default.attributesOfItem(atPath: fixture.destination)[
       .posixPermissions]
     #expect(mode as? Int == 0o600)
   }
@@ -61,70 +61,72 @@ struct UploadTests {
     "an interrupted transfer resumes after the last complete block",
     arguments: [300_000, block + 3 * mebibyte, 2 * block + 3 * mebibyte, 3 * block + 3 * mebibyte])
   func resumed(cut: Int) async throws {
-    let cargo = try Cargo(random: 4 * block + 77)
+    let fixture = try UploadFixture(random: 4 * block + 77)
     let server = try SSHServer()
     let relay = try Relay(to: server) { $0 == 0 ? .init(cutAfter: cut) : .init() }
     defer { relay.stop() }
-    try await send(cargo.transfer(), to: relay.host(server), server)
-    #expect(cargo.arrived == cargo.bytes)
-    #expect(relay.passed.count == 2)
-    let rest = cargo.bytes.count - cut / block * block
-    #expect((rest...rest + 300_000).contains(relay.passed[1]), "\(relay.passed), \(rest)")
+    try await send(fixture.transfer(), to: relay.host(server), server)
+    #expect(fixture.destinationContents == fixture.bytes)
+    #expect(relay.bytesSent.count == 2)
+    let rest = fixture.bytes.count - cut / block * block
+    #expect((rest...rest + 300_000).contains(relay.bytesSent[1]), "\(relay.bytesSent), \(rest)")
   }
 
   @Test("a transfer that is interrupted repeatedly completes as long as it makes progress")
-  func cutOften() async throws {
-    let cargo = try Cargo(random: 3 * block)
+  func repeatedInterruptions() async throws {
+    let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
     let relay = try Relay(to: server) {
       $0 < 3 ? .init(cutAfter: block + mebibyte) : .init()
     }
     defer { relay.stop() }
-    try await send(cargo.transfer(), to: relay.host(server), server)
-    #expect(cargo.arrived == cargo.bytes)
-    #expect(relay.passed.count >= 3)
+    try await send(fixture.transfer(), to: relay.host(server), server)
+    #expect(fixture.destinationContents == fixture.bytes)
+    #expect(relay.bytesSent.count >= 3)
   }
 
   @Test("resumes a partial upload from an earlier run")
   func leftover() async throws {
-    let cargo = try Cargo(random: 3 * block + 5)
-    try cargo.leave(cargo.bytes.prefix(2 * block + 1000))
+    let fixture = try UploadFixture(random: 3 * block + 5)
+    try fixture.writeDestination(fixture.bytes.prefix(2 * block + 1000))
     let server = try SSHServer()
     let relay = try Relay(to: server) { _ in .init() }
     defer { relay.stop() }
-    try await send(cargo.transfer(), to: relay.host(server), server)
-    #expect(cargo.arrived == cargo.bytes)
-    #expect(relay.passed[0] < block + 300_000)
+    try await send(fixture.transfer(), to: relay.host(server), server)
+    #expect(fixture.destinationContents == fixture.bytes)
+    #expect(relay.bytesSent[0] < block + 300_000)
   }
 
   @Test("replaces a remote file that is not a prefix of the source")
-  func noBeginning() async throws {
-    let cargo = try Cargo(random: 2 * block + 5)
+  func mismatchedPrefix() async throws {
+    let fixture = try UploadFixture(random: 2 * block + 5)
     let server = try SSHServer()
-    let lost = cargo.bytes.prefix(block) + Data(count: block) + cargo.bytes.suffix(5)
-    for left in [Data("garbage".utf8), Data(count: 3 * block), cargo.bytes + Data(count: 9), lost] {
-      try cargo.leave(left)
-      try await send(cargo.transfer(), to: server)
-      #expect(cargo.arrived == cargo.bytes)
+    let lost = fixture.bytes.prefix(block) + Data(count: block) + fixture.bytes.suffix(5)
+    for left in [
+      Data("garbage".utf8), Data(count: 3 * block), fixture.bytes + Data(count: 9), lost,
+    ] {
+      try fixture.writeDestination(left)
+      try await send(fixture.transfer(), to: server)
+      #expect(fixture.destinationContents == fixture.bytes)
     }
-    #expect(cargo.namesThere == ["it's here.part"])
+    #expect(fixture.destinationFileNames == ["it's here.part"])
   }
 
   @Test("writes from an earlier connection do not reach the new file")
-  func deadReceiver() async throws {
-    let cargo = try Cargo(random: 4 * block)
-    try cargo.leave(cargo.bytes.prefix(block + 99))
-    let stale = try #require(FileHandle(forWritingAtPath: cargo.destination))
+  func staleWriter() async throws {
+    let fixture = try UploadFixture(random: 4 * block)
+    try fixture.writeDestination(fixture.bytes.prefix(block + 99))
+    let stale = try #require(FileHandle(forWritingAtPath: fixture.destination))
     try stale.seekToEnd()
     let server = try SSHServer()
     try await send(
-      cargo.transfer { _ in try? stale.write(contentsOf: Data("stale".utf8)) }, to: server)
-    #expect(cargo.arrived == cargo.bytes)
+      fixture.transfer { _ in try? stale.write(contentsOf: Data("stale".utf8)) }, to: server)
+    #expect(fixture.destinationContents == fixture.bytes)
   }
 
   @Test("progress increases monotonically up to the file size")
   func progress() async throws {
-    let cargo = try Cargo(random: 5 * block)
+    let fixture = try UploadFixture(random: 5 * block)
     let server = try SSHServer()
     let relay = try Relay(to: server) {
       $0 == 0 ? .init(cutAfter: 3 * block, rate: 30e6) : .init()
@@ -132,71 +134,71 @@ struct UploadTests {
     defer { relay.stop() }
     let seen = Lock<[FileTransfer.Progress]>([])
     try await send(
-      cargo.transfer { progress in seen.withLock { $0.append(progress) } },
+      fixture.transfer { progress in seen.withLock { $0.append(progress) } },
       to: relay.host(server), server)
     let sent = seen.withLock { $0 }.map(\.sent)
     #expect(sent == sent.sorted())
     #expect(Set(sent).count == sent.count)
-    #expect(sent.last == cargo.bytes.count)
+    #expect(sent.last == fixture.bytes.count)
     #expect(sent.count > 2)
   }
 
   @Test("distinguishes a wrong source checksum from corruption in transit")
   func wrongChecksum() async throws {
-    let cargo = try Cargo(random: block + 1)
+    let fixture = try UploadFixture(random: block + 1)
     let wrong = String(repeating: "0", count: 64)
     let server = try SSHServer()
     let unexpected = await #expect(throws: Diagnostic.self) {
-      try await send(cargo.transfer(sha256: wrong), to: server)
+      try await send(fixture.transfer(sha256: wrong), to: server)
     }
-    #expect(unexpected?.summary == "\(cargo.source) does not have the expected checksum")
-    #expect(cargo.namesThere == [])
+    #expect(unexpected?.summary == "\(fixture.source) does not have the expected checksum")
+    #expect(fixture.destinationFileNames == [])
     let folder = try ScratchFolder()
     try folder.program("#!/bin/sh\n/bin/cat | tr a b\n", "cat")
-    let spoiling = try SSHServer(environment: ["PATH=\(folder.path):/usr/bin:/bin"])
+    let corrupting = try SSHServer(environment: ["PATH=\(folder.path):/usr/bin:/bin"])
     let damaged = await #expect(throws: Diagnostic.self) {
-      try await send(cargo.transfer(), to: spoiling)
+      try await send(fixture.transfer(), to: corrupting)
     }
-    #expect(damaged?.summary == "\(cargo.destination) was corrupted during the upload")
-    #expect(cargo.namesThere == [])
+    #expect(damaged?.summary == "\(fixture.destination) was corrupted during the upload")
+    #expect(fixture.destinationFileNames == [])
   }
 
   @Test("rejects a missing file, a directory or a pipe as the source before sending")
   func noSource() async throws {
-    let cargo = try Cargo(random: 1)
+    let fixture = try UploadFixture(random: 1)
     let server = try SSHServer()
-    let pipe = cargo.folder.file("pipe")
+    let pipe = fixture.folder.file("pipe")
     mkfifo(pipe, 0o600)
-    for path in ["/no/such/file", cargo.folder.path, pipe] {
-      var transfer = cargo.transfer()
+    for path in ["/no/such/file", fixture.folder.path, pipe] {
+      var transfer = fixture.transfer()
       transfer.source = path
       let error = await #expect(throws: Diagnostic.self) { try await send(transfer, to: server) }
       #expect(error?.summary == "cannot read \(path)")
     }
-    #expect(cargo.namesThere == [])
+    #expect(fixture.destinationFileNames == [])
   }
 
   @Test("fails if the source changes during the upload")
   func changedSource() async throws {
-    let cargo = try Cargo(random: 6 * block)
+    let fixture = try UploadFixture(random: 6 * block)
     let error = await #expect(throws: Diagnostic.self) {
       try await send(
-        cargo.transfer { _ in
-          let source = FileHandle(forWritingAtPath: cargo.source)
+        fixture.transfer { _ in
+          let source = FileHandle(forWritingAtPath: fixture.source)
           try? source?.write(contentsOf: Data("other".utf8))
         }, to: try SSHServer())
     }
-    #expect(error?.summary == "\(cargo.source) changed during the upload")
+    #expect(error?.summary == "\(fixture.source) changed during the upload")
   }
 
   @Test("reports a destination that is a directory or is not writable")
   func badDestination() async throws {
-    let cargo = try Cargo(random: 10)
+    let fixture = try UploadFixture(random: 10)
     let server = try SSHServer()
-    var transfer = cargo.transfer()
-    transfer.destination = cargo.folder.path
+    var transfer = fixture.transfer()
+    transfer.destination = fixture.folder.path
     let folder = await #expect(throws: Diagnostic.self) { try await send(transfer, to: server) }
-    #expect(folder?.reason == "\(cargo.folder.path) is a directory")
+    #expect(folder?.reason == "\(fixture.folder.path) is a directory")
     transfer.destination = "/proc/helix/part"
     let refused = await #expect(throws: Diagnostic.self) { try await send(transfer, to: server) }
     #expect(refused?.summary == "cannot write /proc/helix/part")
@@ -204,35 +206,35 @@ struct UploadTests {
 
   @Test(
     "reports a full disk and removes the partial file",
-    .enabled(if: geteuid() == 0, "only root can make a small disk"))
+    .enabled(if: geteuid() == 0, "mounting a tmpfs requires root"))
   func fullDisk() async throws {
-    let cargo = try Cargo(random: 3 * block)
-    try cargo.leave(Data())
-    let place = cargo.folder.file("there")
+    let fixture = try UploadFixture(random: 3 * block)
+    try fixture.writeDestination(Data())
+    let place = fixture.folder.file("there")
     try runLocally("/usr/bin/mount", "-t", "tmpfs", "-o", "size=6m", "tmpfs", place)
     defer { _ = try? runLocally("/usr/bin/umount", place) }
     let server = try SSHServer()
     let error = await #expect(throws: Diagnostic.self) {
-      try await send(cargo.transfer(), to: server)
+      try await send(fixture.transfer(), to: server)
     }
-    #expect(error?.summary == "cannot write \(cargo.destination)")
+    #expect(error?.summary == "cannot write \(fixture.destination)")
     #expect(error?.reason?.contains("No space left on device") == true)
     #expect(error?.remedy == "free space on the host's disk, then try again")
-    #expect(cargo.namesThere == [])
+    #expect(fixture.destinationFileNames == [])
   }
 
   @Test("a transfer that times out is resumed by the next run")
   func timedOut() async throws {
-    let cargo = try Cargo(random: 3 * block)
+    let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
     let relay = try Relay(to: server) { $0 == 0 ? .init(rate: 6e6) : .init() }
     defer { relay.stop() }
     let error = await #expect(throws: Diagnostic.self) {
-      try await send(cargo.transfer(timeout: .seconds(1)), to: relay.host(server), server)
+      try await send(fixture.transfer(timeout: .seconds(1)), to: relay.host(server), server)
     }
-    #expect(error?.summary == "the upload of \(cargo.destination) timed out after 1 s")
-    try await send(cargo.transfer(), to: server)
-    #expect(cargo.arrived == cargo.bytes)
+    #expect(error?.summary == "the upload of \(fixture.destination) timed out after 1 s")
+    try await send(fixture.transfer(), to: server)
+    #expect(fixture.destinationContents == fixture.bytes)
   }
 
   @Test("uploads as another user with sudo")
@@ -241,13 +243,13 @@ struct UploadTests {
     try folder.program(
       "#!/bin/sh\n[ \"$1 $2 $3 $4\" = '-n -u other --' ] && shift 4 && exec \"$@\"\n", "sudo")
     let server = try SSHServer(environment: ["PATH=\(folder.path):/usr/bin:/bin"])
-    let cargo = try Cargo(random: block + 3)
-    try await send(cargo.transfer(become: .user("other")), to: server)
-    #expect(cargo.arrived == cargo.bytes)
+    let fixture = try UploadFixture(random: block + 3)
+    try await send(fixture.transfer(become: .user("other")), to: server)
+    #expect(fixture.destinationContents == fixture.bytes)
     try folder.program(
       "#!/bin/sh\necho 'sudo: a password is required' >&2; exit 1\n", "sudo")
     let error = await #expect(throws: Diagnostic.self) {
-      try await send(cargo.transfer(become: .user("other")), to: server)
+      try await send(fixture.transfer(become: .user("other")), to: server)
     }
     #expect(error?.summary.hasPrefix("sudo requires a password") == true)
   }
@@ -257,77 +259,77 @@ struct UploadTests {
 
 extension UploadTests {
   @Test("over a slow connection, compressible files are compressed")
-  func packed() async throws {
-    let cargo = try Cargo(lines: 400_000)
+  func compressed() async throws {
+    let fixture = try UploadFixture(lines: 400_000)
     let server = try SSHServer()
     let relay = try Relay(to: server) { _ in .init(rate: 8e6) }
     defer { relay.stop() }
-    try await send(cargo.transfer(), to: relay.host(server), server)
-    #expect(cargo.arrived == cargo.bytes)
-    #expect(relay.passed[0] < 2 * block + cargo.bytes.count / 4, "\(relay.passed)")
-    #expect(cargo.bytes.count > 5 * block)
+    try await send(fixture.transfer(), to: relay.host(server), server)
+    #expect(fixture.destinationContents == fixture.bytes)
+    #expect(relay.bytesSent[0] < 2 * block + fixture.bytes.count / 4, "\(relay.bytesSent)")
+    #expect(fixture.bytes.count > 5 * block)
   }
 
   @Test("over a slow connection, incompressible files are sent as they are")
-  func unpackable() async throws {
-    let cargo = try Cargo(random: 3 * block)
+  func incompressible() async throws {
+    let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
     let relay = try Relay(to: server) { _ in .init(rate: 12e6) }
     defer { relay.stop() }
-    try await send(cargo.transfer(), to: relay.host(server), server)
-    #expect(cargo.arrived == cargo.bytes)
+    try await send(fixture.transfer(), to: relay.host(server), server)
+    #expect(fixture.destinationContents == fixture.bytes)
   }
 
   @Test("an interrupted compressed transfer resumes")
-  func packedAndCut() async throws {
-    let cargo = try Cargo(lines: 400_000)
+  func resumesCompressed() async throws {
+    let fixture = try UploadFixture(lines: 400_000)
     let server = try SSHServer()
     let relay = try Relay(to: server) { number in
       number == 0 ? .init(cutAfter: block + 400_000, rate: 8e6) : .init()
     }
     defer { relay.stop() }
-    try await send(cargo.transfer(), to: relay.host(server), server)
-    #expect(cargo.arrived == cargo.bytes)
-    #expect(relay.passed.count == 2, "\(relay.passed)")
+    try await send(fixture.transfer(), to: relay.host(server), server)
+    #expect(fixture.destinationContents == fixture.bytes)
+    #expect(relay.bytesSent.count == 2, "\(relay.bytesSent)")
   }
 
   @Test("uploads uncompressed to a host without gzip, zstd or openssl")
   func bareHost() async throws {
-    let cargo = try Cargo(lines: 200_000)
+    let fixture = try UploadFixture(lines: 200_000)
     let folder = try ScratchFolder()
     let server = try server(with: needed, in: folder)
     let relay = try Relay(to: server) { _ in .init(rate: 12e6) }
     defer { relay.stop() }
-    try await send(cargo.transfer(), to: relay.host(server), server)
-    #expect(cargo.arrived == cargo.bytes)
-    #expect(relay.passed[0] > cargo.bytes.count)
+    try await send(fixture.transfer(), to: relay.host(server), server)
+    #expect(fixture.destinationContents == fixture.bytes)
+    #expect(relay.bytesSent[0] > fixture.bytes.count)
   }
 
   @Test("reports a missing checksum program on the host")
   func noChecksums() async throws {
-    let cargo = try Cargo(random: 5)
+    let fixture = try UploadFixture(random: 5)
     let folder = try ScratchFolder()
     let server = try server(with: needed.filter { $0 != "sha256sum" }, in: folder)
     let error = await #expect(throws: Diagnostic.self) {
-      try await send(cargo.transfer(), to: server)
+      try await send(fixture.transfer(), to: server)
     }
     #expect(error?.remedy == "install the missing program on the host")
-    #expect(cargo.namesThere == [])
+    #expect(fixture.destinationFileNames == [])
   }
 
   @Test("reads the file only once for seven concurrent uploads")
   func fanOut() async throws {
     let server = try SSHServer(config: ["MaxStartups 200"])
-    let cargo = try Cargo(random: block + 3 * mebibyte)
+    let fixture = try UploadFixture(random: block + 3 * mebibyte)
     let files = SharedFiles()
-    let file = try await files.file(at: cargo.source)
+    let file = try await files.file(at: fixture.source)
     let settings = try SSHSettings(server.host(), local: server.local, policy: .strict)
     try await withThrowingTaskGroup(of: Void.self) { group in
       for number in 0..<7 {
         group.addTask {
           let link = HostLink(
             settings, keyStore: KeyStore(), limiter: ConnectionLimiter(), report: { _ in })
-          var transfer = cargo.transfer()
+          var transfer = fixture.transfer()
           transfer.destination += "-\(number)"
           try await SSHShell(link, files: files, sudoPasswords: SudoPasswords()).send(transfer)
           await link.close()
@@ -336,22 +338,22 @@ extension UploadTests {
       try await group.waitForAll()
     }
     for number in 0..<7 {
-      let copy = FileManager.default.contents(atPath: "\(cargo.destination)-\(number)")
-      #expect(copy == cargo.bytes)
+      let copy = FileManager.default.contents(atPath: "\(fixture.destination)-\(number)")
+      #expect(copy == fixture.bytes)
     }
     #expect(await file.readCount == file.pieceCount)
   }
 
   @Test("resumes an interrupted upload through a jump host")
-  func throughGate() async throws {
-    let (gate, end) = (try SSHServer(), try SSHServer())
-    let relay = try Relay(to: gate) {
+  func throughJumpHost() async throws {
+    let (bastion, end) = (try SSHServer(), try SSHServer())
+    let relay = try Relay(to: bastion) {
       $0 == 0 ? .init(cutAfter: 2 * block + 2 * mebibyte) : .init()
     }
     defer { relay.stop() }
-    let cargo = try Cargo(random: 3 * block)
+    let fixture = try UploadFixture(random: 3 * block)
     var settings = try SSHSettings(end.host("end"), local: end.local, policy: .strict)
-    let jump = try SSHSettings(relay.host(gate, "gate"), local: gate.local, policy: .strict)
+    let jump = try SSHSettings(relay.host(bastion, "gate"), local: bastion.local, policy: .strict)
     settings.jumps = [jump]
     let first = HostLink(
       jump, keyStore: KeyStore(), limiter: ConnectionLimiter(), report: { _ in })
@@ -359,10 +361,10 @@ extension UploadTests {
       settings, keyStore: KeyStore(), limiter: ConnectionLimiter(), jumpHosts: { _ in first },
       report: { _ in })
     try await SSHShell(link, files: SharedFiles(), sudoPasswords: SudoPasswords()).send(
-      cargo.transfer())
-    #expect(cargo.arrived == cargo.bytes)
-    #expect(relay.passed.count == 2)
-    #expect(relay.passed.last.map { $0 < 2 * block } == true, "\(relay.passed)")
+      fixture.transfer())
+    #expect(fixture.destinationContents == fixture.bytes)
+    #expect(relay.bytesSent.count == 2)
+    #expect(relay.bytesSent.last.map { $0 < 2 * block } == true, "\(relay.bytesSent)")
     await link.close()
     await first.close()
   }
@@ -372,7 +374,7 @@ extension UploadTests {
     let server = try SSHServer()
     let relay = try Relay(to: server) { _ in .init(rate: 2e6) }
     defer { relay.stop() }
-    let cargo = try Cargo(random: 4 * block)
+    let fixture = try UploadFixture(random: 4 * block)
     let files = SharedFiles()
     func link(_ host: HelixModel.Host) throws -> HostLink {
       HostLink(
@@ -382,14 +384,14 @@ extension UploadTests {
     let (slow, fast) = (try link(relay.host(server)), try link(server.host()))
     let isSlowDone = Lock(false)
     let late = Task {
-      var transfer = cargo.transfer()
+      var transfer = fixture.transfer()
       transfer.destination += "-slow"
       try await SSHShell(slow, files: files, sudoPasswords: SudoPasswords()).send(transfer)
       isSlowDone.withLock { $0 = true }
     }
     try await Task.sleep(for: .milliseconds(300))
-    try await SSHShell(fast, files: files, sudoPasswords: SudoPasswords()).send(cargo.transfer())
-    #expect(cargo.arrived == cargo.bytes)
+    try await SSHShell(fast, files: files, sudoPasswords: SudoPasswords()).send(fixture.transfer())
+    #expect(fixture.destinationContents == fixture.bytes)
     #expect(isSlowDone.withLock { $0 } == false)
     late.cancel()
     _ = await late.result

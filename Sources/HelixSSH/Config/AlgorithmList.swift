@@ -19,13 +19,13 @@ struct AlgorithmList: Hashable, Sendable {
   }
 
   /// Returns the result of applying the list to the defaults, in order of preference.
-  func applied(to usual: [String], known: [String]) -> [String] {
+  func applied(to defaults: [String], known: [String]) -> [String] {
     let wanted: [String]
     switch change {
     case .remove:
-      return usual.filter { ConfigPattern.judge(patterns, $0) != .matches }
-    case .add: wanted = usual + patterns
-    case .prefer: wanted = patterns + usual
+      return defaults.filter { ConfigPattern.evaluate(patterns, $0) != .matches }
+    case .add: wanted = defaults + patterns
+    case .prefer: wanted = patterns + defaults
     case nil: wanted = patterns
     }
     var chosen: [String] = []
@@ -43,16 +43,16 @@ typealias AlgorithmChoice = [Algorithms.Purpose: AlgorithmList]
 
 extension AlgorithmChoice {
   /// Returns the default algorithms for a purpose, filtered and reordered by the configured list.
-  func applied(_ purpose: Algorithms.Purpose, to usual: [String]) -> [String] {
-    self[purpose]?.applied(to: usual, known: usual) ?? usual
+  func applied(_ purpose: Algorithms.Purpose, to defaults: [String]) -> [String] {
+    self[purpose]?.applied(to: defaults, known: defaults) ?? defaults
   }
 
   /// A message for each list that leaves no algorithm that libssh2 supports.
   var unsupportedChoices: [String] {
     Algorithms.Purpose.allCases.compactMap { purpose in
       guard let list = self[purpose] else { return nil }
-      let usable = applied(purpose, to: purpose.usual)
-      guard Set(usable).isDisjoint(with: Algorithms.able[purpose] ?? []) else { return nil }
+      let usable = applied(purpose, to: purpose.defaults)
+      guard Set(usable).isDisjoint(with: Algorithms.available[purpose] ?? []) else { return nil }
       return "\(purpose.keyword) \(list.text) leaves no algorithm that libssh2 supports"
     }
   }

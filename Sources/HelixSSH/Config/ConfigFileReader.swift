@@ -29,7 +29,7 @@ struct ConfigFileReader {
 
   /// Parses a file; returns nil on failure, and records a problem unless an optional file is missing.
   mutating func read(
-    _ path: String, _ requirement: Requirement, askedFor place: SourceLocation? = nil,
+    _ path: String, _ requirement: Requirement, requestedAt source: SourceLocation? = nil,
     depth: Int = 0
   ) -> SSHConfigFile? {
     guard depth <= 16 else {
@@ -37,7 +37,7 @@ struct ConfigFileReader {
       problems.append(
         Diagnostic(
           "\(path) is nested too deeply", reason: "ssh allows at most 16 levels of Include",
-          remedy: "check for a file that includes itself", at: place.map(Diagnostic.Place.source)))
+          remedy: "check for a file that includes itself", at: source.map(Diagnostic.Place.source)))
       return nil
     }
     switch Result(catching: { () throws(SystemError) in
@@ -50,19 +50,24 @@ struct ConfigFileReader {
       }
       return parse(bytes, path, depth)
     case .success(nil):
-      if case .mustExist = requirement { refuse(path, "no such file or directory", place) }
+      if case .mustExist = requirement {
+        reportUnreadable(path, "no such file or directory", source)
+      }
       return nil
     case .failure(let failure):
-      refuse(path, failure.reason, place)
+      reportUnreadable(path, failure.reason, source)
       return nil
     }
   }
 
-  private mutating func refuse(_ path: String, _ reason: String, _ place: SourceLocation?) {
+  private mutating func reportUnreadable(
+    _ path: String, _ reason: String, _ source: SourceLocation?
+  ) {
     problems.append(
       Diagnostic(
         "cannot read the SSH config file \(path)", reason: reason,
-        remedy: "check that the file exists and is readable", at: place.map(Diagnostic.Place.source)
+        remedy: "check that the file exists and is readable",
+        at: source.map(Diagnostic.Place.source)
       ))
   }
 
@@ -92,9 +97,10 @@ struct ConfigFileReader {
     return SSHConfigFile(statements: statements)
   }
 
-  private mutating func read(_ line: some Collection<UInt8>, _ place: LineLocation) -> ConfigLine? {
+  private mutating func read(_ line: some Collection<UInt8>, _ source: LineLocation) -> ConfigLine?
+  {
     do throws(ConfigLine.Problem) {
-      return try ConfigLine.read(line, at: place)
+      return try ConfigLine.read(line, at: source)
     } catch {
       problems.append(error.diagnostic)
       return nil
@@ -145,7 +151,7 @@ extension ConfigFileReader {
     }
     var files: [SSHConfigFile] = []
     for path in Self.paths(matching: path) where !isTooDeep {
-      let file = read(path, .mustBeSafe, askedFor: pattern.location, depth: depth + 1)
+      let file = read(path, .mustBeSafe, requestedAt: pattern.location, depth: depth + 1)
       if let file { files.append(file) }
     }
     return files
@@ -172,19 +178,21 @@ extension ConfigFileReader {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }
     if status.st_uid != 0, status.st_uid != getuid() {
-      return refusal(
+      return permissionError(
         of: path, "the owner is another user, so OpenSSH also rejects this file",
         remedy: "sudo chown \(getuid()) \(shellQuoted(path))")
     }
     let isOpen = status.st_mode & 0o002 != 0
     guard isOpen || status.st_mode & 0o020 != 0 && !isPrivate(status.st_gid, to: status.st_uid)
     else { return nil }
-    return refusal(
+    return permissionError(
       of: path, "other users could make ssh run any program, so OpenSSH also rejects this file",
       remedy: "chmod go-w \(shellQuoted(path))")
   }
 
-  private static func refusal(of path: String, _ reason: String, remedy: String) -> Diagnostic {
+  private static func permissionError(of path: String, _ reason: String, remedy: String)
+    -> Diagnostic
+  {
     Diagnostic(
       "the SSH config file \(path) is writable by other users", reason: reason, remedy: remedy,
       at: SourceLocation(file: path, line: 1, column: 1))
@@ -255,7 +263,7 @@ final class ConfigFiles: Sendable {
     var files: [SSHConfigFile?] = []
     if let only {
       if only.value.lowercased() != "none" {
-        files = [user.read(only.value, .mustExist, askedFor: only.location)]
+        files = [user.read(only.value, .mustExist, requestedAt: only.location)]
       }
     } else {
       files = [user.read(local.userConfig, .mustBeSafe)]

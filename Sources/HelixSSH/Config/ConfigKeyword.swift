@@ -5,10 +5,10 @@ struct ConfigKeyword: Sendable {
   enum Kind: Sendable {
     case host, match, include
     case text(any Path<String>)
-    case place(any Path<Located<String>>)
+    case locatedText(any Path<Located<String>>)
     case flag(any Path<Bool>)
     case time(any Path<Duration>)
-    case count(any Path<Int>, least: Int)
+    case count(any Path<Int>, minimum: Int)
     case files(any Path<[Located<String>]>)
     case algorithms(Algorithms.Purpose)
     case port, family, strictHostKeyChecking, batchMode, pubkeyAuthentication, alias
@@ -21,7 +21,7 @@ struct ConfigKeyword: Sendable {
     /// Changes the session type, so it is ignored in config files and rejected as an argument.
     case session
     /// Ignored, because helix-infra manages its own sessions and logging and does no forwarding.
-    case nothing
+    case ignored
   }
 
   let name: String
@@ -45,23 +45,23 @@ extension ConfigKeyword {
     for (old, name) in aliases {
       if let keyword = table[name.lowercased()] { table[old] = keyword }
     }
-    for name in retired { table[name] = ConfigKeyword(name: name, kind: .nothing) }
+    for name in retired { table[name] = ConfigKeyword(name: name, kind: .ignored) }
     return table
   }()
 
   private static let groups: [(kind: Kind, names: [String])] = [
     (.host, ["Host"]), (.match, ["Match"]), (.include, ["Include"]),
-    (.text(\.user), ["User"]), (.port, ["Port"]), (.place(\.hostName), ["HostName"]),
+    (.text(\.user), ["User"]), (.port, ["Port"]), (.locatedText(\.hostName), ["HostName"]),
     (.alias, ["HostKeyAlias"]), (.identity, ["IdentityFile"]),
     (.certificate, ["CertificateFile"]), (.flag(\.identitiesOnly), ["IdentitiesOnly"]),
-    (.place(\.identityAgent), ["IdentityAgent"]),
+    (.locatedText(\.identityAgent), ["IdentityAgent"]),
     (.files(\.userKnownHostsFiles), ["UserKnownHostsFile"]),
     (.files(\.globalKnownHostsFiles), ["GlobalKnownHostsFile"]),
     (.strictHostKeyChecking, ["StrictHostKeyChecking"]), (.batchMode, ["BatchMode"]),
     (.time(\.connectTimeout), ["ConnectTimeout"]),
-    (.count(\.connectionAttempts, least: 1), ["ConnectionAttempts"]),
+    (.count(\.connectionAttempts, minimum: 1), ["ConnectionAttempts"]),
     (.time(\.serverAliveInterval), ["ServerAliveInterval"]),
-    (.count(\.serverAliveCountMax, least: 0), ["ServerAliveCountMax"]),
+    (.count(\.serverAliveCountMax, minimum: 0), ["ServerAliveCountMax"]),
     (.family, ["AddressFamily"]),
     (.pubkeyAuthentication, ["PubkeyAuthentication"]),
     (.flag(\.passwordAuthentication), ["PasswordAuthentication"]),
@@ -96,7 +96,7 @@ extension ConfigKeyword {
         "RemoteCommand", "RemoteForward", "SessionType", "StdinNull", "Tunnel", "TunnelDevice",
       ]
     ),
-    (.nothing, withoutEffect),
+    (.ignored, withoutEffect),
   ]
 
   private static let withoutEffect = [

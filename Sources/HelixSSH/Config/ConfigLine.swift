@@ -60,7 +60,7 @@ struct ConfigLine {
 /// The source location of a line; columns are computed only for lines in config files.
 enum LineLocation {
   case line(Int, file: String)
-  case somewhere(SourceLocation)
+  case fixed(SourceLocation)
 }
 
 /// Tokenizes a line like OpenSSH, which has different rules for keywords and for arguments.
@@ -174,7 +174,7 @@ struct LineScanner {
 
   private func location(_ start: Int, _ end: Int) -> SourceLocation {
     switch place {
-    case .somewhere(let location): return location
+    case .fixed(let location): return location
     case .line(let number, let file):
       func characters(_ bytes: ArraySlice<UInt8>) -> Int {
         String(decoding: bytes, as: UTF8.self).count

@@ -34,7 +34,7 @@ enum ConfigPattern {
   }
 
   /// Matches a name against a pattern list; a matching negated (`!`) pattern overrides all others.
-  static func judge(_ patterns: [String], _ name: String) -> Verdict {
+  static func evaluate(_ patterns: [String], _ name: String) -> Verdict {
     var verdict = Verdict.neither
     for pattern in patterns {
       if pattern.hasPrefix("!") {
@@ -47,12 +47,12 @@ enum ConfigPattern {
   }
 
   /// Matches a name against a comma-separated pattern list.
-  static func judge(_ list: String, _ name: String) -> Verdict {
-    judge(list.split(separator: ",", omittingEmptySubsequences: false).map(String.init), name)
+  static func evaluate(_ list: String, _ name: String) -> Verdict {
+    evaluate(list.split(separator: ",", omittingEmptySubsequences: false).map(String.init), name)
   }
 
   /// Matches a hostname against a comma-separated pattern list, ignoring case.
-  static func judge(host list: String, _ name: String) -> Verdict {
-    judge(list.lowercased(), name.lowercased())
+  static func evaluate(host list: String, _ name: String) -> Verdict {
+    evaluate(list.lowercased(), name.lowercased())
   }
 }

@@ -18,10 +18,10 @@ package enum ConnectionCheck {
       do throws(Diagnostics) {
         let machine = Machine(try SSHSettings(host, local: local, policy: .strict, files: files))
         // A secret address cannot be compared until the secret is resolved.
-        guard !host.isAtUnknownPlace else { continue }
+        guard !host.hasUnresolvedAddress else { continue }
         if let first = machines[machine], first.name != host.name {
           let areBothChanged = changed.isSuperset(of: [first.name, host.name])
-          problems.append(machine.secondName(host, of: first, isError: areBothChanged))
+          problems.append(machine.duplicateDiagnostic(host, of: first, isError: areBothChanged))
         }
         machines[machine] = machines[machine] ?? host
       } catch {
@@ -34,7 +34,7 @@ package enum ConnectionCheck {
 }
 
 extension Host {
-  fileprivate var isAtUnknownPlace: Bool {
+  fileprivate var hasUnresolvedAddress: Bool {
     connection.secrets[.address] != nil && connection.address == name.rawValue
   }
 }
@@ -55,7 +55,7 @@ private struct Machine: Hashable {
     jumps = settings.jumps.map { "\($0.address) \($0.port)" }
   }
 
-  func secondName(_ host: Host, of first: Host, isError: Bool) -> Diagnostic {
+  func duplicateDiagnostic(_ host: Host, of first: Host, isError: Bool) -> Diagnostic {
     Diagnostic(
       "\"\(host.name)\" has the same address as \"\(first.name)\""
         + (host.connection.secrets[.address] == nil ? ", \(address)" : ""),

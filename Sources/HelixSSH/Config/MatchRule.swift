@@ -24,7 +24,7 @@ struct MatchRule: Sendable {
   var wantsFinalPass: Bool { criteria.contains { $0.subject == .final } }
 
   /// The values that criteria are matched against.
-  struct Situation {
+  struct Context {
     let host: String
     let originalHost: String
     let user: String
@@ -33,10 +33,10 @@ struct MatchRule: Sendable {
   }
 
   /// Returns whether all criteria match, or nil if only the system's `ssh` can decide.
-  func holds(in situation: Situation) -> Bool? {
+  func matches(in context: Context) -> Bool? {
     var isUnknown = false
     for criterion in criteria {
-      guard let answer = Self.answer(criterion, situation) else {
+      guard let answer = Self.answer(criterion, context) else {
         isUnknown = true
         continue
       }
@@ -50,16 +50,16 @@ struct MatchRule: Sendable {
     [.exec, .localnetwork, .tagged, .command, .sessiontype, .version].contains(subject)
   }
 
-  private static func answer(_ criterion: Criterion, _ situation: Situation) -> Bool? {
+  private static func answer(_ criterion: Criterion, _ context: Context) -> Bool? {
     let value = criterion.value
     switch criterion.subject {
     case .all: return true
-    case .canonical, .final: return situation.isFinal
-    case .host: return ConfigPattern.judge(host: value, situation.host) == .matches
+    case .canonical, .final: return context.isFinal
+    case .host: return ConfigPattern.evaluate(host: value, context.host) == .matches
     case .originalhost:
-      return ConfigPattern.judge(host: value, situation.originalHost) == .matches
-    case .user: return ConfigPattern.judge(value, situation.user) == .matches
-    case .localuser: return ConfigPattern.judge(value, situation.localUser) == .matches
+      return ConfigPattern.evaluate(host: value, context.originalHost) == .matches
+    case .user: return ConfigPattern.evaluate(value, context.user) == .matches
+    case .localuser: return ConfigPattern.evaluate(value, context.localUser) == .matches
     case .exec, .localnetwork, .tagged, .command, .sessiontype, .version: return nil
     }
   }

@@ -11,8 +11,8 @@ struct ProxyJump: Hashable, Sendable {
   /// Parses `[user@]host[:port],…`; returns nil if the text is malformed.
   init?(_ text: String) {
     let names = text.split(separator: ",", omittingEmptySubsequences: false)
-    let places = names.compactMap { Place($0) }
-    guard places.count == names.count, let last = places.last else { return nil }
+    let hops = names.compactMap { Hop($0) }
+    guard hops.count == names.count, let last = hops.last else { return nil }
     host = last.host
     user = last.user
     port = last.port
@@ -20,23 +20,23 @@ struct ProxyJump: Hashable, Sendable {
   }
 
   /// One hop, written as `[user@]host[:port]` or as an `ssh://` URI.
-  private struct Place {
+  private struct Hop {
     var host: String
     var user: String?
     var port: Int?
 
     init?(_ text: Substring) {
-      let isAddress = text.hasPrefix("ssh://")
-      var rest = isAddress ? text.dropFirst(6) : text
-      if let at = isAddress ? rest.firstIndex(of: "@") : rest.lastIndex(of: "@") {
+      let isURI = text.hasPrefix("ssh://")
+      var rest = isURI ? text.dropFirst(6) : text
+      if let at = isURI ? rest.firstIndex(of: "@") : rest.lastIndex(of: "@") {
         var name = rest[..<at]
-        if isAddress { name = name.prefix { $0 != ";" } }
+        if isURI { name = name.prefix { $0 != ";" } }
         guard !name.isEmpty else { return nil }
-        user = isAddress ? Self.decoded(name) : String(name)
+        user = isURI ? Self.decoded(name) : String(name)
         guard user != nil else { return nil }
         rest = rest[rest.index(after: at)...]
       }
-      if isAddress, rest.hasSuffix("/") { rest = rest.dropLast() }
+      if isURI, rest.hasSuffix("/") { rest = rest.dropLast() }
       let end: Substring.Index
       if rest.hasPrefix("[") {
         guard let close = rest.firstIndex(of: "]") else { return nil }

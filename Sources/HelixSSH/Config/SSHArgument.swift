@@ -34,4 +34,3 @@ struct SSHArgument {
     return list
   }
 }
-

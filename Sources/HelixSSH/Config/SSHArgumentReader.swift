@@ -86,7 +86,7 @@ extension SSHArgumentReader {
   /// Applies the value of `-o` as an ssh_config line.
   private mutating func set(_ text: String, of argument: Located<String>) {
     do throws(ConfigLine.Problem) {
-      guard let line = try ConfigLine.read(text.utf8, at: .somewhere(argument.location)) else {
+      guard let line = try ConfigLine.read(text.utf8, at: .fixed(argument.location)) else {
         return refuseEmpty(argument)
       }
       try take(line, argument)

@@ -36,7 +36,7 @@ struct ConfigEvaluator {
   /// Evaluates the files in order: the user's file, then the system-wide file.
   mutating func read(_ files: [SSHConfigFile]) throws(Diagnostics) {
     do throws(Diagnostic) {
-      for file in files { try read(file, isActive: true, isDormant: false) }
+      for file in files { try read(file, isActive: true, neverMatches: false) }
     } catch {
       problems.append(error)
     }
@@ -52,33 +52,33 @@ struct ConfigEvaluator {
 
   /// Evaluates a file; if it was included from an inactive block (`neverMatches`), none of its settings apply.
   private mutating func read(
-    _ file: SSHConfigFile, isActive: Bool, isDormant: Bool
+    _ file: SSHConfigFile, isActive: Bool, neverMatches: Bool
   ) throws(Diagnostic) {
     var isActive = isActive
     for statement in file.statements {
       switch statement {
       case .set(let effect): if isActive { effect(&options) }
       case .host(let patterns):
-        isActive = !isDormant && ConfigPattern.judge(patterns, host) == .matches
+        isActive = !neverMatches && ConfigPattern.evaluate(patterns, host) == .matches
       case .match(let rule):
         if rule.wantsFinalPass { wantsFinalPass = true }
-        isActive = isDormant ? false : try holds(rule)
+        isActive = neverMatches ? false : try matches(rule)
       case .include(let files):
-        for file in files { try read(file, isActive: isActive, isDormant: !isActive) }
+        for file in files { try read(file, isActive: isActive, neverMatches: !isActive) }
       case .unknown(let name): checkUnknown(name)
       }
     }
   }
 
-  private mutating func holds(_ rule: MatchRule) throws(Diagnostic) -> Bool {
+  private mutating func matches(_ rule: MatchRule) throws(Diagnostic) -> Bool {
     var host = host
     if !isFinal, let name = options.hostName {
       host = try Tokens.fill(hostName: name, original: original)
     }
-    let situation = MatchRule.Situation(
+    let context = MatchRule.Context(
       host: host, originalHost: original, user: options.user ?? local.name,
       localUser: local.name, isFinal: isFinal)
-    if let answer = rule.holds(in: situation) { return answer }
+    if let answer = rule.matches(in: context) { return answer }
     let undecided = rule.criteria.first { MatchRule.isUndecidable($0.subject) }
     options.keep(
       SSHOptions.OpenSSHOnlyOption(

@@ -18,9 +18,9 @@ struct SSHConfigSetting {
   /// - Throws: a `Diagnostic` for a value that OpenSSH or helix-infra rejects.
   func effect() throws(Diagnostic) -> Effect? {
     switch keyword.kind {
-    case .host, .match, .include, .nothing: return nil
+    case .host, .match, .include, .ignored: return nil
     case .text(let path): return set(path, try word().value)
-    case .place(let path): return set(path, try word())
+    case .locatedText(let path): return set(path, try word())
     case .flag(let path):
       return set(
         path, try value(SSHConfigValue.flag, "is not a valid value", "expected yes or no"))
@@ -30,7 +30,7 @@ struct SSHConfigSetting {
         path,
         try value(
           SSHConfigValue.time, "is not a valid duration", "expected a value such as 90 or 1m30s"))
-    case .count(let path, let least): return set(path, try count(least))
+    case .count(let path, let minimum): return set(path, try count(minimum))
     case .files(let path): return set(path, try files())
     case .algorithms(let purpose): return set(\.algorithms[purpose], try algorithms())
     case .alias: return set(\.hostKeyAlias, try word().value.lowercased())
@@ -108,10 +108,10 @@ struct SSHConfigSetting {
     throw Diagnostic("\"\(word.value)\" \(problem)", reason: reason, at: word.location)
   }
 
-  private func count(_ least: Int) throws(Diagnostic) -> Int {
+  private func count(_ minimum: Int) throws(Diagnostic) -> Int {
     try value(
-      { SSHConfigValue.number($0).flatMap { $0 >= least && $0 < 1 << 31 ? $0 : nil } },
-      "is not a valid count", "it must be an integer of at least \(least)")
+      { SSHConfigValue.number($0).flatMap { $0 >= minimum && $0 < 1 << 31 ? $0 : nil } },
+      "is not a valid count", "it must be an integer of at least \(minimum)")
   }
 
   private func algorithms() throws(Diagnostic) -> AlgorithmList {

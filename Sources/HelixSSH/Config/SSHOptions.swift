@@ -70,7 +70,7 @@ extension SSHOptions {
   /// Returns whether `IgnoreUnknown` matches a keyword.
   func ignores(_ keyword: String) -> Bool {
     guard let ignoreUnknown else { return false }
-    return ConfigPattern.judge(ignoreUnknown.lowercased(), keyword.lowercased()) == .matches
+    return ConfigPattern.evaluate(ignoreUnknown.lowercased(), keyword.lowercased()) == .matches
   }
 
   /// Sets an option unless it already has a value.

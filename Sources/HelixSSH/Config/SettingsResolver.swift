@@ -14,17 +14,17 @@ struct SettingsResolver {
   ///
   /// `name` identifies the host in errors. `visited` lists the destinations resolved so far, to detect loops.
   func settings(
-    for name: HostName, _ call: SSHCommandLine, trail: [String] = []
+    for name: HostName, _ call: SSHCommandLine, visited: [String] = []
   ) throws(Diagnostics) -> SSHSettings {
     let (options, address) = try resolve(call)
     var settings = try asDiagnostics { () throws(Diagnostic) in
       try direct(name, address, options, call)
     }
     guard case .jump(let route) = options.proxy else { return settings }
-    let trail = trail + [call.destination]
-    try asDiagnostics { () throws(Diagnostic) in try checkRoute(route, from: settings, trail) }
+    let visited = visited + [call.destination]
+    try asDiagnostics { () throws(Diagnostic) in try checkRoute(route, from: settings, visited) }
     let hop = SSHCommandLine(to: route.value, at: route.location, configFile: options.configFile)
-    let jump = try self.settings(for: HostName(hop.destination), hop, trail: trail)
+    let jump = try self.settings(for: HostName(hop.destination), hop, visited: visited)
     try asDiagnostics { () throws(Diagnostic) in
       try jump.refuseDevNullKnownHosts(at: route.location)
     }
@@ -50,17 +50,17 @@ struct SettingsResolver {
   /// Returns a host's options from arguments and config files, and its address after applying `HostName`.
   func resolve(_ call: SSHCommandLine) throws(Diagnostics) -> (SSHOptions, address: String) {
     let configs = try files.read(for: local, only: call.options.configFile)
-    var reading = ConfigEvaluator(call.options, host: call.destination, local: local)
-    try reading.read(configs)
+    var evaluator = ConfigEvaluator(call.options, host: call.destination, local: local)
+    try evaluator.read(configs)
     var address = call.destination
-    if let hostName = reading.options.hostName {
+    if let hostName = evaluator.options.hostName {
       address = try asDiagnostics { () throws(Diagnostic) in
         try Tokens.fill(hostName: hostName, original: call.destination)
       }
     }
     address = Self.canonical(address)
-    if reading.wantsFinalPass { try reading.readAgain(configs, finalName: address) }
-    return (reading.options, address)
+    if evaluator.wantsFinalPass { try evaluator.readAgain(configs, finalName: address) }
+    return (evaluator.options, address)
   }
 
   /// Normalizes an IP address, or lowercases a hostname.
@@ -188,25 +188,25 @@ extension SettingsResolver {
 extension SettingsResolver {
   /// Detects jump host loops; limits the route's length, because a valid route may contain a host twice.
   func checkRoute(
-    _ route: Located<ProxyJump>, from settings: SSHSettings, _ trail: [String]
+    _ route: Located<ProxyJump>, from settings: SSHSettings, _ visited: [String]
   ) throws(Diagnostic) {
     let next = route.value
     let isItself =
       next.host == settings.address && (next.port ?? 22) == settings.port
       && (next.user ?? settings.user) == settings.user
-    guard isItself || trail.count > 16 else { return }
+    guard isItself || visited.count > 16 else { return }
     throw Diagnostic(
-      "the jump hosts of \(trail[0]) form a loop",
-      reason: Self.circle(trail + [next.host]).joined(separator: " is reached through "),
+      "the jump hosts of \(visited[0]) form a loop",
+      reason: Self.cyclePrefix(visited + [next.host]).joined(separator: " is reached through "),
       remedy: "set ProxyJump none for the directly reachable host, above the ProxyJump line that"
         + " applies to all hosts",
       at: route.location)
   }
 
   /// Returns the route up to and including the first repeated name.
-  private static func circle(_ trail: [String]) -> [String] {
+  private static func cyclePrefix(_ visited: [String]) -> [String] {
     var seen: Set<String> = []
-    guard let end = trail.firstIndex(where: { !seen.insert($0).inserted }) else { return trail }
-    return Array(trail[...end])
+    guard let end = visited.firstIndex(where: { !seen.insert($0).inserted }) else { return visited }
+    return Array(visited[...end])
   }
 }

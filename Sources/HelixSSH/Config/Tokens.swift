@@ -14,7 +14,7 @@ struct Tokens {
   let alias: String?
 
   /// The tokens that a keyword supports.
-  enum Known: String {
+  enum TokenSet: String {
     /// The tokens for file and socket paths.
     case files = "CdhikLlnpru"
     case proxyCommand = "hknpr"
@@ -29,8 +29,8 @@ struct Tokens {
   /// Expands all tokens and, in file paths, `${NAME}` environment variables.
   ///
   /// - Throws: a `Diagnostic` for an unsupported token or an unset variable.
-  func fill(_ text: Located<String>, _ known: Known) throws(Diagnostic) -> String {
-    try Self.fill(text, known, value: value)
+  func fill(_ text: Located<String>, _ allowed: TokenSet) throws(Diagnostic) -> String {
+    try Self.fill(text, allowed, value: value)
   }
 
   /// Expands the tokens in `HostName`, which is resolved before all other options.
@@ -39,21 +39,21 @@ struct Tokens {
   }
 
   private static func fill(
-    _ text: Located<String>, _ known: Known, value: (Unicode.Scalar) -> String
+    _ text: Located<String>, _ allowed: TokenSet, value: (Unicode.Scalar) -> String
   ) throws(Diagnostic) -> String {
     var filled = ""
     var rest = text.value[...]
     while let letter = rest.popFirst() {
-      if letter == "$", known == .files, rest.first == "{" {
+      if letter == "$", allowed == .files, rest.first == "{" {
         filled += try variable(&rest, text)
       } else if letter == "%" {
         let token = rest.popFirst()
         if token == "%" {
           filled.append("%")
-        } else if let token, known.rawValue.contains(token) {
+        } else if let token, allowed.rawValue.contains(token) {
           filled += value(token)
         } else {
-          throw unknown(token, text, known)
+          throw unknown(token, text, allowed)
         }
       } else {
         filled.append(letter)
@@ -83,11 +83,12 @@ struct Tokens {
   }
 
   private static func unknown(
-    _ token: Unicode.Scalar?, _ text: Located<String>, _ known: Known
+    _ token: Unicode.Scalar?, _ text: Located<String>, _ allowed: TokenSet
   ) -> Diagnostic {
     Diagnostic(
       "\"%\(token.map(String.init) ?? "")\" in \"\(text.value)\" is not supported",
-      reason: "the supported tokens are \(known.rawValue.map { "%\($0)" }.joined(separator: ", "))"
+      reason:
+        "the supported tokens are \(allowed.rawValue.map { "%\($0)" }.joined(separator: ", "))"
         + " and %%",
       remedy: "use a literal value, or %% for a percent sign", at: text.location)
   }
@@ -99,8 +100,8 @@ struct Tokens {
     case "h": host
     case "i": String(getuid())
     case "k": alias ?? original
-    case "L": String(Self.thisHost.prefix { $0 != "." })
-    case "l": Self.thisHost
+    case "L": String(Self.localHostname.prefix { $0 != "." })
+    case "l": Self.localHostname
     case "n": original
     case "p": String(port)
     case "r": user
@@ -108,14 +109,14 @@ struct Tokens {
     }
   }
 
-  private static let thisHost: String = {
+  private static let localHostname: String = {
     var name = [CChar](repeating: 0, count: 256)
     guard gethostname(&name, name.count - 1) == 0 else { return "localhost" }
     return String(decoding: name.prefix { $0 != 0 }.map(UInt8.init(bitPattern:)), as: UTF8.self)
   }()
 
   private var connectionHash: String {
-    let text = Array("\(Self.thisHost)\(host)\(port)\(user)".utf8)
+    let text = Array("\(Self.localHostname)\(host)\(port)\(user)".utf8)
     var digest = [UInt8](repeating: 0, count: 20)
     _ = helix_sha1(text, text.count, &digest)
     return hexadecimal(digest)

@@ -13,7 +13,7 @@ final class ChildProcess: Sendable {
   private struct State {
     /// The exit status, set when the process is reaped; until then its PID cannot be reused.
     var status: Int?
-    var isEnding = false
+    var isTerminating = false
     var watch: EventLoop.WatchID?
     var waiters: [@Sendable (Int) -> Void] = []
   }
@@ -55,7 +55,7 @@ final class ChildProcess: Sendable {
     }
     self.loop = loop
     self.mayDaemonize = mayDaemonize
-    loop.execute { self.watchEnd() }
+    loop.execute { self.watchForExit() }
   }
 
   /// Starts a shell command with stdin and stdout connected to a socket, as ssh does for `ProxyCommand`.
@@ -109,7 +109,7 @@ extension ChildProcess {
   var standardErrorLines: [String] { standardError.lines }
 
   /// Calls `callback` on the loop's thread with the exit status, or with 128 plus the number of a fatal signal.
-  func whenEnded(_ callback: @escaping @Sendable (Int) -> Void) {
+  func onExit(_ callback: @escaping @Sendable (Int) -> Void) {
     let status = state.withLock { state in
       if state.status == nil { state.waiters.append(callback) }
       return state.status
@@ -120,21 +120,21 @@ extension ChildProcess {
   /// Waits for the process to exit and returns its status, or nil on timeout.
   func ended(within limit: Duration) async -> Int? {
     let answer = Promise<Int?>()
-    whenEnded { answer.settle(.success($0)) }
+    onExit { answer.settle(.success($0)) }
     return try? await answer.value(within: limit, on: loop, otherwise: .success(nil))
   }
 
   /// Sends SIGTERM to the process group, and SIGKILL after the grace period; later calls do nothing.
   func end() {
     let isFirst = state.withLock { state in
-      guard state.status == nil, !state.isEnding else { return false }
-      state.isEnding = true
+      guard state.status == nil, !state.isTerminating else { return false }
+      state.isTerminating = true
       kill(-id, SIGTERM)
       return true
     }
     guard isFirst else { return }
     let timer = loop.schedule(after: Self.terminationTimeout) { self.signal(SIGKILL) }
-    whenEnded { _ in self.loop.cancel(timer) }
+    onExit { _ in self.loop.cancel(timer) }
   }
 
   private func signal(_ number: Int32) {
@@ -143,7 +143,7 @@ extension ChildProcess {
     }
   }
 
-  private func watchEnd() {
+  private func watchForExit() {
     standardError.listen(on: loop)
     let descriptor = helix_open_process(id)
     guard descriptor >= 0 else { return waitBlocking() }
@@ -151,7 +151,7 @@ extension ChildProcess {
       guard let status = self.reap() else { return }
       if let watch = self.state.withLock({ $0.watch }) { self.loop.unwatch(descriptor, watch) }
       close(descriptor)
-      self.tell(status)
+      self.notifyExit(status)
     }
     state.withLock { $0.watch = watch }
     guard watch == nil else { return }
@@ -166,7 +166,7 @@ extension ChildProcess {
         var info = siginfo_t()
         while waitid(P_PID, id_t(self.id), &info, WEXITED | WNOWAIT) != 0, errno == EINTR {}
       }
-      loop.execute { if let status = self.reap() { self.tell(status) } }
+      loop.execute { if let status = self.reap() { self.notifyExit(status) } }
     }
   }
 
@@ -187,7 +187,7 @@ extension ChildProcess {
     }
   }
 
-  private func tell(_ status: Int) {
+  private func notifyExit(_ status: Int) {
     standardError.finish(loop)
     let waiters = state.withLock { state in
       defer { state.waiters = [] }

@@ -49,9 +49,9 @@ struct SocketAddress: Hashable, Sendable {
 
   /// Interleaves addresses by family, starting with the system's preferred family.
   static func alternating(_ addresses: [SocketAddress]) -> [SocketAddress] {
-    guard let favourite = addresses.first?.family else { return [] }
-    var first = addresses.filter { $0.family == favourite }[...]
-    var second = addresses.filter { $0.family != favourite }[...]
+    guard let preferredFamily = addresses.first?.family else { return [] }
+    var first = addresses.filter { $0.family == preferredFamily }[...]
+    var second = addresses.filter { $0.family != preferredFamily }[...]
     var ordered: [SocketAddress] = []
     while let next = first.popFirst() {
       ordered.append(next)
@@ -92,8 +92,8 @@ struct Dialer: Sendable {
   }
 
   /// An event during concurrent connection attempts.
-  private enum Call: Sendable {
-    case taken(Int32, SocketAddress)
+  private enum DialEvent: Sendable {
+    case connected(Int32, SocketAddress)
     case refused(Int, SSHError.Attempt)
     case headStartOver
   }
@@ -107,54 +107,58 @@ struct Dialer: Sendable {
   func dial(
     _ addresses: [SocketAddress], limit: Duration
   ) async throws -> (descriptor: Int32, address: SocketAddress) {
-    try await withThrowingTaskGroup(of: Call.self) { group in
+    try await withThrowingTaskGroup(of: DialEvent.self) { group in
       var waiting = Array(SocketAddress.alternating(addresses).enumerated())[...]
-      var calling = 0
-      var attempts: [(turn: Int, attempt: SSHError.Attempt)] = []
-      func callNext() {
-        guard let (turn, address) = waiting.popFirst() else { return }
-        calling += 1
-        group.addTask { try await call(address, turn, limit) }
+      var activeAttempts = 0
+      var attempts: [(index: Int, attempt: SSHError.Attempt)] = []
+      func startNextAttempt() {
+        guard let (index, address) = waiting.popFirst() else { return }
+        activeAttempts += 1
+        group.addTask { try await call(address, index, limit) }
         guard !waiting.isEmpty else { return }
         group.addTask {
           try await Task.sleep(for: Self.headStart)
           return .headStartOver
         }
       }
-      callNext()
-      while calling > 0, let call = try await group.next() {
+      startNextAttempt()
+      while activeAttempts > 0, let call = try await group.next() {
         switch call {
-        case .taken(let descriptor, let address):
+        case .connected(let descriptor, let address):
           group.cancelAll()
-          await Self.hangUp(&group)
+          await Self.closeUnusedSockets(&group)
           return (descriptor, address)
-        case .refused(let turn, let attempt):
-          calling -= 1
-          attempts.append((turn, attempt))
-          callNext()
-        case .headStartOver: callNext()
+        case .refused(let index, let attempt):
+          activeAttempts -= 1
+          attempts.append((index, attempt))
+          startNextAttempt()
+        case .headStartOver: startNextAttempt()
         }
       }
       group.cancelAll()
-      throw SSHError.unreachable(attempts.sorted { $0.turn < $1.turn }.map(\.attempt))
+      throw SSHError.unreachable(attempts.sorted { $0.index < $1.index }.map(\.attempt))
     }
   }
 
   /// Closes the sockets of attempts that succeeded after the first.
-  private static func hangUp(_ group: inout ThrowingTaskGroup<Call, any Error>) async {
+  private static func closeUnusedSockets(_ group: inout ThrowingTaskGroup<DialEvent, any Error>)
+    async
+  {
     while let call = await group.nextResult() {
-      if case .success(.taken(let descriptor, _)) = call { close(descriptor) }
+      if case .success(.connected(let descriptor, _)) = call { close(descriptor) }
     }
   }
 
-  private func call(_ address: SocketAddress, _ turn: Int, _ limit: Duration) async throws -> Call {
+  private func call(_ address: SocketAddress, _ index: Int, _ limit: Duration) async throws
+    -> DialEvent
+  {
     do {
-      return .taken(try await dial(address, limit: limit), address)
+      return .connected(try await dial(address, limit: limit), address)
     } catch SSHError.timedOut(_, let limit) {
       let reason = "timed out after \(formatted(limit))"
-      return .refused(turn, .init(address: address.text, reason: reason))
+      return .refused(index, .init(address: address.text, reason: reason))
     } catch let failure as SystemError {
-      return .refused(turn, .init(address: address.text, reason: failure.reason))
+      return .refused(index, .init(address: address.text, reason: failure.reason))
     }
   }
 

@@ -33,7 +33,7 @@ final class EventLoop: SerialExecutor, @unchecked Sendable {
   let scratch = UnsafeMutableRawBufferPointer.allocate(byteCount: 64 * 1024, alignment: 16)
 
   private let poll: Int32
-  private let alarm: Int32
+  private let wakeDescriptor: Int32
   private let shared = Lock(Shared())
   private var watchers: [UInt64: @Sendable (Readiness) -> Void] = [:]
   private var nextWatch: UInt64 = 1
@@ -41,10 +41,11 @@ final class EventLoop: SerialExecutor, @unchecked Sendable {
 
   private init() {
     poll = epoll_create1(Int32(EPOLL_CLOEXEC))
-    alarm = eventfd(0, Int32(EFD_NONBLOCK | EFD_CLOEXEC))
-    precondition(poll >= 0 && alarm >= 0, "the system has no descriptor left for an event loop")
+    wakeDescriptor = eventfd(0, Int32(EFD_NONBLOCK | EFD_CLOEXEC))
+    precondition(
+      poll >= 0 && wakeDescriptor >= 0, "the system has no descriptor left for an event loop")
     var event = epoll_event(events: EPOLLIN.rawValue, data: epoll_data(u64: 0))
-    epoll_ctl(poll, EPOLL_CTL_ADD, alarm, &event)
+    epoll_ctl(poll, EPOLL_CTL_ADD, wakeDescriptor, &event)
     start()
   }
 
@@ -73,9 +74,9 @@ extension EventLoop {
     let job = UnownedJob(job)
     let wake = shared.withLock { shared in
       shared.jobs.append(job)
-      return shared.takeSleep()
+      return shared.clearSleeping()
     }
-    if wake { ring() }
+    if wake { wakeThread() }
   }
 
   func checkIsolated() {
@@ -86,9 +87,9 @@ extension EventLoop {
   func execute(_ callback: @escaping @Sendable () -> Void) {
     let wake = shared.withLock { shared in
       shared.callbacks.append(callback)
-      return shared.takeSleep()
+      return shared.clearSleeping()
     }
-    if wake { ring() }
+    if wake { wakeThread() }
   }
 
   /// Runs a callback on the loop's thread after a delay, unless the timer is cancelled.
@@ -99,9 +100,9 @@ extension EventLoop {
     let (id, wake) = shared.withLock { shared in
       shared.nextTimer += 1
       let id = shared.timers.add(number: shared.nextTimer, at: due, callback)
-      return (id, shared.takeSleep())
+      return (id, shared.clearSleeping())
     }
-    if wake { ring() }
+    if wake { wakeThread() }
     return id
   }
 
@@ -111,15 +112,15 @@ extension EventLoop {
 
   private var isCurrentThread: Bool { pthread_equal(pthread_self(), thread) != 0 }
 
-  private func ring() {
+  private func wakeThread() {
     var one: UInt64 = 1
-    _ = Glibc.write(alarm, &one, MemoryLayout<UInt64>.size)
+    _ = Glibc.write(wakeDescriptor, &one, MemoryLayout<UInt64>.size)
   }
 }
 
 extension EventLoop.Shared {
   /// Clears `sleeping` and returns its old value, so that only the first caller wakes the thread.
-  mutating func takeSleep() -> Bool {
+  mutating func clearSleeping() -> Bool {
     defer { sleeping = false }
     return sleeping
   }
@@ -202,7 +203,7 @@ extension EventLoop {
   private func dispatch(_ event: epoll_event) {
     guard event.data.u64 != 0 else {
       var count: UInt64 = 0
-      _ = Glibc.read(alarm, &count, MemoryLayout<UInt64>.size)
+      _ = Glibc.read(wakeDescriptor, &count, MemoryLayout<UInt64>.size)
       return
     }
     var readiness: Readiness = []
@@ -221,28 +222,28 @@ extension EventLoop {
 extension EventLoop {
   /// One loop per core, up to four, because handshakes are CPU-bound.
   private static let all: [EventLoop] = {
-    allowManyDescriptors()
+    raiseOpenFileLimit()
     helix_share_heap()
     let cores = sysconf(Int32(_SC_NPROCESSORS_ONLN))
     return (0..<min(4, max(1, cores))).map { _ in EventLoop() }
   }()
 
   /// Raises the open file limit, because each host needs one or two descriptors and the default is about 1,000.
-  private static func allowManyDescriptors() {
+  private static func raiseOpenFileLimit() {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }
     limit.rlim_cur = max(limit.rlim_cur, min(limit.rlim_max, 65_536))
     setrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
   }
 
-  private static let turn = Lock(0)
+  private static let counter = Lock(0)
 
   /// Returns the next loop in round-robin order, to distribute sessions evenly.
   static func next() -> EventLoop {
-    let turn = turn.withLock { turn in
-      turn &+= 1
-      return turn
+    let counter = counter.withLock { counter in
+      counter &+= 1
+      return counter
     }
-    return all[abs(turn % all.count)]
+    return all[abs(counter % all.count)]
   }
 }

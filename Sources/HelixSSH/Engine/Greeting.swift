@@ -5,7 +5,7 @@ struct Greeting {
   /// The algorithms that one side offers, by purpose.
   typealias Offer = [Algorithms.Purpose: [String]]
 
-  private enum Stage { case lines, packet, over }
+  private enum Stage { case lines, packet, finished }
 
   /// The maximum number of bytes that a peer may send before its SSH version line.
   private static let lineLimit = 32 * 1024
@@ -17,14 +17,14 @@ struct Greeting {
   /// The peer's algorithms, used only in handshake errors.
   var offer: Offer?
   /// Whether the peer exceeded `lineLimit` without sending an SSH version line.
-  private(set) var isForeign = false
+  private(set) var isNotSSH = false
   private var stage = Stage.lines
   private var buffer: [UInt8] = []
   private var linesSeen = 0
 
   /// Parses the next received bytes.
   mutating func take(_ bytes: UnsafeRawBufferPointer) {
-    guard stage != .over else { return }
+    guard stage != .finished else { return }
     buffer.append(contentsOf: bytes)
     if stage == .lines { readLines() }
     if stage == .packet { readPacket() }
@@ -44,7 +44,7 @@ struct Greeting {
     }
     if linesSeen + buffer.count > Self.lineLimit {
       if firstLine == nil { firstLine = printable(buffer.prefix(80)) }
-      isForeign = true
+      isNotSSH = true
       finish()
     }
   }
@@ -66,12 +66,12 @@ struct Greeting {
   }
 
   private mutating func finish() {
-    stage = .over
+    stage = .finished
     buffer = []
   }
 
   /// The first line received, even if unterminated; nil if there is only a truncated SSH version line.
-  var said: String? {
+  var receivedText: String? {
     let isGreeting = "SSH-".utf8.elementsEqual(buffer.prefix(4))
     return firstLine ?? (buffer.isEmpty || isGreeting ? nil : printable(buffer.prefix(80)))
   }

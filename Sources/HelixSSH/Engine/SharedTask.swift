@@ -5,7 +5,7 @@ import Glibc
 ///
 /// An instance is confined to one actor, and runs the task on that actor.
 final class SharedTask<Value: Sendable> {
-  private var making: Task<Void, Never>?
+  private var task: Task<Void, Never>?
   private var waiting: [Promise<Value>] = []
 
   /// Returns the result of the running task, or starts a new task; cancelling a caller does not cancel the task.
@@ -14,8 +14,8 @@ final class SharedTask<Value: Sendable> {
   ) async throws -> Value {
     let answer = Promise<Value>()
     waiting.append(answer)
-    if making == nil {
-      making = Task {
+    if task == nil {
+      task = Task {
         _ = isolation
         await finish(make)
       }
@@ -30,7 +30,7 @@ final class SharedTask<Value: Sendable> {
     } catch {
       result = .failure(error)
     }
-    making = nil
+    task = nil
     let answers = waiting
     waiting = []
     for answer in answers { answer.settle(result) }
@@ -38,8 +38,8 @@ final class SharedTask<Value: Sendable> {
 
   /// Cancels the running task and waits for it to finish.
   func cancel() async {
-    making?.cancel()
-    await making?.value
+    task?.cancel()
+    await task?.value
   }
 }
 

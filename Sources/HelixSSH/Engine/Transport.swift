@@ -9,35 +9,35 @@ final class Transport {
   /// The send buffer size above which callers should stop writing channel data.
   static let pendingLimit = 256 * 1024
   /// The maximum number of bytes to receive in one step before yielding to other work on the loop.
-  private static let turnBudget = 1024 * 1024
+  private static let readBudget = 1024 * 1024
   private static let smallRead = 4096
 
   let descriptor: Int32
   private(set) var greeting = Greeting()
   /// The server's disconnect message.
   private(set) var disconnectMessage: String?
-  private(set) var lastHeard = ContinuousClock.now
+  private(set) var lastReceiveTime = ContinuousClock.now
   /// The `errno` of the socket failure, or 0.
   private(set) var failure: Int32 = 0
   /// Whether data was received in the current step.
   private(set) var hasReceived = false
   /// The number of bytes received since an operation last made progress.
-  private(set) var unclaimed = 0
+  private(set) var unconsumedBytes = 0
 
   private var isReadable = true
   private(set) var isHungUp = false
   /// Whether the session has ended, after which all reads and writes fail.
-  private var isSealed = false
+  private var isShutDown = false
   /// Whether the socket supports `TCP_QUICKACK`; the Unix sockets of proxy commands and tunnels do not.
-  private var isAcknowledging = true
-  private var budget = Transport.turnBudget
+  private var supportsQuickAck = true
+  private var budget = Transport.readBudget
   /// Whether the socket was drained in the current step.
-  private var ranDry = false
+  private var isDrained = false
   private var outgoing: [UInt8] = []
   private var outgoingStart = 0
   /// The read-ahead buffer, needed because libssh2 reads the banner one byte at a time.
-  private var ahead: [UInt8] = []
-  private var aheadStart = 0
+  private var readAhead: [UInt8] = []
+  private var readAheadStart = 0
 
   init(descriptor: Int32) { self.descriptor = descriptor }
 
@@ -80,26 +80,28 @@ extension Transport {
   var pending: Int { outgoing.count - outgoingStart }
 
   /// Whether the step left unread data, which edge-triggered epoll does not report again.
-  var hasMore: Bool { hasReceived && !ranDry && (isReadable || aheadStart < ahead.count) }
+  var hasMore: Bool {
+    hasReceived && !isDrained && (isReadable || readAheadStart < readAhead.count)
+  }
 
   /// Discards the peer's algorithm lists after the key exchange.
-  func noteSecured() { greeting.offer = nil }
+  func finishKeyExchange() { greeting.offer = nil }
 
   /// Resets the read budget and flags before a step, which is a synchronous series of libssh2 calls.
-  func beginTurn() {
-    budget = Self.turnBudget
+  func beginStep() {
+    budget = Self.readBudget
     hasReceived = false
-    ranDry = false
+    isDrained = false
   }
 
   /// Records that an operation consumed the received data.
-  func claim() { unclaimed = 0 }
+  func markConsumed() { unconsumedBytes = 0 }
 
   /// Handles a readiness event for the socket.
-  func noteReady(_ readiness: EventLoop.Readiness) {
+  func handleReadiness(_ readiness: EventLoop.Readiness) {
     if readiness.contains(.readable) {
       isReadable = true
-      lastHeard = .now
+      lastReceiveTime = .now
     }
     if readiness.contains(.hangup) {
       isReadable = true
@@ -110,7 +112,7 @@ extension Transport {
 
   /// Sends as much buffered data as the socket accepts.
   func flush() {
-    guard !isSealed else { return }
+    guard !isShutDown else { return }
     let sent = outgoing.withUnsafeBytes { bytes in
       sendNow(UnsafeRawBufferPointer(rebasing: bytes[outgoingStart...]))
     }
@@ -125,12 +127,12 @@ extension Transport {
   }
 
   /// Disables all I/O, so that freeing the libssh2 session cannot block.
-  func seal() {
-    isSealed = true
+  func shutDown() {
+    isShutDown = true
     outgoing = []
     outgoingStart = 0
-    ahead = []
-    aheadStart = 0
+    readAhead = []
+    readAheadStart = 0
   }
 }
 
@@ -138,7 +140,7 @@ extension Transport {
 
 extension Transport {
   private func send(_ bytes: UnsafeRawBufferPointer) -> Int {
-    guard !isSealed else { return -Int(EPIPE) }
+    guard !isShutDown else { return -Int(EPIPE) }
     guard failure == 0 else { return -Int(failure) }
     // Write directly to the socket if nothing is buffered.
     let sent = pending == 0 ? sendNow(bytes) : 0
@@ -167,40 +169,40 @@ extension Transport {
   }
 
   private func receive(_ buffer: UnsafeMutableRawBufferPointer) -> Int {
-    guard !isSealed else { return -Int(ECONNRESET) }
-    if greeting.isForeign { return -Int(EPROTO) }
-    if aheadStart < ahead.count { return takeAhead(buffer) }
+    guard !isShutDown else { return -Int(ECONNRESET) }
+    if greeting.isNotSSH { return -Int(EPROTO) }
+    if readAheadStart < readAhead.count { return copyFromReadAhead(buffer) }
     guard budget > 0 else { return -Int(EAGAIN) }
     guard isReadable else {
-      ranDry = true
+      isDrained = true
       return -Int(EAGAIN)
     }
     guard buffer.count < Self.smallRead else { return read(into: buffer) }
-    let filled = fillAhead()
-    return filled > 0 ? takeAhead(buffer) : filled
+    let filled = fillReadAhead()
+    return filled > 0 ? copyFromReadAhead(buffer) : filled
   }
 
-  private func takeAhead(_ buffer: UnsafeMutableRawBufferPointer) -> Int {
-    let count = min(buffer.count, ahead.count - aheadStart)
-    ahead.withUnsafeBytes { bytes in
+  private func copyFromReadAhead(_ buffer: UnsafeMutableRawBufferPointer) -> Int {
+    let count = min(buffer.count, readAhead.count - readAheadStart)
+    readAhead.withUnsafeBytes { bytes in
       buffer.copyMemory(
-        from: UnsafeRawBufferPointer(rebasing: bytes[aheadStart..<aheadStart + count]))
+        from: UnsafeRawBufferPointer(rebasing: bytes[readAheadStart..<readAheadStart + count]))
     }
-    aheadStart += count
-    if aheadStart == ahead.count {
-      ahead = []
-      aheadStart = 0
+    readAheadStart += count
+    if readAheadStart == readAhead.count {
+      readAhead = []
+      readAheadStart = 0
     }
     return count
   }
 
-  private func fillAhead() -> Int {
+  private func fillReadAhead() -> Int {
     var filled = 0
-    ahead = [UInt8](unsafeUninitializedCapacity: Self.smallRead) { bytes, count in
+    readAhead = [UInt8](unsafeUninitializedCapacity: Self.smallRead) { bytes, count in
       filled = read(into: UnsafeMutableRawBufferPointer(bytes))
       count = max(0, filled)
     }
-    aheadStart = 0
+    readAheadStart = 0
     return filled
   }
 
@@ -208,10 +210,10 @@ extension Transport {
   ///
   /// sshd keeps Nagle's algorithm enabled without a terminal, so it delays a small packet until the previous packet
   /// is acknowledged, which happens several times per login. The kernel resets the option, so it is set repeatedly.
-  private func acknowledge() {
-    guard isAcknowledging else { return }
+  private func enableQuickAck() {
+    guard supportsQuickAck else { return }
     var isQuick: Int32 = 1
-    isAcknowledging =
+    supportsQuickAck =
       setsockopt(
         descriptor, Int32(IPPROTO_TCP), TCP_QUICKACK, &isQuick, socklen_t(MemoryLayout<Int32>.size))
       == 0
@@ -226,7 +228,7 @@ extension Transport {
         let code = errno
         if code == EAGAIN {
           isReadable = false
-          ranDry = true
+          isDrained = true
         } else {
           failure = code
         }
@@ -235,9 +237,9 @@ extension Transport {
       // A short read drained the socket, so wait for the next event. No event follows a hangup, so in that case
       // keep reading until EOF.
       if count < buffer.count, !isHungUp { isReadable = false }
-      if count < buffer.count { acknowledge() }
+      if count < buffer.count { enableQuickAck() }
       budget -= count
-      unclaimed += count
+      unconsumedBytes += count
       hasReceived = true
       greeting.take(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
       return count

@@ -22,7 +22,7 @@ actor AgentConnection {
     static let sha512 = 4
   }
 
-  private static let answerLimit = 256 * 1024
+  private static let responseLimit = 256 * 1024
 
   private let path: String
   private var descriptor: Int32 = -1
@@ -37,10 +37,10 @@ actor AgentConnection {
 
   /// Returns the agent's keys, in the order that the agent lists them.
   func keys() async throws(SSHError) -> [AgentKey] {
-    let answer = try await ask([Message.requestIdentities])
+    let answer = try await sendRequest([Message.requestIdentities])
     var reader = WireReader(answer)
     guard reader.byte() == Message.identities, let count = reader.number() else {
-      throw refused("ssh-agent did not return a key list")
+      throw agentError("ssh-agent did not return a key list")
     }
     var keys: [AgentKey] = []
     while keys.count < count, let blob = reader.string(), let comment = reader.string() {
@@ -58,13 +58,13 @@ actor AgentConnection {
     request.appendString(data)
     let hash = algorithm.hasPrefix("rsa-sha2-512") ? Message.sha512 : Message.sha256
     request.appendNumber(algorithm.hasPrefix("rsa-") ? hash : 0)
-    var reader = WireReader(try await ask(request))
+    var reader = WireReader(try await sendRequest(request))
     guard reader.byte() == Message.signature, let envelope = reader.string() else {
-      throw refused("ssh-agent refused to sign with this key")
+      throw agentError("ssh-agent refused to sign with this key")
     }
     reader = WireReader(envelope)
     guard reader.string() != nil, let signature = reader.string() else {
-      throw refused("ssh-agent returned an invalid signature")
+      throw agentError("ssh-agent returned an invalid signature")
     }
     return signature
   }
@@ -88,49 +88,49 @@ actor AgentConnection {
     waiting = nil
   }
 
-  private func refused(_ reason: String) -> SSHError { .agent(path: path, reason: reason) }
+  private func agentError(_ reason: String) -> SSHError { .agent(path: path, reason: reason) }
 }
 
 // MARK: - Socket I/O
 
 extension AgentConnection {
-  private func ask(_ request: [UInt8]) async throws(SSHError) -> [UInt8] {
+  private func sendRequest(_ request: [UInt8]) async throws(SSHError) -> [UInt8] {
     if descriptor < 0 { try await connect() }
     var message: [UInt8] = []
     message.appendString(request)
     try await send(message)
     var length = WireReader(try await receive(4))
-    guard let count = length.number(), count > 0, count <= Self.answerLimit else {
-      throw refused("ssh-agent returned an invalid response")
+    guard let count = length.number(), count > 0, count <= Self.responseLimit else {
+      throw agentError("ssh-agent returned an invalid response")
     }
     return try await receive(count)
   }
 
   private func connect() async throws(SSHError) {
-    guard let address = UnixAddress(path) else { throw refused("the socket path is too long") }
+    guard let address = UnixAddress(path) else { throw agentError("the socket path is too long") }
     descriptor = socket(
       AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    guard descriptor >= 0 else { throw refused(SystemError.current.reason) }
+    guard descriptor >= 0 else { throw agentError(SystemError.current.reason) }
     // Retry on EAGAIN: the agent's backlog fills up when many logins run concurrently.
     for _ in 0..<500 {
-      if isAborted { throw refused("the login was aborted") }
+      if isAborted { throw agentError("the login was aborted") }
       if address.connect(descriptor) == 0 {
         watch = loop.watch(descriptor) { _ in self.assumeIsolated { $0.wake() } }
         return
       }
       guard errno == EAGAIN || errno == EINTR else {
-        throw refused(SystemError.current.reason)
+        throw agentError(SystemError.current.reason)
       }
       _ = loop.schedule(after: .milliseconds(10)) { self.assumeIsolated { $0.wake() } }
       await pause()
     }
-    throw refused("ssh-agent is too busy to accept a connection")
+    throw agentError("ssh-agent is too busy to accept a connection")
   }
 
   private func send(_ message: [UInt8]) async throws(SSHError) {
     var start = 0
     while start < message.count {
-      if isAborted { throw refused("the login was aborted") }
+      if isAborted { throw agentError("the login was aborted") }
       let sent = message.withUnsafeBytes { bytes in
         Glibc.send(
           descriptor, bytes.baseAddress.map { $0 + start }, bytes.count - start,
@@ -143,10 +143,10 @@ extension AgentConnection {
   private func receive(_ count: Int) async throws(SSHError) -> [UInt8] {
     var bytes: [UInt8] = []
     while bytes.count < count {
-      if isAborted { throw refused("the login was aborted") }
+      if isAborted { throw agentError("the login was aborted") }
       var chunk = [UInt8](repeating: 0, count: count - bytes.count)
       let got = recv(descriptor, &chunk, chunk.count, Int32(MSG_DONTWAIT))
-      if got == 0 { throw refused("the connection was closed") }
+      if got == 0 { throw agentError("the connection was closed") }
       if got > 0 { bytes += chunk.prefix(got) } else { try await pauseAfterFailure() }
     }
     return bytes
@@ -154,7 +154,7 @@ extension AgentConnection {
 
   private func pauseAfterFailure() async throws(SSHError) {
     if errno == EINTR { return }
-    guard errno == EAGAIN else { throw refused(SystemError.current.reason) }
+    guard errno == EAGAIN else { throw agentError(SystemError.current.reason) }
     await pause()
   }
 

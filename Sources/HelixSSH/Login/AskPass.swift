@@ -4,16 +4,16 @@ import HelixSystem
 
 /// Selects and runs an `SSH_ASKPASS` program, following OpenSSH's rules.
 struct AskPass: Sendable {
-  private static let usual = "/usr/bin/ssh-askpass"
+  private static let defaultProgram = "/usr/bin/ssh-askpass"
   private static let answerLimit = 1024
 
-  private let named: String?
+  private let configuredProgram: String?
   private let hasDisplay: Bool
   private let requirement: String
 
   /// - Parameter variable: Returns an environment variable, or nil if it is unset or empty.
   init(_ variable: (String) -> String? = LocalUser.variable(_:)) {
-    named = variable("SSH_ASKPASS")
+    configuredProgram = variable("SSH_ASKPASS")
     hasDisplay = variable("DISPLAY") != nil || variable("WAYLAND_DISPLAY") != nil
     requirement = variable("SSH_ASKPASS_REQUIRE")?.lowercased() ?? ""
   }
@@ -28,13 +28,13 @@ struct AskPass: Sendable {
       default: hasDisplay && !hasTerminal
       }
     guard isWanted else { return nil }
-    if let named { return named }
-    return access(Self.usual, X_OK) == 0 ? Self.usual : nil
+    if let configuredProgram { return configuredProgram }
+    return access(Self.defaultProgram, X_OK) == 0 ? Self.defaultProgram : nil
   }
 
   /// Runs the program with a prompt and returns the first line of its output.
   static func run(
-    _ program: String, _ question: String, _ stop: StopSwitch
+    _ program: String, _ question: String, _ stop: CancellationSignal
   ) -> Result<SecretValue, PromptFailure> {
     guard let pipe = try? LocalPipe() else { return .failure(.nobody) }
     defer { close(pipe.read) }
@@ -54,15 +54,15 @@ struct AskPass: Sendable {
   }
 
   /// Reads the first line of the program's output; returns nil if cancelled.
-  private static func readLine(from descriptor: Int32, _ stop: StopSwitch) -> [UInt8]? {
-    var said: [UInt8] = []
-    while said.count < answerLimit {
+  private static func readLine(from descriptor: Int32, _ stop: CancellationSignal) -> [UInt8]? {
+    var output: [UInt8] = []
+    while output.count < answerLimit {
       guard stop.waitReadable(descriptor) else { return nil }
       var chunk = [UInt8](repeating: 0, count: answerLimit)
       let count = read(descriptor, &chunk, chunk.count)
       guard count > 0 else { break }
-      said += chunk.prefix(count)
+      output += chunk.prefix(count)
     }
-    return Array(said.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") })
+    return Array(output.prefix { $0 != UInt8(ascii: "\n") && $0 != UInt8(ascii: "\r") })
   }
 }

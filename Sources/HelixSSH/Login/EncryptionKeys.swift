@@ -4,7 +4,7 @@ package import HelixModel
 /// Encryption with SSH keys, implemented with libcrypto.
 package struct EncryptionKeys: SSHKeys {
   /// The maximum size of a public key; larger keys could keep libcrypto busy for minutes.
-  private static let mostBlobBytes = 4096
+  private static let maxBlobSize = 4096
 
   package init() {}
 
@@ -26,7 +26,7 @@ package struct EncryptionKeys: SSHKeys {
     _ secret: UnsafeRawBufferPointer, toRSA publicBlob: [UInt8], label: [UInt8]
   ) -> [UInt8]? {
     var reader = WireReader(publicBlob)
-    guard publicBlob.count <= Self.mostBlobBytes, reader.text() == "ssh-rsa",
+    guard publicBlob.count <= Self.maxBlobSize, reader.text() == "ssh-rsa",
       let exponent = reader.string(), let modulus = reader.string(),
       let key = helix_rsa_public_key(
         Array(modulus), modulus.count, Array(exponent), exponent.count)

@@ -25,7 +25,7 @@ struct KeyFile: Sendable {
 
   /// Reads a key file; returns nil if it does not exist.
   static func load(_ path: String) -> Result<KeyFile?, KeyFileProblem> {
-    let beside = publicKey(in: path + ".pub")
+    let companionKey = publicKey(in: path + ".pub")
     let certificate = publicKey(in: path + "-cert.pub")
       .flatMap { Certificate($0, path: path + "-cert.pub") }
     func file(_ key: HostKey?, _ secret: Secret) -> KeyFile {
@@ -33,13 +33,15 @@ struct KeyFile: Sendable {
     }
     do throws(KeyFileProblem) {
       guard let text = try read(path) else {
-        return .success(beside.map { file($0, .absent) })
+        return .success(companionKey.map { file($0, .absent) })
       }
       if let key = text.withBytes({ publicKey(line: $0) }) { return .success(file(key, .absent)) }
       if let problem = modeProblem(path) { return .failure(problem) }
       let key = try KeyText(text, path: path)
       if key.publicKey?.isHardware == true { return .success(file(key.publicKey, .hardware)) }
-      guard !key.isLocked else { return .success(file(key.publicKey ?? beside, .locked(key))) }
+      guard !key.isLocked else {
+        return .success(file(key.publicKey ?? companionKey, .locked(key)))
+      }
       do throws(KeyText.Refusal) {
         let secret = try key.key(passphrase: nil)
         return .success(file(secret.publicKey, .open(secret)))

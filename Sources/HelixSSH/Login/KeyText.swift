@@ -9,7 +9,7 @@ struct KeyText: Sendable {
     case problem(KeyFileProblem)
   }
 
-  private enum Form: Sendable {
+  private enum Format: Sendable {
     case openSSH(Container)
     case pem
   }
@@ -20,7 +20,7 @@ struct KeyText: Sendable {
   let isLocked: Bool
   /// The PEM text, or the Base64-decoded body of the OpenSSH format.
   private let content: SecretBuffer
-  private let form: Form
+  private let format: Format
 
   /// - Throws: a `KeyFileProblem` if the text is not a private key.
   init(_ text: SecretBuffer, path: String) throws(KeyFileProblem) {
@@ -31,10 +31,10 @@ struct KeyText: Sendable {
       guard let container = bytes.withBytes({ Container($0) }) else {
         throw .malformed(path: path)
       }
-      (content, form) = (bytes, .openSSH(container))
+      (content, format) = (bytes, .openSSH(container))
       (publicKey, isLocked) = (container.publicKey, container.cipher != "none")
     case .pem(let isLocked):
-      (content, form, self.isLocked) = (text, .pem, isLocked)
+      (content, format, self.isLocked) = (text, .pem, isLocked)
       publicKey = nil
     case nil: throw .malformed(path: path)
     }
@@ -43,7 +43,7 @@ struct KeyText: Sendable {
   /// Returns the private key; decryption is intentionally slow and can take most of a second.
   func key(passphrase: SecretValue?) throws(Refusal) -> PrivateKey {
     let key: PrivateKey
-    switch form {
+    switch format {
     case .openSSH(let container): key = try open(container, passphrase)
     case .pem: key = try openPEM(passphrase)
     }

@@ -5,7 +5,7 @@ struct Login {
   /// The keys that have not been offered yet; nil until the keys are loaded.
   var keys: ArraySlice<SigningKeys.Candidate>?
   /// The name of the credential that is being offered.
-  var showing: String?
+  var currentCredential: String?
   /// The last credential offered, whose outcome is inferred from the server's next list of methods.
   var pending: String?
   /// The first error from a key file that the server might have accepted.
@@ -13,7 +13,7 @@ struct Login {
 
   private var tried: Set<LoginMethod> = []
   /// A message for each key that only the system's `ssh` supports.
-  private var beyond: [String] = []
+  private var openSSHOnlyReasons: [String] = []
 
   init(_ settings: SSHSettings) { self.settings = settings }
 
@@ -32,7 +32,7 @@ struct Login {
     while let candidate = keys?.popFirst() {
       switch candidate {
       case .key(let key): return key
-      case .openSSH(let reason): beyond.append(reason)
+      case .openSSH(let reason): openSSHOnlyReasons.append(reason)
       }
     }
     return nil
@@ -46,18 +46,18 @@ struct Login {
   /// Records that the server disconnected during authentication.
   ///
   /// A disconnect during a retry with another hash is ignored, because all keys have already been rejected.
-  mutating func hungUp(_ said: String?) {
-    if let showing, attempts.refused.contains(showing) { return }
-    attempts.disconnectMessage = said ?? "the connection was closed"
+  mutating func recordDisconnect(_ serverMessage: String?) {
+    if let currentCredential, attempts.refused.contains(currentCredential) { return }
+    attempts.disconnectMessage = serverMessage ?? "the connection was closed"
   }
 
   /// Records the outcome of an authentication method.
   ///
   /// A change in the server's allowed methods means that it accepted the credential (partial success).
   mutating func finished(_ method: LoginMethod, before: [String]) {
-    let takesOther = attempts.allowedMethods != before && !before.isEmpty
+    let methodsChanged = attempts.allowedMethods != before && !before.isEmpty
     if let pending {
-      if takesOther { attempts.accepted.append(pending) } else { refuse(pending) }
+      if methodsChanged { attempts.accepted.append(pending) } else { refuse(pending) }
     }
     pending = nil
     tried.insert(method)
@@ -67,9 +67,13 @@ struct Login {
   /// The error to report for the failed login.
   var error: SSHError {
     var attempts = attempts
-    if let showing, !attempts.refused.contains(showing) { attempts.refused.append(showing) }
+    if let currentCredential, !attempts.refused.contains(currentCredential) {
+      attempts.refused.append(currentCredential)
+    }
     if let problem { return .keyFile(problem) }
-    if let reason = beyond.first, attempts.disconnectMessage == nil { return .needsOpenSSH(reason) }
+    if let reason = openSSHOnlyReasons.first, attempts.disconnectMessage == nil {
+      return .needsOpenSSH(reason)
+    }
     return attempts.refused.isEmpty && attempts.accepted.isEmpty
       ? .noKeys(attempts) : .loginRefused(attempts)
   }

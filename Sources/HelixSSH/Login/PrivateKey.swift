@@ -30,7 +30,7 @@ final class PrivateKey: @unchecked Sendable {
     var signature = [UInt8](repeating: 0, count: count)
     guard helix_sign(handle, digest, data, data.count, &signature, &count) != 0 else { return nil }
     signature.removeLast(signature.count - count)
-    return algorithm.hasPrefix("ecdsa-") ? Self.pair(signature) : signature
+    return algorithm.hasPrefix("ecdsa-") ? Self.ecdsaSignature(signature) : signature
   }
 
   /// Copies the seed of an ed25519 key into a 32-byte buffer; returns false for other key types.
@@ -73,18 +73,18 @@ final class PrivateKey: @unchecked Sendable {
   }
 
   /// Converts an ECDSA signature from DER to SSH format; both formats encode the two integers identically.
-  private static func pair(_ der: [UInt8]) -> [UInt8]? {
+  private static func ecdsaSignature(_ der: [UInt8]) -> [UInt8]? {
     var reader = WireReader(der)
     guard reader.byte() == 0x30, let length = reader.byte() else { return nil }
     // Only P-521 signatures need the two-byte length form.
     if length == 0x81 { _ = reader.byte() }
-    var pair: [UInt8] = []
+    var ecdsaSignature: [UInt8] = []
     for _ in 0..<2 {
       guard reader.byte() == 2, let count = reader.byte(), let number = reader.bytes(Int(count))
       else { return nil }
-      pair.appendString(number)
+      ecdsaSignature.appendString(number)
     }
-    return pair
+    return ecdsaSignature
   }
 }
 

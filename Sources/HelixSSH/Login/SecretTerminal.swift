@@ -12,7 +12,7 @@ struct SecretTerminal: ~Copyable {
   }
 
   private let descriptor: Int32
-  private let before: termios
+  private let originalSettings: termios
 
   /// The maximum input length in bytes; further input is discarded.
   private static let lineLimit = 1024
@@ -28,7 +28,7 @@ struct SecretTerminal: ~Copyable {
       return nil
     }
     self.descriptor = descriptor
-    before = state
+    originalSettings = state
   }
 
   deinit { close(descriptor) }
@@ -36,18 +36,20 @@ struct SecretTerminal: ~Copyable {
   /// Prints a prompt and reads a line, with echo disabled if `isHidden` is set.
   ///
   /// Keys such as Ctrl-C are read as characters, so that the terminal is restored before the signal is raised.
-  borrowing func ask(_ question: String, isHidden: Bool = true, _ stop: StopSwitch) -> Answer {
+  borrowing func ask(_ question: String, isHidden: Bool = true, _ stop: CancellationSignal)
+    -> Answer
+  {
     guard isHidden else {
       show(question)
       return read(stop)
     }
-    var quiet = before
+    var quiet = originalSettings
     quiet.c_lflag &= ~tcflag_t(ECHO | ECHOE | ECHOK | ECHONL | ICANON | ISIG | IEXTEN)
     withUnsafeMutableBytes(of: &quiet.c_cc) { letters in
       letters[Int(VMIN)] = 1
       letters[Int(VTIME)] = 0
     }
-    TerminalGuard.shared.hold(descriptor, before)
+    TerminalGuard.shared.hold(descriptor, originalSettings)
     tcsetattr(descriptor, TCSAFLUSH, &quiet)
     show(question)
     defer {
@@ -62,7 +64,7 @@ struct SecretTerminal: ~Copyable {
     _ = write(descriptor, bytes, bytes.count)
   }
 
-  private borrowing func read(_ stop: StopSwitch) -> Answer {
+  private borrowing func read(_ stop: CancellationSignal) -> Answer {
     var line: [UInt8] = []
     line.reserveCapacity(Self.lineLimit)
     defer { line.withUnsafeMutableBytes { OPENSSL_cleanse($0.baseAddress, $0.count) } }
@@ -71,10 +73,10 @@ struct SecretTerminal: ~Copyable {
       guard Glibc.read(descriptor, &byte, 1) == 1 else { return .ended }
       switch byte {
       case UInt8(ascii: "\n"), UInt8(ascii: "\r"): return .typed(SecretValue(Array(line)))
-      case letter(VINTR), letter(VQUIT): return .interrupted
-      case letter(VEOF): return line.isEmpty ? .ended : .typed(SecretValue(Array(line)))
-      case letter(VERASE), 8, 127: removeLast(from: &line)
-      case letter(VKILL): line.removeAll(keepingCapacity: true)
+      case controlCharacter(VINTR), controlCharacter(VQUIT): return .interrupted
+      case controlCharacter(VEOF): return line.isEmpty ? .ended : .typed(SecretValue(Array(line)))
+      case controlCharacter(VERASE), 8, 127: removeLast(from: &line)
+      case controlCharacter(VKILL): line.removeAll(keepingCapacity: true)
       default: if line.count < Self.lineLimit { line.append(byte) }
       }
     }
@@ -82,8 +84,8 @@ struct SecretTerminal: ~Copyable {
   }
 
   /// Returns one of the terminal's control characters, such as `VINTR`.
-  private borrowing func letter(_ index: Int32) -> UInt8 {
-    withUnsafeBytes(of: before.c_cc) { $0[Int(index)] }
+  private borrowing func controlCharacter(_ index: Int32) -> UInt8 {
+    withUnsafeBytes(of: originalSettings.c_cc) { $0[Int(index)] }
   }
 
   /// Removes the last character, which may be several bytes in UTF-8.

@@ -47,7 +47,7 @@ struct SigningKey: Sendable {
   /// A copy that signs with SHA-256, for servers that reject SHA-512; nil for non-RSA keys.
   ///
   /// libssh2 1.10 ignores the hashes that a server announces, and OpenSSH can announce one that it refuses.
-  var withOtherHash: SigningKey? {
+  var withSHA256: SigningKey? {
     guard shown?.algorithm == "ssh-rsa" else { return nil }
     var other = self
     other.rsaSignature = "rsa-sha2-256"
@@ -59,7 +59,7 @@ struct SigningKey: Sendable {
   /// libssh2 1.10 derives the signature algorithm from the key type, which means SHA-1 for RSA. The type is therefore
   /// replaced with the name of a SHA-2 algorithm, which OpenSSH accepts.
   func blob(of key: HostKey) -> [UInt8] {
-    let namesHash = !Self.isAutomatic || rsaSignature == "rsa-sha2-256"
+    let namesHash = !Self.negotiatesRSAHash || rsaSignature == "rsa-sha2-256"
     guard namesHash, key.algorithm == "ssh-rsa" else { return key.blob }
     var reader = WireReader(key.blob)
     _ = reader.string()
@@ -74,7 +74,7 @@ struct SigningKey: Sendable {
 
 extension SigningKey {
   /// Whether libssh2 is 1.11 or later, which negotiates the RSA hash and supports more certificate types.
-  private static let isAutomatic = libssh2_version(0x010b00) != nil
+  private static let negotiatesRSAHash = libssh2_version(0x010b00) != nil
 
   /// The name and version of the linked libssh2.
   static let library = "libssh2 " + (libssh2_version(0).map { String(cString: $0) } ?? "")
@@ -91,7 +91,7 @@ extension SigningKey {
     let certified = String(algorithm.dropLast(Certificate.suffix.count))
     // With libssh2 1.11.0, OpenSSH refuses a login with an RSA certificate.
     if certified == "ssh-rsa" { return libssh2_version(0x010b01) != nil }
-    return plain.contains(certified) && (isAutomatic || certified.hasPrefix("ecdsa-"))
+    return plain.contains(certified) && (negotiatesRSAHash || certified.hasPrefix("ecdsa-"))
   }
 
   /// Returns whether only the system's `ssh` supports a key type.
@@ -106,7 +106,7 @@ extension SigningKey {
 /// Confined to the session's actor.
 final class Signature {
   enum State {
-    case unasked
+    case idle
     case asked([UInt8])
     case waiting
     case made([UInt8])
@@ -115,7 +115,7 @@ final class Signature {
 
   /// The public key blob that is sent to the server.
   let blob: [UInt8]
-  var state = State.unasked
+  var state = State.idle
 
   init(blob: [UInt8]) { self.blob = blob }
 
@@ -145,7 +145,7 @@ final class Signature {
       guard let object = context?.pointee, let data else { return -1 }
       let me = Unmanaged<Signature>.fromOpaque(object).takeUnretainedValue()
       switch me.state {
-      case .unasked:
+      case .idle:
         me.state = .asked(Array(UnsafeBufferPointer(start: data, count: dataCount)))
         return LIBSSH2_ERROR_EAGAIN
       case .asked, .waiting: return LIBSSH2_ERROR_EAGAIN

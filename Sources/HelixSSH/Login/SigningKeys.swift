@@ -19,7 +19,7 @@ struct SigningKeys {
   private let files: KeyFiles
   private let settings: SSHSettings
   private var held: [AgentKey] = []
-  private var taken: Set<HostKey> = []
+  private var addedKeys: Set<HostKey> = []
 
   /// - Throws: an `SSHError` if a required key file cannot be used.
   init(
@@ -35,7 +35,7 @@ struct SigningKeys {
     for file in defaults where !file.isLocked { addDefault(file) }
     for file in defaults where file.isLocked { addDefault(file) }
     for case .key(let key) in candidates {
-      if let other = key.withOtherHash { candidates.append(.key(other)) }
+      if let other = key.withSHA256 { candidates.append(.key(other)) }
     }
   }
 }
@@ -110,12 +110,12 @@ extension SigningKeys {
   }
 
   private mutating func add(_ certificate: Certificate, _ signer: SigningKey.Signer) {
-    guard taken.insert(certificate.shown).inserted else { return }
+    guard addedKeys.insert(certificate.shown).inserted else { return }
     let algorithm = certificate.shown.algorithm
     if SigningKey.isSupported(algorithm) {
       candidates.append(.key(SigningKey(certificate, signer: signer)))
     } else {
-      leave(certificate.name, algorithm)
+      deferToOpenSSH(certificate.name, algorithm)
     }
   }
 
@@ -133,14 +133,14 @@ extension SigningKeys {
   private mutating func add(_ file: KeyFile) -> Bool {
     guard let signer = signer(for: file.publicKey, file) else {
       guard case .hardware = file.secret, let key = file.publicKey else { return false }
-      leave("key file \(file.path)", key.algorithm)
+      deferToOpenSSH("key file \(file.path)", key.algorithm)
       return true
     }
     switch signer {
     case .agent(_, let key):
       if let held = held.first(where: { $0.key == key }) { add(held) }
     case .file:
-      if file.publicKey.map({ taken.insert($0).inserted }) ?? true {
+      if file.publicKey.map({ addedKeys.insert($0).inserted }) ?? true {
         candidates.append(.key(SigningKey(file: file)))
       }
     }
@@ -149,21 +149,21 @@ extension SigningKeys {
   }
 
   private mutating func add(_ held: AgentKey) {
-    guard let agent, taken.insert(held.key).inserted else { return }
+    guard let agent, addedKeys.insert(held.key).inserted else { return }
     let (key, algorithm) = (held.key, held.key.algorithm)
     if let bits = key.rsaBits, bits < PrivateKey.minimumRSABits {
       skipped.append("agent key \(key.fingerprint): an RSA key of \(bits) bits is too weak")
     } else if SigningKey.isSupported(algorithm) {
       candidates.append(.key(SigningKey(agent: agent, held)))
     } else if SigningKey.isOpenSSHOnly(algorithm) {
-      leave("agent key \(key.fingerprint)", algorithm)
+      deferToOpenSSH("agent key \(key.fingerprint)", algorithm)
     } else {
       skipped.append("agent key \(key.fingerprint): \(algorithm) is not supported")
     }
   }
 
   /// Marks a key as requiring the system's `ssh`, or skips the key if the transport is set to libssh2.
-  private mutating func leave(_ name: String, _ algorithm: String) {
+  private mutating func deferToOpenSSH(_ name: String, _ algorithm: String) {
     let reason = "\(SigningKey.library) cannot use the \(name), which is \(algorithm)"
     if settings.transport == .libssh2 {
       skipped.append(reason)

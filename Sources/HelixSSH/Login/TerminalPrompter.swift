@@ -40,7 +40,7 @@ package final class TerminalPrompter: Prompter {
   package func ask(
     _ question: String, isHidden: Bool
   ) async throws(PromptFailure) -> SecretValue {
-    guard let stop = StopSwitch() else { throw .nobody }
+    guard let stop = CancellationSignal() else { throw .nobody }
     let answer = await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
         queue.async {
@@ -48,21 +48,21 @@ package final class TerminalPrompter: Prompter {
         }
       }
     } onCancel: {
-      stop.pull()
+      stop.cancel()
     }
     return try answer.get()
   }
 
   /// Prompts for a secret and blocks the calling thread; returns nil if there is no answer.
   package func askAndWait(_ question: String) -> SecretValue? {
-    guard let stop = StopSwitch() else { return nil }
+    guard let stop = CancellationSignal() else { return nil }
     return try? queue.sync { answer(question, isHidden: true, stop) }.get()
   }
 
   private func answer(
-    _ question: String, isHidden: Bool, _ stop: StopSwitch
+    _ question: String, isHidden: Bool, _ stop: CancellationSignal
   ) -> Result<SecretValue, PromptFailure> {
-    guard !stop.isPulled else { return .failure(.declined) }
+    guard !stop.isCancelled else { return .failure(.declined) }
     let terminal = SecretTerminal(path: terminal)
     if let program = askpass.program(hasTerminal: terminal != nil) {
       return AskPass.run(program, question, stop)
@@ -79,7 +79,7 @@ package final class TerminalPrompter: Prompter {
 }
 
 /// Cancels a blocking wait from another thread.
-final class StopSwitch: Sendable {
+final class CancellationSignal: Sendable {
   let descriptor: Int32
 
   init?() {
@@ -89,12 +89,12 @@ final class StopSwitch: Sendable {
 
   deinit { close(descriptor) }
 
-  func pull() {
+  func cancel() {
     var one: UInt64 = 1
     _ = write(descriptor, &one, MemoryLayout<UInt64>.size)
   }
 
-  var isPulled: Bool {
+  var isCancelled: Bool {
     var event = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
     return poll(&event, 1, 0) > 0
   }

@@ -21,9 +21,9 @@ final class AskPassServer {
   init?(_ folder: PrivateFolder, _ prompter: any Prompter) {
     self.prompter = prompter
     // Open both ends of each pipe, so that opening, reading and writing never wait for the script.
-    let way = O_RDWR | O_NONBLOCK | O_CLOEXEC
-    questions = open(folder.question, way)
-    answers = open(folder.answer, way)
+    let flags = O_RDWR | O_NONBLOCK | O_CLOEXEC
+    questions = open(folder.question, flags)
+    answers = open(folder.answer, flags)
     guard questions >= 0, answers >= 0 else {
       close()
       return nil

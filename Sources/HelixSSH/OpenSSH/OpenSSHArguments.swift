@@ -7,7 +7,7 @@ import HelixModel
 /// come from the SSH config files.
 struct OpenSSHArguments: Sendable {
   /// The role of the `ssh` process.
-  enum Part {
+  enum Role {
     /// Holds the connection to the host.
     case master
     /// Keeps the connection open after the run.
@@ -19,12 +19,12 @@ struct OpenSSHArguments: Sendable {
   let settings: SSHSettings
   let program: String
   let folder: PrivateFolder
-  var part = Part.master
+  var role = Role.master
 
   /// The program and its arguments.
   var list: [String] {
     let task: [String]
-    switch part {
+    switch role {
     case .master: task = ["-M", "-N", "-S", folder.socket]
     case .persistentMaster(let persistence):
       // Without -v, ControlPersist discards the log of a ProxyCommand, and so that of jump hosts.
@@ -35,8 +35,9 @@ struct OpenSSHArguments: Sendable {
     case .jumpHost(let host, let port):
       task = ["-W", "[\(host)]:\(port)", "-o", "ControlMaster=no", "-o", "ControlPath=none"]
     }
-    return [program] + task + words(fixed + hostKeyChecking + place + identities + way)
-      + InventoryArguments(settings.openSSHArguments).list + words(unlessAsked) + family
+    return [program] + task
+      + words(mandatoryOptions + hostKeyChecking + targetOptions + identities + proxyOptions)
+      + InventoryArguments(settings.openSSHArguments).list + words(overridableDefaults) + family
       + ["--", destination]
   }
 
@@ -45,7 +46,7 @@ struct OpenSSHArguments: Sendable {
   }
 
   /// The mandatory options, which disable the TTY, forwarding, and configured local and remote commands.
-  private var fixed: [(String, String)] {
+  private var mandatoryOptions: [(String, String)] {
     [
       ("IgnoreUnknown", "ForkAfterAuthentication"), ("ForkAfterAuthentication", "no"),
       ("BatchMode", "no"), ("NumberOfPasswordPrompts", "1"),
@@ -63,7 +64,7 @@ struct OpenSSHArguments: Sendable {
   }
 
   /// Defaults that inventory arguments can override but config files cannot, as these target interactive logins.
-  private var unlessAsked: [(String, String)] { [("ForwardAgent", "no")] }
+  private var overridableDefaults: [(String, String)] { [("ForwardAgent", "no")] }
 
   /// The options that apply the same host key policy as the libssh2 transport.
   private var hostKeyChecking: [(String, String)] {
@@ -80,7 +81,7 @@ struct OpenSSHArguments: Sendable {
     return options
   }
 
-  private var place: [(String, String)] {
+  private var targetOptions: [(String, String)] {
     [
       ("HostName", Tokens.escaped(settings.address)), ("Port", String(settings.port)),
       ("User", "\"\(settings.user)\""),
@@ -96,11 +97,11 @@ struct OpenSSHArguments: Sendable {
   }
 
   /// The `ProxyCommand` option; `ProxyJump` is not used, because it would not apply our options to jump hosts.
-  private var way: [(String, String)] {
+  private var proxyOptions: [(String, String)] {
     if let jumpHost = settings.jumpHost {
-      let part = Part.jumpHost(host: settings.address, port: settings.port)
+      let role = Role.jumpHost(host: settings.address, port: settings.port)
       let jump = OpenSSHArguments(
-        settings: jumpHost, program: program, folder: folder, part: part)
+        settings: jumpHost, program: program, folder: folder, role: role)
       return [("ProxyCommand", Tokens.escaped(jump.list.map(shellQuoted).joined(separator: " ")))]
     }
     return settings.proxyCommand.map { [("ProxyCommand", Tokens.escaped($0))] } ?? []

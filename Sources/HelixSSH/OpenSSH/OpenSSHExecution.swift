@@ -6,22 +6,22 @@ import HelixSystem
 /// Confined to the session's actor.
 final class OpenSSHExecution {
   /// The maximum number of bytes to read before yielding to other work on the loop.
-  private static let turnBudget = 1024 * 1024
+  private static let readBudget = 1024 * 1024
 
   /// A descriptor and its event loop registration.
-  private struct Line {
+  private struct WatchedDescriptor {
     var descriptor: Int32 = -1
     var watch: EventLoop.WatchID?
   }
 
   /// The result of a read attempt.
   enum Progress {
-    case moved, dry, ended
+    case received, wouldBlock, ended
   }
 
   var streams: CommandStreams
   /// Whether the request was sent to the master, in which case the command may have run.
-  private(set) var isAsked = false
+  private(set) var isRequested = false
   /// Whether the master has sent the command to the host.
   private(set) var isOpened = false
   private(set) var refusal: String?
@@ -29,20 +29,20 @@ final class OpenSSHExecution {
   /// Whether the caller has stopped waiting for the result.
   var isAbandoned = false
   /// Whether the control connection is closed.
-  private(set) var isOver = false
+  private(set) var isClosed = false
   /// Whether the session has finished cleaning up the command.
   var isDisposed = false
   /// The timer that fails the session if an abandoned command does not exit.
-  var lastChance: Timers.ID?
+  var cleanupTimer: Timers.ID?
   var inputFailure: SSHError?
   /// The size of the input, if standard input must stay open after it (`RemoteScript.withLifeline`).
   var lifelineInputSize: Int?
 
   private let loop: EventLoop
-  private var control = Line()
-  private var input = Line()
-  private var output = Line()
-  private var errors = Line()
+  private var control = WatchedDescriptor()
+  private var input = WatchedDescriptor()
+  private var output = WatchedDescriptor()
+  private var errors = WatchedDescriptor()
   private var replies = ControlProtocol.Reader()
   private var parked: [CheckedContinuation<Void, Never>] = []
 
@@ -74,11 +74,11 @@ extension OpenSSHExecution {
     output.descriptor = pipes[1].read
     errors.descriptor = pipes[2].read
     for end in [input, output, errors] { _ = fcntl(end.descriptor, F_SETFL, O_NONBLOCK) }
-    isAsked = true
+    isRequested = true
     let theirs = [pipes[0].read, pipes[1].write, pipes[2].write]
     guard socket.send(request, streams: theirs) else { throw .current }
-    for line in [\OpenSSHExecution.control, \.input, \.output, \.errors] {
-      self[keyPath: line].watch = loop.watch(self[keyPath: line].descriptor) { _ in handler() }
+    for stream in [\OpenSSHExecution.control, \.input, \.output, \.errors] {
+      self[keyPath: stream].watch = loop.watch(self[keyPath: stream].descriptor) { _ in handler() }
     }
   }
 
@@ -96,7 +96,7 @@ extension OpenSSHExecution {
   /// Returns and clears the master's rejection reason, so that the request can be retried.
   func takeRefusal() -> String? {
     defer {
-      if refusal != nil { isOver = false }
+      if refusal != nil { isClosed = false }
       refusal = nil
     }
     return refusal
@@ -113,12 +113,12 @@ extension OpenSSHExecution {
   /// Sends EOF to the command.
   func closeInput() { close(\.input) }
 
-  private func close(_ line: ReferenceWritableKeyPath<OpenSSHExecution, Line>) {
-    let descriptor = self[keyPath: line].descriptor
+  private func close(_ stream: ReferenceWritableKeyPath<OpenSSHExecution, WatchedDescriptor>) {
+    let descriptor = self[keyPath: stream].descriptor
     guard descriptor >= 0 else { return }
-    if let watch = self[keyPath: line].watch { loop.unwatch(descriptor, watch) }
+    if let watch = self[keyPath: stream].watch { loop.unwatch(descriptor, watch) }
     Glibc.close(descriptor)
-    self[keyPath: line] = Line()
+    self[keyPath: stream] = WatchedDescriptor()
   }
 }
 
@@ -126,16 +126,16 @@ extension OpenSSHExecution {
 
 extension OpenSSHExecution {
   /// Reads the available replies from the master and output from the command.
-  func listen() -> Progress {
-    let master = listenToMaster()
-    let moved = read(\.output) { streams.output.take($0) }
-    let movedErrors = read(\.errors) { streams.errors.take($0) }
-    if master || moved || movedErrors { return .moved }
-    return isOver ? .ended : .dry
+  func readAvailable() -> Progress {
+    let master = readMasterReplies()
+    let received = read(\.output) { streams.output.take($0) }
+    let receivedErrors = read(\.errors) { streams.errors.take($0) }
+    if master || received || receivedErrors { return .received }
+    return isClosed ? .ended : .wouldBlock
   }
 
-  private func listenToMaster() -> Bool {
-    let moved = read(\.control) { replies.take($0) }
+  private func readMasterReplies() -> Bool {
+    let received = read(\.control) { replies.take($0) }
     while let reply = replies.next() {
       switch reply {
       case .opened: isOpened = true
@@ -144,30 +144,30 @@ extension OpenSSHExecution {
       case .hello, .other: break
       }
     }
-    if control.descriptor < 0 { isOver = true }
-    return moved
+    if control.descriptor < 0 { isClosed = true }
+    return received
   }
 
   /// Reads until the stream would block or the read budget is spent; returns true if it read data or EOF.
   private func read(
-    _ line: ReferenceWritableKeyPath<OpenSSHExecution, Line>,
+    _ stream: ReferenceWritableKeyPath<OpenSSHExecution, WatchedDescriptor>,
     _ take: (UnsafeRawBufferPointer) -> Void
   ) -> Bool {
-    var left = Self.turnBudget
+    var left = Self.readBudget
     let buffer = loop.scratch
-    while left > 0, self[keyPath: line].descriptor >= 0 {
-      let count = Glibc.read(self[keyPath: line].descriptor, buffer.baseAddress, buffer.count)
+    while left > 0, self[keyPath: stream].descriptor >= 0 {
+      let count = Glibc.read(self[keyPath: stream].descriptor, buffer.baseAddress, buffer.count)
       if count > 0 {
         take(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
         left -= count
       } else if count < 0, errno == EAGAIN {
         break
       } else if count == 0 || errno != EINTR {
-        close(line)
+        close(stream)
         return true
       }
     }
-    return left < Self.turnBudget
+    return left < Self.readBudget
   }
 
   /// Writes input from an offset without blocking; returns the byte count, or nil if the pipe is closed.
@@ -182,7 +182,7 @@ extension OpenSSHExecution {
   }
 
   /// Enlarges the stdin pipe, so that large inputs need fewer event loop iterations.
-  func widenInput() {
+  func enlargeInputPipe() {
     let setPipeSize: Int32 = 1031
     _ = fcntl(input.descriptor, setPipeSize, Int32(1024 * 1024))
   }

@@ -7,9 +7,9 @@ struct OpenSSHLog: Sendable {
   private static let greetingMark = "Remote protocol version"
 
   /// The lines that are not debug output.
-  private(set) var said: [String] = []
+  private(set) var messages: [String] = []
   /// The `debug1` lines, without their prefix.
-  private var details: [String] = []
+  private var debugLines: [String] = []
 
   /// The number of SSH banners received; jump hosts send theirs before the target.
   private var greetings = 0
@@ -18,40 +18,41 @@ struct OpenSSHLog: Sendable {
     for line in lines {
       if line.hasPrefix(Self.debugMark) {
         let detail = String(line.dropFirst(Self.debugMark.count))
-        if detail.hasPrefix(Self.greetingMark) { begin() }
-        details.append(detail)
-      } else if !Self.isFrame(line) {
-        said.append(line)
+        if detail.hasPrefix(Self.greetingMark) { beginNextHop() }
+        debugLines.append(detail)
+      } else if !Self.isDecoration(line) {
+        messages.append(line)
       }
     }
   }
 
   /// Counts a new banner and discards the debug lines of the previous hop.
-  private mutating func begin() {
-    if greetings > 0 { details = [] }
+  private mutating func beginNextHop() {
+    if greetings > 0 { debugLines = [] }
     greetings += 1
   }
 
   /// Returns whether a line is blank, the border of a warning, or the version that `-v` prints.
-  private static func isFrame(_ line: String) -> Bool {
+  private static func isDecoration(_ line: String) -> Bool {
     line.hasPrefix("OpenSSH_") || line.allSatisfy { $0 == "@" || $0 == " " || $0 == "\u{FFFD}" }
   }
 
   /// The stage that the login has reached.
   var stage: SSHError.Stage {
-    func told(_ words: String) -> Bool { details.contains { $0.hasPrefix(words) } }
-    if said.contains(where: Self.isAuthentication) { return .run }
-    if told("SSH2_MSG_SERVICE_ACCEPT") || told("Authentications that can continue") {
+    func hasDebugLine(_ words: String) -> Bool { debugLines.contains { $0.hasPrefix(words) } }
+    if messages.contains(where: Self.isAuthentication) { return .run }
+    if hasDebugLine("SSH2_MSG_SERVICE_ACCEPT") || hasDebugLine("Authentications that can continue")
+    {
       return .logIn
     }
-    if told(Self.greetingMark) { return .exchangeKeys }
-    if told("Connection established") { return .greet }
+    if hasDebugLine(Self.greetingMark) { return .exchangeKeys }
+    if hasDebugLine("Connection established") { return .greet }
     return .dial
   }
 
   /// The remote address; nil before authentication or with a proxy.
   var address: String? {
-    for line in said where Self.isAuthentication(line) {
+    for line in messages where Self.isAuthentication(line) {
       guard let from = line.firstRange(of: "([")?.upperBound,
         let to = line[from...].firstIndex(of: "]")
       else { return nil }
@@ -61,12 +62,12 @@ struct OpenSSHLog: Sendable {
   }
 
   /// Whether ssh added a new key to known_hosts.
-  var hasKeptKey: Bool { find("Permanently added ") != nil }
+  var hasAddedHostKey: Bool { find("Permanently added ") != nil }
 
   /// The type and fingerprint of the key that the host presented.
-  var hostKey: OpenSSHProblem.ShownKey? {
+  var hostKey: OpenSSHProblem.PresentedKey? {
     let mark = "Server host key: "
-    guard let line = details.last(where: { $0.hasPrefix(mark) }) else { return nil }
+    guard let line = debugLines.last(where: { $0.hasPrefix(mark) }) else { return nil }
     let words = line.dropFirst(mark.count).split(separator: " ")
     guard words.count > 1 else { return nil }
     let algorithm = words[0].replacing("-cert-v01@openssh.com", with: "")
@@ -76,14 +77,16 @@ struct OpenSSHLog: Sendable {
   /// The name of the hardware key that is waiting for a touch, if any.
   var keyToTouch: String? {
     let mark = "Server accepts key: "
-    guard let line = details.last, line.hasPrefix(mark), line.contains("-SK ") else { return nil }
+    guard let line = debugLines.last, line.hasPrefix(mark), line.contains("-SK ") else {
+      return nil
+    }
     return String(line.dropFirst(mark.count).prefix { $0 != " " })
   }
 
   /// The keys that ssh offered to the server.
-  private var shownKeys: [String] {
+  private var offeredKeys: [String] {
     let mark = "Offering public key: "
-    return details.filter { $0.hasPrefix(mark) }.map { line in
+    return debugLines.filter { $0.hasPrefix(mark) }.map { line in
       let words = line.dropFirst(mark.count).split(separator: " ")
       return words.prefix(3).joined(separator: " ")
     }
@@ -95,23 +98,23 @@ struct OpenSSHLog: Sendable {
 extension OpenSSHLog {
   /// Returns the cause of a failed login, which may have occurred at a jump host or proxy.
   func error(_ settings: SSHSettings) -> SSHError {
-    guard greetings <= settings.jumps.count else { return ownError(settings) }
+    guard greetings <= settings.jumps.count else { return directError(settings) }
     if let command = settings.proxyCommand {
-      return .proxyFailed(command: command, status: nil, lines: said)
+      return .proxyFailed(command: command, status: nil, lines: messages)
     }
-    guard !settings.jumps.isEmpty else { return ownError(settings) }
+    guard !settings.jumps.isEmpty else { return directError(settings) }
     let jumpHost = settings.jumps[max(0, greetings - 1)]
     guard let line = find("open failed: ") ?? find("stdio forwarding failed") else {
-      return .jumpHost(jumpHost, ownError(jumpHost))
+      return .jumpHost(jumpHost, directError(jumpHost))
     }
     let next = greetings < settings.jumps.count ? settings.jumps[greetings] : settings
     let name = KnownHosts.name(host: next.address, port: next.port)
     return .jumpHost(jumpHost, .tunnelRefused(to: name, detail: Self.tail(of: line)))
   }
 
-  private func ownError(_ settings: SSHSettings) -> SSHError {
-    trustError ?? agreementError ?? loginError ?? connectionError(settings)
-      ?? .openSSH(.other(said.filter { !Self.isAuthentication($0) }))
+  private func directError(_ settings: SSHSettings) -> SSHError {
+    trustError ?? negotiationError ?? loginError ?? connectionError(settings)
+      ?? .openSSH(.other(messages.filter { !Self.isAuthentication($0) }))
   }
 
   private static func isAuthentication(_ line: String) -> Bool {
@@ -123,10 +126,10 @@ extension OpenSSHLog {
     if find("Timeout, server ") != nil {
       return .keepaliveTimeout(settings.serverAliveInterval * (settings.serverAliveCountMax + 1))
     }
-    return .disconnected(.run, said: disconnectMessage)
+    return .disconnected(.run, serverMessage: disconnectMessage)
   }
 
-  private func find(_ words: String) -> String? { said.first { $0.contains(words) } }
+  private func find(_ words: String) -> String? { messages.first { $0.contains(words) } }
 
   private var trustError: SSHError? {
     if find("is marked as revoked") != nil || find("revoked by file") != nil {
@@ -139,11 +142,11 @@ extension OpenSSHLog {
       return .openSSH(.certificate(reason: Self.tail(of: line)))
     }
     if find("host key is known for ") != nil { return .openSSH(.unknownKey(hostKey)) }
-    return find("Host key verification failed") == nil ? nil : .openSSH(.other(said))
+    return find("Host key verification failed") == nil ? nil : .openSSH(.other(messages))
   }
 
   /// The error parsed from `Unable to negotiate with … port …: no matching cipher found. Their offer: …`.
-  private var agreementError: SSHError? {
+  private var negotiationError: SSHError? {
     guard let line = find("Unable to negotiate with "),
       let start = line.firstRange(of: "no matching ")?.upperBound,
       let end = line[start...].firstRange(of: " found. Their offer: ")
@@ -161,7 +164,7 @@ extension OpenSSHLog {
 
   /// The error parsed from `user@host: Permission denied (publickey,password).`.
   private var loginError: SSHError? {
-    var attempts = LoginAttempts(refused: shownKeys, skipped: skippedKeys)
+    var attempts = LoginAttempts(refused: offeredKeys, skipped: skippedKeys)
     if let line = find("Too many authentication failures") {
       attempts.disconnectMessage = line
       return .loginRefused(attempts)
@@ -176,11 +179,11 @@ extension OpenSSHLog {
 
   /// The log messages about keys that ssh could not use.
   private var skippedKeys: [String] {
-    let complaints = said.filter { line in
+    let warnings = messages.filter { line in
       ["Load key ", "no such identity", "are too open", "sign_and_send_pubkey", "agent refused"]
         .contains(where: line.contains)
     }
-    return complaints.isEmpty && shownKeys.isEmpty ? ["ssh found no key"] : complaints
+    return warnings.isEmpty && offeredKeys.isEmpty ? ["ssh found no key"] : warnings
   }
 
   private func connectionError(_ settings: SSHSettings) -> SSHError? {
@@ -190,7 +193,7 @@ extension OpenSSHLog {
     if find("timed out during banner exchange") != nil {
       return .timedOut(.greet, after: settings.connectTimeout)
     }
-    let attempts = details.filter { $0.hasPrefix("connect to address ") }.map { line in
+    let attempts = debugLines.filter { $0.hasPrefix("connect to address ") }.map { line in
       SSHError.Attempt(
         address: String(line.split(separator: " ")[3]), reason: Self.tail(of: line).lowercased())
     }
@@ -200,18 +203,18 @@ extension OpenSSHLog {
         .init(address: settings.address, reason: Self.tail(of: line).lowercased())
       ])
     }
-    if let said = nonSSHGreeting { return .notSSH(said: said) }
+    if let banner = nonSSHGreeting { return .notSSH(serverMessage: banner) }
     let ends = ["Connection closed by", "Connection reset by", "kex_exchange_identification"]
     guard disconnectMessage != nil || ends.contains(where: { find($0) != nil }) else { return nil }
-    return .disconnected(stage, said: disconnectMessage)
+    return .disconnected(stage, serverMessage: disconnectMessage)
   }
 
   /// The text that the server sent instead of an SSH banner.
   private var nonSSHGreeting: String? {
-    let line = details.first { $0.contains("banner line 0: ") }
+    let line = debugLines.first { $0.contains("banner line 0: ") }
     if let line, greetings == 0 { return Self.tail(of: line) }
     guard find("could not read protocol version") != nil else { return nil }
-    return said.first.map(Self.tail)
+    return messages.first.map(Self.tail)
   }
 
   /// The reason parsed from `Received disconnect from 192.0.2.1 port 22:2: the reason`.

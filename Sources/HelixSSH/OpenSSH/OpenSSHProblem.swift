@@ -1,17 +1,17 @@
 /// A login error from the system's `ssh`, which logs fingerprints rather than full keys.
 enum OpenSSHProblem: Hashable, Sendable {
   /// A host key as it appears in the ssh log.
-  struct ShownKey: Hashable, Sendable {
+  struct PresentedKey: Hashable, Sendable {
     /// The key type, such as `ED25519`.
     var typeName: String
     var fingerprint: String
     var label: String { "\(typeName) \(fingerprint)" }
   }
 
-  case unknownKey(ShownKey?)
-  case changedKey(ShownKey?, known: [KnownHosts.Known])
-  case notPinned(ShownKey?, pinned: HostKey)
-  case revokedKey(ShownKey?, place: String?)
+  case unknownKey(PresentedKey?)
+  case changedKey(PresentedKey?, known: [KnownHosts.Known])
+  case notPinned(PresentedKey?, pinned: HostKey)
+  case revokedKey(PresentedKey?, place: String?)
   /// The host certificate is invalid.
   case certificate(reason: String)
   /// Password login is unsupported, because ssh reads passwords only from a terminal or an askpass program.

@@ -41,7 +41,9 @@ extension OpenSSHSession {
   private func report() -> OpenSSHLogin {
     let sshLog = sshLog
     var report = OpenSSHLogin(address: sshLog.address ?? settings.address)
-    if sshLog.hasKeptKey, let key = sshLog.hostKey, let file = settings.userKnownHostsFiles.first {
+    if sshLog.hasAddedHostKey, let key = sshLog.hostKey,
+      let file = settings.userKnownHostsFiles.first
+    {
       report.accepted = .init(fingerprint: key.fingerprint, file: file)
     }
     return report
@@ -54,8 +56,8 @@ extension OpenSSHSession {
     let folder = try await makeFolder(check)
     self.folder = folder
     guard failure == nil else { throw failure ?? .closed }
-    let part = persistence.map(OpenSSHArguments.Part.persistentMaster) ?? .master
-    let command = OpenSSHArguments(settings: settings, program: program, folder: folder, part: part)
+    let role = persistence.map(OpenSSHArguments.Role.persistentMaster) ?? .master
+    let command = OpenSSHArguments(settings: settings, program: program, folder: folder, role: role)
       .list
     let pipe: LocalPipe
     do throws(SystemError) {
@@ -63,7 +65,7 @@ extension OpenSSHSession {
     } catch {
       throw .cannotStart(program: "ssh", reason: error.reason)
     }
-    lifeline = pipe.write
+    watchdogPipe = pipe.write
     openAskPass(folder, prompter)
     var environment = persistence?.environment ?? environment
     environment["LC_ALL"] = self.environment["LC_ALL"]
@@ -76,7 +78,7 @@ extension OpenSSHSession {
       mayDaemonize: persistence != nil
     ) { self.assumeIsolated { $0.readMasterLog() } }
     self.master = master
-    master.whenEnded { status in self.assumeIsolated { $0.masterEnded(status) } }
+    master.onExit { status in self.assumeIsolated { $0.masterExited(status) } }
   }
 
   private static let watchdog = renderScript(PackageResources.ssh_watchdog_sh)
@@ -91,7 +93,9 @@ extension OpenSSHSession {
     let runtimeFolder = environment["XDG_RUNTIME_DIR"]
     let result = await blocking { () -> Result<PrivateFolder, SystemError> in
       PrivateFolder.make(runtimeFolder: runtimeFolder).flatMap { folder in
-        let written = check.pinned.map { folder.write($0, but: check.answer.revoked, check.name) }
+        let written = check.pinned.map {
+          folder.write($0, revoking: check.answer.revoked, check.name)
+        }
         let result = (written ?? .success(())).flatMap(folder.writeAskPass)
         if case .failure = result { folder.remove() }
         return result.map { folder }
@@ -119,24 +123,24 @@ extension OpenSSHSession {
   }
 
   private func readMasterLog() {
-    guard login != nil, !isTouchTold, let key = sshLog.keyToTouch else { return }
-    isTouchTold = true
+    guard login != nil, !hasReportedTouch, let key = sshLog.keyToTouch else { return }
+    hasReportedTouch = true
     onTouch(key)
   }
 
   private func setTimer() {
     loginTimer = loop.schedule(after: settings.loginTimeout) {
-      self.assumeIsolated { $0.runOutOfTime() }
+      self.assumeIsolated { $0.handleLoginTimeout() }
     }
   }
 
-  private func runOutOfTime() {
+  private func handleLoginTimeout() {
     // Restart the timer while a prompt is waiting for the user.
-    guard openQuestions == 0 else { return setTimer() }
+    guard openPromptCount == 0 else { return setTimer() }
     fail(.timedOut(sshLog.stage, after: settings.loginTimeout))
   }
 
-  private func masterEnded(_ status: Int) {
+  private func masterExited(_ status: Int) {
     if persistence != nil, status == 0 {
       // ssh has logged in and moved to the background.
       login?.settle(.success(()))
@@ -153,26 +157,26 @@ extension OpenSSHSession {
     guard let askPassServer = AskPassServer(folder, prompter) else { return }
     self.askPassServer = askPassServer
     askPassWatch = loop.watch(askPassServer.descriptor) { _ in
-      self.assumeIsolated { $0.takeQuestions() }
+      self.assumeIsolated { $0.handlePrompts() }
     }
   }
 
-  private func takeQuestions() {
+  private func handlePrompts() {
     guard let askPassServer else { return }
     for question in askPassServer.take() {
-      openQuestions += 1
-      asking.append(
+      openPromptCount += 1
+      promptTasks.append(
         Task {
           await askPassServer.ask(question)
-          openQuestions -= 1
+          openPromptCount -= 1
         })
     }
   }
 
   /// Cancels open prompts and closes the askpass pipes.
   func closeAskPass() async {
-    for task in asking { task.cancel() }
-    for task in asking { await task.value }
+    for task in promptTasks { task.cancel() }
+    for task in promptTasks { await task.value }
     if let askPassServer, let askPassWatch { loop.unwatch(askPassServer.descriptor, askPassWatch) }
     askPassServer?.close()
     askPassServer = nil

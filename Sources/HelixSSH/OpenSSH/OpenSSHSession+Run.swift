@@ -44,8 +44,8 @@ extension OpenSSHSession: RemoteSession {
     execution.isAbandoned = true
     abandonedCommands.begin()
     execution.wake()
-    wakeSlots()
-    execution.lastChance = loop.schedule(after: Self.abandonedCommandTimeout) {
+    wakeSlotWaiters()
+    execution.cleanupTimer = loop.schedule(after: Self.abandonedCommandTimeout) {
       self.assumeIsolated { $0.fail(.timedOut(.run, after: Self.abandonedCommandTimeout)) }
     }
   }
@@ -58,8 +58,8 @@ extension OpenSSHSession: RemoteSession {
     defer {
       execution.isDisposed = true
       executions[ObjectIdentifier(execution)] = nil
-      if let lastChance = execution.lastChance {
-        loop.cancel(lastChance)
+      if let cleanupTimer = execution.cleanupTimer {
+        loop.cancel(cleanupTimer)
         abandonedCommands.finish()
       }
     }
@@ -67,7 +67,7 @@ extension OpenSSHSession: RemoteSession {
     defer { source.close() }
     try await open(execution, onRequest)
     switch input {
-    case .file, .feed: execution.widenInput()
+    case .file, .feed: execution.enlargeInputPipe()
     case .nothing, .bytes: break
     }
     let status: Int
@@ -89,19 +89,19 @@ extension OpenSSHSession {
   /// The retry delays for a session that is refused while no other command is running.
   ///
   /// The server counts a closed session toward its limit until the session's process is reaped.
-  private static let refusalPauses: [Duration] = [.milliseconds(50), .milliseconds(200)]
+  private static let retryDelays: [Duration] = [.milliseconds(50), .milliseconds(200)]
   /// The retry delays for a persistent master, whose sessions other runs may be using; one minute in total.
-  private static let sharedRefusalPauses = [Duration](repeating: .milliseconds(200), count: 300)
+  private static let persistentRetryDelays = [Duration](repeating: .milliseconds(200), count: 300)
 
   /// Opens a session through the master, waiting while the server's session limit is reached.
   private func open(
     _ execution: OpenSSHExecution, _ onRequest: @Sendable () -> Void
   ) async throws(SSHError) {
-    var pauses = (persistence == nil ? Self.refusalPauses : Self.sharedRefusalPauses)[...]
+    var pauses = (persistence == nil ? Self.retryDelays : Self.persistentRetryDelays)[...]
     while true {
       try await takeSlot(for: execution)
       do throws(SSHError) {
-        if !execution.isAsked { onRequest() }
+        if !execution.isRequested { onRequest() }
         return try await request(execution)
       } catch {
         execution.close()
@@ -130,13 +130,13 @@ extension OpenSSHSession {
 
   private func returnSlot() {
     channels -= 1
-    wakeSlots()
+    wakeSlotWaiters()
   }
 
   /// Sends the command to the master and waits until the session is open.
   private func request(_ execution: OpenSSHExecution) async throws(SSHError) {
     guard let socketPath, let socket = ControlSocket(socketPath) else {
-      await awaitLoss()
+      await waitForMasterExit()
       throw failure ?? .channelRefused(detail: "the ssh ControlMaster process is not responding")
     }
     let request = ControlProtocol.sessionRequest(
@@ -150,7 +150,7 @@ extension OpenSSHSession {
       throw .channelRefused(detail: error.reason)
     }
     while !execution.isOpened {
-      if execution.listen() == .ended { break }
+      if execution.readAvailable() == .ended { break }
       if let failure { throw failure }
       if !execution.isOpened, execution.refusal == nil { await execution.park() }
     }
@@ -164,7 +164,7 @@ extension OpenSSHSession {
       returnSlot()
     }
     guard failure == nil else { return }
-    await learnProcess(of: execution)
+    await readProcessID(of: execution)
     execution.close()
     await kill(execution)
   }
@@ -172,11 +172,11 @@ extension OpenSSHSession {
   /// Reads output until the command reports its PID, so that a command abandoned right after starting can be killed.
   ///
   /// `abandonedCommandTimeout` limits the wait.
-  private func learnProcess(of execution: OpenSSHExecution) async {
+  private func readProcessID(of execution: OpenSSHExecution) async {
     while execution.streams.process == nil, failure == nil {
-      switch execution.listen() {
-      case .moved: continue
-      case .dry: await execution.park()
+      switch execution.readAvailable() {
+      case .received: continue
+      case .wouldBlock: await execution.park()
       case .ended: return
       }
     }
@@ -221,7 +221,7 @@ extension OpenSSHSession {
     if let failure = execution.inputFailure { throw failure }
     if let status = execution.status { return status }
     // A missing status means that the master exited or a signal killed the command.
-    await awaitLoss()
+    await waitForMasterExit()
     if let failure { throw failure }
     return 128
   }
@@ -230,11 +230,11 @@ extension OpenSSHSession {
     while true {
       if let failure { throw failure }
       if execution.isAbandoned { throw .closed }
-      switch execution.listen() {
-      case .moved:
+      switch execution.readAvailable() {
+      case .received:
         execution.wake()
         await Task.yield()
-      case .dry: await execution.park()
+      case .wouldBlock: await execution.park()
       case .ended: return
       }
     }
@@ -242,7 +242,7 @@ extension OpenSSHSession {
 
   private func feed(_ execution: OpenSSHExecution, _ source: InputSource) async {
     do throws(SSHError) {
-      try await giveLeave(execution)
+      try await waitUntilInputAllowed(execution)
       var size = 0
       while !execution.streams.isPromptUnanswered, let chunk = try await source.next() {
         try await write(chunk, to: execution)
@@ -260,7 +260,7 @@ extension OpenSSHSession {
   }
 
   /// Answers sudo's password prompt, if any, and waits until the command itself reads stdin.
-  private func giveLeave(_ execution: OpenSSHExecution) async throws(SSHError) {
+  private func waitUntilInputAllowed(_ execution: OpenSSHExecution) async throws(SSHError) {
     while !execution.streams.mayWriteInput, !execution.streams.isPromptUnanswered {
       try checkReader(of: execution)
       if let password = execution.streams.takePassword() {
@@ -283,7 +283,7 @@ extension OpenSSHSession {
 
   private func checkReader(of execution: OpenSSHExecution) throws(SSHError) {
     if let failure { throw failure }
-    if execution.isAbandoned || execution.isOver { throw .closed }
+    if execution.isAbandoned || execution.isClosed { throw .closed }
   }
 }
 

@@ -39,7 +39,7 @@ extension OpenSSHSession {
     var ends: [Int32] = [-1, -1]
     let type = SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
     guard let socketPath, let control = ControlSocket(socketPath) else {
-      await awaitLoss()
+      await waitForMasterExit()
       throw failure
         ?? .tunnelRefused(to: target, detail: "the ssh ControlMaster process is not responding")
     }
@@ -79,7 +79,7 @@ extension OpenSSHSession {
   /// Closes a tunnel if it is still open.
   func end(_ tunnel: OpenSSHTunnel) {
     guard tunnels.removeValue(forKey: ObjectIdentifier(tunnel)) != nil else { return }
-    tunnel.answer.settle(.failure(failure ?? .disconnected(.open, said: nil)))
+    tunnel.answer.settle(.failure(failure ?? .disconnected(.open, serverMessage: nil)))
     if let watch = tunnel.watch { loop.unwatch(tunnel.control.descriptor, watch) }
     tunnel.control.close()
   }

@@ -28,7 +28,7 @@ actor OpenSSHSession {
   /// The `ssh` that this session started; with `persistence` it exits after the login.
   var master: ChildProcess?
   /// The write end of a pipe whose closure stops the master, even if this process is killed.
-  var lifeline: Int32 = -1
+  var watchdogPipe: Int32 = -1
   /// The pending login; nil after it succeeds.
   var login: Promise<Void>?
   var loginTimer: Timers.ID?
@@ -36,9 +36,9 @@ actor OpenSSHSession {
   var askPassServer: AskPassServer?
   var askPassWatch: EventLoop.WatchID?
   /// The number of prompts that are waiting for the user.
-  var openQuestions = 0
-  var asking: [Task<Void, Never>] = []
-  var isTouchTold = false
+  var openPromptCount = 0
+  var promptTasks: [Task<Void, Never>] = []
+  var hasReportedTouch = false
   private var isClosing = false
   let onTouch: @Sendable (String) -> Void
 
@@ -80,7 +80,7 @@ extension OpenSSHSession {
     login?.settle(.failure(error))
     for execution in executions.values { execution.wake() }
     for tunnel in tunnels.values { end(tunnel) }
-    wakeSlots()
+    wakeSlotWaiters()
   }
 
   /// Stops the master, unless it is persistent, and removes its files; later calls do nothing.
@@ -91,9 +91,9 @@ extension OpenSSHSession {
     let wasUsable = failure == nil && login == nil
     fail(.closed)
     await closeAskPass()
-    if wasUsable, persistence == nil { await sayGoodbye() }
+    if wasUsable, persistence == nil { await requestMasterExit() }
     releaseLease()
-    cutLifeline()
+    closeWatchdogPipe()
     if let master, await master.ended(within: Self.terminationTimeout) == nil {
       master.end()
       _ = await master.ended(within: Self.terminationTimeout)
@@ -102,7 +102,7 @@ extension OpenSSHSession {
   }
 
   /// Stops the master through its control socket, because it can take seconds to react to a signal.
-  private func sayGoodbye() async {
+  private func requestMasterExit() async {
     guard let folder, let socket = ControlSocket(folder.socket) else { return }
     defer { socket.close() }
     guard socket.send(ControlProtocol.terminateRequest(), streams: []) else { return }
@@ -110,13 +110,13 @@ extension OpenSSHSession {
   }
 
   /// Closes the watchdog pipe, which stops the master as if this process had exited.
-  func cutLifeline() {
-    if lifeline >= 0 { Glibc.close(lifeline) }
-    lifeline = -1
+  func closeWatchdogPipe() {
+    if watchdogPipe >= 0 { Glibc.close(watchdogPipe) }
+    watchdogPipe = -1
   }
 
   /// Waits up to one second for the master's exit to be detected.
-  func awaitLoss() async {
+  func waitForMasterExit() async {
     guard persistence != nil else {
       _ = await master?.ended(within: .seconds(1))
       return
@@ -125,5 +125,5 @@ extension OpenSSHSession {
   }
 
   /// Resumes the tasks that are waiting for a channel slot.
-  func wakeSlots() { slotQueue.resumeAll() }
+  func wakeSlotWaiters() { slotQueue.resumeAll() }
 }

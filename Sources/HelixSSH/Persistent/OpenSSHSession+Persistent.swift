@@ -24,7 +24,9 @@ extension OpenSSHSession {
         unlink(master.socket)
         try master.describe(settings, in: file)
         let login = try await logIn(keyStore)
-        guard try await takeLease(on: master) else { throw SSHError.disconnected(.run, said: nil) }
+        guard try await takeLease(on: master) else {
+          throw SSHError.disconnected(.run, serverMessage: nil)
+        }
         return login
       }
     } catch let error as SystemError {
@@ -63,7 +65,7 @@ extension OpenSSHSession {
       } else if count == 0 || errno != EINTR {
         releaseLease()
         let wasGreeted = !greeted.settle(.success(false))
-        if wasGreeted { fail(.disconnected(.run, said: nil)) }
+        if wasGreeted { fail(.disconnected(.run, serverMessage: nil)) }
       }
     }
   }

@@ -13,7 +13,7 @@ enum Algorithms {
   }
 
   /// The algorithms that the linked libssh2 supports.
-  static let able: [Purpose: [String]] = {
+  static let available: [Purpose: [String]] = {
     guard SSHSession.isLibraryReady, let session = libssh2_session_init_ex(nil, nil, nil, nil)
     else { return [:] }
     defer { libssh2_session_free(session) }
@@ -33,7 +33,7 @@ enum Algorithms {
 
 extension Algorithms.Purpose {
   /// All algorithms that may be offered, in order of preference.
-  var usual: [String] {
+  var defaults: [String] {
     switch self {
     case .keyExchange:
       [

@@ -6,13 +6,13 @@ struct ShellQuery: Sendable {
   let script: [UInt8]
   let input: [UInt8]
   /// Whether the script was passed on stdin; such a script may contain secrets and must not appear in arguments.
-  let isHidden: Bool
+  let isSensitive: Bool
 
   /// Creates a query; the input of `sh -s` runs directly in the persistent shell, which saves two processes.
   init(_ command: String, input: [UInt8] = []) {
-    isHidden = command == "sh -s" && !input.isEmpty
-    script = isHidden ? input : Array(command.utf8)
-    self.input = isHidden ? [] : input
+    isSensitive = command == "sh -s" && !input.isEmpty
+    script = isSensitive ? input : Array(command.utf8)
+    self.input = isSensitive ? [] : input
   }
 }
 
@@ -30,33 +30,33 @@ enum PersistentShellScript {
   /// Returns the arguments that embed the first query in the shell's command line.
   ///
   /// sshd accepts no input until the command has started, so using stdin would cost another round trip.
-  static func arguments(for question: ShellQuery, mark: String) -> [String] {
-    let script = question.isHidden ? "" : String(decoding: question.script, as: UTF8.self)
-    let hidden = question.isHidden ? question.script.count : 0
-    return [mark, script, String(hidden), String(question.input.count)]
+  static func arguments(for query: ShellQuery, mark: String) -> [String] {
+    let script = query.isSensitive ? "" : String(decoding: query.script, as: UTF8.self)
+    let hidden = query.isSensitive ? query.script.count : 0
+    return [mark, script, String(hidden), String(query.input.count)]
   }
 
   /// Returns the stdin data of the first query.
   ///
   /// A marker line precedes a script, to detect whether the login shell has consumed any input.
-  static func remainder(of question: ShellQuery, mark: String) -> [UInt8] {
-    question.isHidden ? Array("\(mark)\n".utf8) + question.script : question.input
+  static func initialInput(of query: ShellQuery, mark: String) -> [UInt8] {
+    query.isSensitive ? Array("\(mark)\n".utf8) + query.script : query.input
   }
 
   /// Encodes a query for the shell loop; `mark` is a random delimiter.
-  static func bytes(of question: ShellQuery, mark: String) -> [UInt8] {
-    let script = question.script
-    let isShort = script.count <= lineLimit || !question.input.isEmpty
+  static func bytes(of query: ShellQuery, mark: String) -> [UInt8] {
+    let script = query.script
+    let isShort = script.count <= lineLimit || !query.input.isEmpty
     let lines = isShort ? script.count { $0 == UInt8(ascii: "\n") } + 1 : 0
-    var bytes = Array("\(mark) \(lines) \(script.count) \(question.input.count)\n".utf8)
+    var bytes = Array("\(mark) \(lines) \(script.count) \(query.input.count)\n".utf8)
     bytes += script
     if isShort { bytes.append(UInt8(ascii: "\n")) }
-    return bytes + question.input
+    return bytes + query.input
   }
 }
 
 /// Reads one output stream of a persistent shell up to a query's end marker.
-struct AnswerReader: Sendable {
+struct QueryOutputReader: Sendable {
   private(set) var collector: OutputCollector
   /// The text after the end marker on the same line; nil until the marker is received.
   private(set) var ending: String?
@@ -74,11 +74,11 @@ struct AnswerReader: Sendable {
   mutating func take(_ bytes: UnsafeRawBufferPointer) {
     guard ending == nil else { return }
     held.append(contentsOf: bytes)
-    guard let start = firstPattern() else { return release(held.count - pattern.count + 1) }
+    guard let start = markerIndex() else { return release(held.count - pattern.count + 1) }
     release(start)
     guard let end = held.dropFirst(pattern.count).firstIndex(of: UInt8(ascii: "\n")) else {
       // Limit the length of the marker line, which only a malicious host would exceed.
-      if held.count > pattern.count + Self.endingLimit { endBadly() }
+      if held.count > pattern.count + Self.endingLimit { finishWithoutStatus() }
       return
     }
     ending = printable(held[pattern.count..<end].drop { $0 == UInt8(ascii: " ") })
@@ -88,12 +88,12 @@ struct AnswerReader: Sendable {
   /// The maximum number of bytes after the marker, enough for an exit status and a newline.
   private static let endingLimit = 64
 
-  private mutating func endBadly() {
+  private mutating func finishWithoutStatus() {
     ending = ""
     held = []
   }
 
-  private func firstPattern() -> Int? {
+  private func markerIndex() -> Int? {
     held.withUnsafeBytes { held in
       guard let base = held.baseAddress else { return nil }
       var start = 0

@@ -72,5 +72,5 @@ struct RemoteResult: Sendable {
   /// Whether the command printed its start marker on either stream.
   ///
   /// sudo quotes the marker when it denies a command, but with more text after it.
-  var hasStarted: Bool { output.announcement != nil || errors.announcement == "" }
+  var hasStarted: Bool { output.markerPayload != nil || errors.markerPayload == "" }
 }

@@ -20,27 +20,28 @@ extension SSHSession {
     }
     var login = Login(settings)
     // If a password is set, list the methods first to avoid offering keys to a password-only server.
-    if settings.password != nil, try await learnMethods(&login) { return }
+    if settings.password != nil, try await refreshAllowedMethods(&login) { return }
     while let method = login.next {
       do throws(SSHError) {
         let before = login.attempts.allowedMethods
         switch method {
         case .publicKey: if try await offerKeys(&login, files) { return }
-        case .keyboardInteractive: if try await answerQuestions(&login) { return }
-        case .password: if try await givePassword(&login) { return }
+        case .keyboardInteractive: if try await tryKeyboardInteractive(&login) { return }
+        case .password: if try await tryPassword(&login) { return }
         }
-        if try await learnMethods(&login) { return }
+        if try await refreshAllowedMethods(&login) { return }
         login.finished(method, before: before)
-      } catch .disconnected(.logIn, let said) {
-        login.hungUp(said)
-        throw deadline?.wasPersonAsked == true ? .loginGraceTimeExpired(said: said) : login.error
+      } catch .disconnected(.logIn, let serverMessage) {
+        login.recordDisconnect(serverMessage)
+        throw deadline?.wasUserPrompted == true
+          ? .loginGraceTimeExpired(serverMessage: serverMessage) : login.error
       }
     }
     throw login.error
   }
 
   /// Updates the allowed methods; returns true if the server granted access without authentication.
-  private func learnMethods(_ login: inout Login) async throws(SSHError) -> Bool {
+  private func refreshAllowedMethods(_ login: inout Login) async throws(SSHError) -> Bool {
     login.attempts.allowedMethods = try await methods(for: login.settings.user)
     return stage == .run
   }
@@ -61,7 +62,7 @@ extension SSHSession {
     }
   }
 
-  private static func judge(_ code: Int32) -> Step<LoginOutcome> {
+  private static func step(_ code: Int32) -> Step<LoginOutcome> {
     switch code {
     case 0: .done(.loggedIn)
     case LIBSSH2_ERROR_EAGAIN: .again
@@ -85,14 +86,14 @@ extension SSHSession {
       if case .openSSH(let reason) = found.candidates.first { throw .needsOpenSSH(reason) }
     }
     while let key = login.takeKey() {
-      login.showing = key.name
+      login.currentCredential = key.name
       do throws(SSHError) {
-        switch try await show(key, login.settings, files) {
+        switch try await offer(key, login.settings, files) {
         case .loggedIn: return true
         case .refused: login.refuse(key.name)
         case .partialSuccess:
           login.attempts.accepted.append(key.name)
-          login.showing = nil
+          login.currentCredential = nil
           return false
         }
       } catch .agent(_, let reason) {
@@ -101,12 +102,12 @@ extension SSHSession {
         login.attempts.skipped.append(problem.summary)
         login.problem = login.problem ?? problem
       }
-      login.showing = nil
+      login.currentCredential = nil
     }
     return false
   }
 
-  private func show(
+  private func offer(
     _ key: SigningKey, _ settings: SSHSettings, _ files: KeyFiles
   ) async throws(SSHError) -> LoginOutcome {
     let shown: HostKey
@@ -128,10 +129,10 @@ extension SSHSession {
       if case .failed(let error) = signature.state { throw error }
       if let data = signature.takeRequest() { sign(data, signature, key, files) }
       // Before a signature is requested, this code means that the server did not reply.
-      if case .unasked = signature.state, code == LIBSSH2_ERROR_PUBLICKEY_UNVERIFIED {
+      if case .idle = signature.state, code == LIBSSH2_ERROR_PUBLICKEY_UNVERIFIED {
         return .failed(LIBSSH2_ERROR_SOCKET_DISCONNECT)
       }
-      return Self.judge(code)
+      return Self.step(code)
     }
   }
 
@@ -168,9 +169,9 @@ extension SSHSession {
   /// Returns a file's private key, pausing the login timeout during a passphrase prompt.
   private func unlock(_ key: SigningKey, _ files: KeyFiles) async throws(SSHError) -> PrivateKey {
     guard case .file(let file) = key.signer else { throw .closed }
-    let isAsked = await files.mustAsk(for: file)
-    if isAsked { pauseDeadline(forPerson: true) }
-    defer { if isAsked { resumeDeadline() } }
+    let needsPrompt = await files.mustAsk(for: file)
+    if needsPrompt { pauseDeadline(forPrompt: true) }
+    defer { if needsPrompt { resumeDeadline() } }
     return try await files.unlock(file).mapError(SSHError.keyFile).get()
   }
 }
@@ -178,16 +179,16 @@ extension SSHSession {
 // MARK: - Passwords
 
 extension SSHSession {
-  private func answerQuestions(_ login: inout Login) async throws(SSHError) -> Bool {
+  private func tryKeyboardInteractive(_ login: inout Login) async throws(SSHError) -> Bool {
     guard let password = login.settings.password else { return false }
     let (keyboardInteractive, user) = (KeyboardInteractive(password: password), login.settings.user)
-    login.showing = LoginMethod.keyboardInteractive.rawValue
+    login.currentCredential = LoginMethod.keyboardInteractive.rawValue
     let outcome = try await drive("answer the server's authentication prompts") {
       handle throws(SSHError) -> Step<LoginOutcome> in
       let code = keyboardInteractive.run(handle, user: user)
-      return Self.judge(code)
+      return Self.step(code)
     }
-    login.showing = nil
+    login.currentCredential = nil
     if outcome == .loggedIn { return true }
     if keyboardInteractive.isExpired { throw .passwordExpired }
     login.pending =
@@ -195,10 +196,10 @@ extension SSHSession {
     return false
   }
 
-  private func givePassword(_ login: inout Login) async throws(SSHError) -> Bool {
+  private func tryPassword(_ login: inout Login) async throws(SSHError) -> Bool {
     guard let password = login.settings.password?.reveal() else { return false }
     let user = login.settings.user
-    login.showing = "the password"
+    login.currentCredential = "the password"
     let outcome = try await drive("log in with a password") {
       handle throws(SSHError) -> Step<LoginOutcome> in
       let code = password.withUnsafeBufferPointer { bytes in
@@ -208,9 +209,9 @@ extension SSHSession {
         }
       }
       if code == LIBSSH2_ERROR_PASSWORD_EXPIRED { throw .passwordExpired }
-      return Self.judge(code)
+      return Self.step(code)
     }
-    login.showing = nil
+    login.currentCredential = nil
     login.pending = "the password"
     return outcome == .loggedIn
   }

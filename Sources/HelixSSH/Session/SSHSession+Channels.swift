@@ -3,7 +3,7 @@ private import CLibSSH2
 extension SSHSession {
   /// Opens a channel, waiting while the server's session limit is reached.
   func openChannel(for execution: Execution) async throws(SSHError) {
-    var pauses = Self.channelPauses[...]
+    var pauses = Self.channelRetryDelays[...]
     while true {
       while channels >= channelLimit {
         if let failure { throw failure }
@@ -13,7 +13,7 @@ extension SSHSession {
       }
       channels += 1
       do throws(SSHError) {
-        return try await gated { () async throws(SSHError) in
+        return try await serialized { () async throws(SSHError) in
           if execution.isAbandoned { throw .closed }
           try await requestChannel(for: execution)
         }
@@ -33,7 +33,7 @@ extension SSHSession {
   }
 
   /// The retry delays for a refused channel; the server may count an abandoned command until its processes exit.
-  private static let channelPauses: [Duration] = [
+  private static let channelRetryDelays: [Duration] = [
     .milliseconds(50), .milliseconds(200), .milliseconds(750),
   ]
 
@@ -65,7 +65,7 @@ extension SSHSession {
     sent: (Int) -> Void
   ) async throws(SSHError) {
     let line = execution.streams.script.line
-    try await gated { () async throws(SSHError) in
+    try await serialized { () async throws(SSHError) in
       guard !execution.isAbandoned else { throw .closed }
       onRequest()
       var isFirst = true
@@ -84,7 +84,7 @@ extension SSHSession {
 
   func returnSlot() {
     channels -= 1
-    wakeSlots()
+    wakeSlotWaiters()
   }
 }
 
@@ -96,7 +96,7 @@ extension SSHSession {
     defer { returnSlot() }
     guard failure == nil else { return }
     if execution.isStarted, execution.streams.process == nil {
-      try? await learnProcess(of: execution)
+      try? await readProcessID(of: execution)
     }
     let killer = Task { await kill(execution) }
     try? await closeChannel(execution)
@@ -106,7 +106,7 @@ extension SSHSession {
   /// Reads output until the command reports its PID, so that a command abandoned right after starting can be killed.
   ///
   /// `abandonedCommandTimeout` limits the wait.
-  private func learnProcess(of execution: Execution) async throws(SSHError) {
+  private func readProcessID(of execution: Execution) async throws(SSHError) {
     try await drive("get a command's process ID") { _ throws(SSHError) -> Step<Void> in
       while execution.streams.process == nil {
         let output = read(execution.channel, stream: 0) { execution.streams.output.take($0) }
@@ -130,14 +130,14 @@ extension SSHSession {
     let script = RemoteScript.killer(of: process, escalation: execution.streams.script.escalation)
     channels += 1
     // Ignore errors: if the connection is lost, cleanup is left to the host.
-    try? await runUnwatched(Execution(script, outputLimit: 0))
+    try? await runIgnoringOutput(Execution(script, outputLimit: 0))
   }
 
-  private func runUnwatched(_ execution: Execution) async throws(SSHError) {
+  private func runIgnoringOutput(_ execution: Execution) async throws(SSHError) {
     do throws(SSHError) {
-      try await gated { () async throws(SSHError) in try await requestChannel(for: execution) }
+      try await serialized { () async throws(SSHError) in try await requestChannel(for: execution) }
       try await start(execution, ahead: [], {}) { _ in }
-      _ = try await exchange(execution, InputSource(.nothing), begun: [])
+      _ = try await exchange(execution, InputSource(.nothing), initialInput: [])
     } catch {
       returnSlot()
       throw error

@@ -23,11 +23,11 @@ extension SSHSession {
       try await exchangeKeys(check, settings)
       let accepted = try await checkHostKey(check, keyStore)
       stage = .logIn
-      transport.noteSecured()
+      transport.finishKeyExchange()
       ours = [:]
       try await authenticate(settings, keyStore.keyFiles)
       stage = .run
-      keepAlive(every: settings.serverAliveInterval, giveUpAfter: settings.serverAliveCountMax)
+      keepAlive(every: settings.serverAliveInterval, maxMissed: settings.serverAliveCountMax)
       return accepted
     } onCancel: {
       loop.execute { self.assumeIsolated { $0.fail(.closed) } }
@@ -49,8 +49,8 @@ extension SSHSession {
       throw .hostKey(problem)
     }
     for purpose in Algorithms.Purpose.allCases {
-      let usual = purpose == .hostKey ? hostKeys : purpose.usual
-      let usable = prefer(settings.algorithms.applied(purpose, to: usual), for: purpose)
+      let defaults = purpose == .hostKey ? hostKeys : purpose.defaults
+      let usable = prefer(settings.algorithms.applied(purpose, to: defaults), for: purpose)
       // With an empty list, libssh2 would fall back to its own defaults.
       guard !usable.isEmpty else {
         throw .noCommonAlgorithm(.init(purpose: purpose.rawValue, offered: [], ours: []))
@@ -117,7 +117,7 @@ struct Deadline {
   var left: Duration
   var since = ContinuousClock.now
   /// Whether the user was prompted, which may have exceeded the server's `LoginGraceTime`.
-  var wasPersonAsked = false
+  var wasUserPrompted = false
   var timer: Timers.ID?
   /// The number of active pauses; the timer runs only at zero.
   var pauses = 1
@@ -130,9 +130,9 @@ struct Deadline {
 
 extension SSHSession {
   /// Pauses the login timeout.
-  func pauseDeadline(forPerson: Bool = false) {
+  func pauseDeadline(forPrompt: Bool = false) {
     deadline?.pauses += 1
-    if forPerson { deadline?.wasPersonAsked = true }
+    if forPrompt { deadline?.wasUserPrompted = true }
     guard let timer = deadline?.timer, let since = deadline?.since else { return }
     loop.cancel(timer)
     deadline?.timer = nil

@@ -22,33 +22,33 @@ private final class PendingQuery {
   let mark: String
   /// The unsent bytes of the sudo password, which is written before the query.
   private(set) var password: ArraySlice<UInt8> = []
-  private(set) var question: ArraySlice<UInt8>
-  var output: AnswerReader
-  var errors: AnswerReader
+  private(set) var query: ArraySlice<UInt8>
+  var output: QueryOutputReader
+  var errors: QueryOutputReader
 
   /// Encodes a query; for a shell's first query, omits the part that is in the command line.
-  init(_ question: ShellQuery, isFirst: Bool, outputLimit: Int) {
+  init(_ query: ShellQuery, isFirst: Bool, outputLimit: Int) {
     mark = "helix-" + RemoteScript.freshNonce()
-    self.question =
+    self.query =
       isFirst
-      ? PersistentShellScript.remainder(of: question, mark: mark)[...]
-      : PersistentShellScript.bytes(of: question, mark: mark)[...]
-    output = AnswerReader(mark: mark, limit: outputLimit)
-    errors = AnswerReader(mark: mark, limit: outputLimit)
+      ? PersistentShellScript.initialInput(of: query, mark: mark)[...]
+      : PersistentShellScript.bytes(of: query, mark: mark)[...]
+    output = QueryOutputReader(mark: mark, limit: outputLimit)
+    errors = QueryOutputReader(mark: mark, limit: outputLimit)
   }
 
   /// Returns the bytes that can be written now.
   func next(_ streams: inout CommandStreams) -> ArraySlice<UInt8> {
     if let password = streams.takePassword() { self.password = password[...] }
     if !password.isEmpty { return password }
-    return streams.mayWriteInput ? question : []
+    return streams.mayWriteInput ? query : []
   }
 
   func wrote(_ count: Int) {
     if password.isEmpty {
-      question = question.dropFirst(count)
+      query = query.dropFirst(count)
       // Release the storage that the empty slice still retains.
-      if question.isEmpty { question = [] }
+      if query.isEmpty { query = [] }
     }
     password = password.dropFirst(count)
   }
@@ -65,31 +65,31 @@ extension SSHSession {
   /// Runs a query in a persistent shell.
   ///
   /// If the shell has exited since the last query, for example because it was killed, another shell is used.
-  func ask(
-    _ question: ShellQuery, escalation: PrivilegeEscalation?, _ task: RunTask
+  func runQuery(
+    _ query: ShellQuery, escalation: PrivilegeEscalation?, _ task: RunTask
   ) async throws(SSHError) -> RemoteResult {
     while let shell = shells.first(where: { !$0.isBusy && $0.escalation == escalation }) {
       shell.isBusy = true
       task.begin(shell.execution)
       task.onRequest()
-      let exchange = PendingQuery(question, isFirst: false, outputLimit: Self.outputLimit)
+      let exchange = PendingQuery(query, isFirst: false, outputLimit: Self.outputLimit)
       if let result = try await performQuery(exchange, in: shell) { return result }
       await discard(shell)
     }
-    return try await queryInNewShell(question, escalation, task)
+    return try await queryInNewShell(query, escalation, task)
   }
 
   private func queryInNewShell(
-    _ question: ShellQuery, _ escalation: PrivilegeEscalation?, _ task: RunTask
+    _ query: ShellQuery, _ escalation: PrivilegeEscalation?, _ task: RunTask
   ) async throws(SSHError) -> RemoteResult {
-    let (script, exchange) = opening(question, escalation)
+    let (script, exchange) = prepareFirstQuery(query, escalation)
     let shell = PersistentShell(
       escalation: escalation, execution: Execution(script, outputLimit: Self.outputLimit))
     task.begin(shell.execution)
     try await openChannel(for: shell.execution)
     shells.append(shell)
     do throws(SSHError) {
-      try await start(shell.execution, ahead: Array(exchange.question), task.onRequest) {
+      try await start(shell.execution, ahead: Array(exchange.query), task.onRequest) {
         exchange.wrote($0)
       }
     } catch {
@@ -101,18 +101,18 @@ extension SSHSession {
   }
 
   /// Returns a new shell's script and pending query; the query is embedded in the command line if it fits.
-  private func opening(
-    _ question: ShellQuery, _ escalation: PrivilegeEscalation?
+  private func prepareFirstQuery(
+    _ query: ShellQuery, _ escalation: PrivilegeEscalation?
   ) -> (RemoteScript, PendingQuery) {
-    let first = PendingQuery(question, isFirst: true, outputLimit: Self.outputLimit)
+    let first = PendingQuery(query, isFirst: true, outputLimit: Self.outputLimit)
     let script = RemoteScript(
       PersistentShellScript.loop,
-      arguments: PersistentShellScript.arguments(for: question, mark: first.mark),
+      arguments: PersistentShellScript.arguments(for: query, mark: first.mark),
       escalation: escalation)
     if script.line.utf8.count <= RemoteScript.lengthLimit { return (script, first) }
     return (
       RemoteScript(PersistentShellScript.loop, escalation: escalation),
-      PendingQuery(question, isFirst: false, outputLimit: Self.outputLimit)
+      PendingQuery(query, isFirst: false, outputLimit: Self.outputLimit)
     )
   }
 
@@ -136,7 +136,7 @@ extension SSHSession {
       }
       guard let result else { return nil }
       shell.isBusy = false
-      wakeSlots()
+      wakeSlotWaiters()
       return result
     } catch {
       await discard(shell)

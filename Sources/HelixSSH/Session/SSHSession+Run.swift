@@ -12,7 +12,7 @@ final class RunTask {
   /// Whether the session has finished cleaning up the command.
   private(set) var isOver = false
   /// The timer that fails the session if an abandoned command does not exit.
-  var lastChance: Timers.ID?
+  var cleanupTimer: Timers.ID?
 
   init(onRequest: @escaping @Sendable () -> Void) { self.onRequest = onRequest }
 
@@ -47,7 +47,7 @@ extension SSHSession: RemoteSession {
     try Task.checkCancellation()
     let task = RunTask(onRequest: onRequest)
     let answer = Promise<RemoteResult>()
-    working += 1
+    activeOperations += 1
     Task {
       do throws(SSHError) {
         answer.settle(.success(try await perform(request, task)))
@@ -55,9 +55,9 @@ extension SSHSession: RemoteSession {
         answer.settle(.failure(error))
       }
       task.end()
-      if let lastChance = task.lastChance { loop.cancel(lastChance) }
+      if let cleanupTimer = task.cleanupTimer { loop.cancel(cleanupTimer) }
       if task.isAbandoned { abandonedCommands.finish() }
-      working -= 1
+      activeOperations -= 1
     }
     do {
       return try await answer.value(
@@ -74,9 +74,9 @@ extension SSHSession: RemoteSession {
     task.abandon()
     abandonedCommands.begin()
     wakeAll()
-    wakeSlots()
+    wakeSlotWaiters()
     // A pending libssh2 request cannot be cancelled, so the session is unusable if the server never replies.
-    task.lastChance = loop.schedule(after: Self.abandonedCommandTimeout) {
+    task.cleanupTimer = loop.schedule(after: Self.abandonedCommandTimeout) {
       self.assumeIsolated { $0.fail(.timedOut(.run, after: Self.abandonedCommandTimeout)) }
     }
   }
@@ -86,9 +86,10 @@ extension SSHSession: RemoteSession {
   ) async throws(SSHError) -> RemoteResult {
     switch request.input {
     case .nothing where request.isQuery:
-      try await ask(ShellQuery(request.command), escalation: request.escalation, task)
+      try await runQuery(ShellQuery(request.command), escalation: request.escalation, task)
     case .bytes(let bytes) where request.isQuery:
-      try await ask(ShellQuery(request.command, input: bytes), escalation: request.escalation, task)
+      try await runQuery(
+        ShellQuery(request.command, input: bytes), escalation: request.escalation, task)
     default: try await execute(request, task)
     }
   }
@@ -111,7 +112,7 @@ extension SSHSession: RemoteSession {
       let first = execution.streams.mayWriteInput ? try await source.next() : nil
       var sent = 0
       try await start(execution, ahead: first ?? [], task.onRequest) { sent = $0 }
-      status = try await exchange(execution, source, begun: (first ?? [])[sent...])
+      status = try await exchange(execution, source, initialInput: (first ?? [])[sent...])
     } catch {
       await dispose(of: execution)
       throw error

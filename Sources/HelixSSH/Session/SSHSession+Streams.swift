@@ -5,9 +5,9 @@ import HelixSystem
 extension SSHSession {
   /// Writes the command's input while reading its output, and returns its exit status.
   func exchange(
-    _ execution: Execution, _ source: InputSource, begun: ArraySlice<UInt8>
+    _ execution: Execution, _ source: InputSource, initialInput: ArraySlice<UInt8>
   ) async throws(SSHError) -> Int {
-    let feeding = Task { await feed(execution, source, begun: begun) }
+    let feeding = Task { await feed(execution, source, initialInput: initialInput) }
     do throws(SSHError) {
       try await drain(execution)
     } catch {
@@ -56,7 +56,7 @@ extension SSHSession {
     let bytes = buffer.assumingMemoryBound(to: CChar.self)
     let count = libssh2_channel_read_ex(channel, stream, bytes.baseAddress, bytes.count)
     if count > 0 {
-      transport.claim()
+      transport.markConsumed()
       take(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
     }
     let code = Int32(truncatingIfNeeded: count)
@@ -89,11 +89,11 @@ extension SSHSession {
 
 extension SSHSession {
   private func feed(
-    _ execution: Execution, _ source: InputSource, begun: ArraySlice<UInt8>
+    _ execution: Execution, _ source: InputSource, initialInput: ArraySlice<UInt8>
   ) async {
     do throws(SSHError) {
-      try await giveLeave(execution)
-      try await writeAll(begun, to: execution)
+      try await waitUntilInputAllowed(execution)
+      try await writeAll(initialInput, to: execution)
       while !execution.streams.isPromptUnanswered, let chunk = try await source.next() {
         try await writeAll(chunk[...], to: execution)
         if execution.isOver { return }
@@ -115,7 +115,7 @@ extension SSHSession {
   }
 
   /// Answers sudo's password prompt, if any, and waits until the command itself reads stdin.
-  private func giveLeave(_ execution: Execution) async throws(SSHError) {
+  private func waitUntilInputAllowed(_ execution: Execution) async throws(SSHError) {
     while !execution.streams.mayWriteInput, !execution.isOver {
       let password = try await drive("wait for a prompt") { _ throws(SSHError) -> Step<[UInt8]> in
         if execution.isAbandoned { throw .closed }

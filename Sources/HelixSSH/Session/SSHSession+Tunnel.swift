@@ -12,11 +12,11 @@ private final class Tunnel {
   let descriptor: Int32
   var watch: EventLoop.WatchID?
   /// Data from the channel that has not been written to the local socket yet.
-  var inward: ArraySlice<UInt8> = []
+  var inbound: ArraySlice<UInt8> = []
   /// Data from the local socket that has not been written to the channel yet.
-  var outward: ArraySlice<UInt8> = []
+  var outbound: ArraySlice<UInt8> = []
   /// Whether the local socket has reached EOF or failed.
-  var isLocalOver = false
+  var isLocalClosed = false
   /// The channel's libssh2 error code, often caused by a lost connection.
   var failure: Int32?
 
@@ -26,7 +26,7 @@ private final class Tunnel {
   }
 
   /// Records a libssh2 result if it is an error other than EAGAIN.
-  func note(_ code: Int) {
+  func recordError(_ code: Int) {
     if code < 0, code != Int(LIBSSH2_ERROR_EAGAIN) { failure = Int32(truncatingIfNeeded: code) }
   }
 }
@@ -39,13 +39,13 @@ extension SSHSession {
     let type = SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue | SOCK_CLOEXEC.rawValue
     guard socketpair(AF_UNIX, Int32(type), 0, &ends) == 0 else { throw SSHError.unreachable([]) }
     let (near, far) = (ends[0], ends[1])
-    working += 1
+    activeOperations += 1
     do throws(SSHError) {
       let channel = try await openTunnel(to: host, port: port)
       Task { await serve(Tunnel(channel: channel.pointer, descriptor: far)) }
       return near
     } catch {
-      working -= 1
+      activeOperations -= 1
       Glibc.close(near)
       Glibc.close(far)
       throw error
@@ -54,16 +54,16 @@ extension SSHSession {
 
   /// A `Sendable` wrapper for a channel pointer.
   // @unchecked: created and used only on the session's actor.
-  private struct Opened: @unchecked Sendable {
+  private struct ChannelPointer: @unchecked Sendable {
     let pointer: OpaquePointer
   }
 
-  private func openTunnel(to host: String, port: Int) async throws(SSHError) -> Opened {
+  private func openTunnel(to host: String, port: Int) async throws(SSHError) -> ChannelPointer {
     let target = KnownHosts.name(host: host, port: port)
-    return try await gated { () async throws(SSHError) in
-      try await drive("open a tunnel") { handle throws(SSHError) -> Step<Opened> in
+    return try await serialized { () async throws(SSHError) in
+      try await drive("open a tunnel") { handle throws(SSHError) -> Step<ChannelPointer> in
         let channel = libssh2_channel_direct_tcpip_ex(handle, host, Int32(port), "127.0.0.1", 22)
-        if let channel { return .done(Opened(pointer: channel)) }
+        if let channel { return .done(ChannelPointer(pointer: channel)) }
         switch libssh2_session_last_errno(handle) {
         case LIBSSH2_ERROR_EAGAIN: return .again
         case LIBSSH2_ERROR_CHANNEL_FAILURE:
@@ -83,9 +83,9 @@ extension SSHSession {
         let hasReceived = receive(tunnel)
         if let failure = tunnel.failure { return .failed(failure) }
         if hasSent || hasReceived { continue }
-        if tunnel.isLocalOver, tunnel.outward.isEmpty { return .done(()) }
-        let isFarOver = libssh2_channel_eof(tunnel.channel) == 1
-        return isFarOver && tunnel.inward.isEmpty ? .done(()) : .again
+        if tunnel.isLocalClosed, tunnel.outbound.isEmpty { return .done(()) }
+        let isRemoteClosed = libssh2_channel_eof(tunnel.channel) == 1
+        return isRemoteClosed && tunnel.inbound.isEmpty ? .done(()) : .again
       }
     }
     if let watch = tunnel.watch { loop.unwatch(tunnel.descriptor, watch) }
@@ -93,53 +93,55 @@ extension SSHSession {
     // Ignore errors, because freeing the session also frees its channels.
     try? await driveCode("close a tunnel") { _ in libssh2_channel_close(tunnel.channel) }
     try? await driveCode("free a tunnel") { _ in libssh2_channel_free(tunnel.channel) }
-    working -= 1
+    activeOperations -= 1
   }
 
   /// Forwards data from the local socket to the channel; returns whether any bytes were written.
   private func send(_ tunnel: Tunnel) -> Bool {
-    if tunnel.outward.isEmpty, !tunnel.isLocalOver {
+    if tunnel.outbound.isEmpty, !tunnel.isLocalClosed {
       var count = 0
       let bytes = [UInt8](unsafeUninitializedCapacity: Tunnel.chunk) { buffer, filled in
         count = recv(tunnel.descriptor, buffer.baseAddress, buffer.count, Int32(MSG_DONTWAIT))
         filled = max(0, count)
       }
-      if count == 0 || count < 0 && errno != EAGAIN && errno != EINTR { tunnel.isLocalOver = true }
-      tunnel.outward = bytes[...]
+      if count == 0 || count < 0 && errno != EAGAIN && errno != EINTR {
+        tunnel.isLocalClosed = true
+      }
+      tunnel.outbound = bytes[...]
     }
-    guard !tunnel.outward.isEmpty, transport.pending < Transport.pendingLimit else { return false }
-    let written = tunnel.outward.withUnsafeBufferPointer { buffer in
+    guard !tunnel.outbound.isEmpty, transport.pending < Transport.pendingLimit else { return false }
+    let written = tunnel.outbound.withUnsafeBufferPointer { buffer in
       buffer.withMemoryRebound(to: CChar.self) {
         libssh2_channel_write_ex(tunnel.channel, 0, $0.baseAddress, $0.count)
       }
     }
     guard written > 0 else {
-      tunnel.note(written)
+      tunnel.recordError(written)
       return false
     }
-    tunnel.outward = tunnel.outward.dropFirst(written)
+    tunnel.outbound = tunnel.outbound.dropFirst(written)
     return true
   }
 
   /// Forwards data from the channel to the local socket; returns whether any bytes were written.
   private func receive(_ tunnel: Tunnel) -> Bool {
-    if tunnel.inward.isEmpty {
-      let count = read(tunnel.channel, stream: 0) { tunnel.inward = Array($0)[...] }
+    if tunnel.inbound.isEmpty {
+      let count = read(tunnel.channel, stream: 0) { tunnel.inbound = Array($0)[...] }
       guard count > 0 else {
-        tunnel.note(Int(count))
+        tunnel.recordError(Int(count))
         return false
       }
     }
-    let sent = tunnel.inward.withUnsafeBytes { bytes in
+    let sent = tunnel.inbound.withUnsafeBytes { bytes in
       Glibc.send(
         tunnel.descriptor, bytes.baseAddress, bytes.count,
         Int32(MSG_NOSIGNAL) | Int32(MSG_DONTWAIT))
     }
     guard sent > 0 else {
-      if sent < 0, errno != EAGAIN, errno != EINTR { tunnel.isLocalOver = true }
+      if sent < 0, errno != EAGAIN, errno != EINTR { tunnel.isLocalClosed = true }
       return false
     }
-    tunnel.inward = tunnel.inward.dropFirst(sent)
+    tunnel.inbound = tunnel.inbound.dropFirst(sent)
     return true
   }
 }

@@ -23,7 +23,7 @@ actor SSHSession {
   /// The login timeout.
   var deadline: Deadline?
   /// The number of active commands and tunnels.
-  var working = 0
+  var activeOperations = 0
   /// Shells that are kept open for queries, each on a channel.
   var shells: [PersistentShell] = []
   /// The number of channels that are open or opening.
@@ -34,8 +34,8 @@ actor SSHSession {
 
   private var watch: EventLoop.WatchID?
   private var parked: [CheckedContinuation<Void, Never>] = []
-  private var isGateTaken = false
-  private var gateQueue: [CheckedContinuation<Void, Never>] = []
+  private var isRequestPending = false
+  private var requestQueue: [CheckedContinuation<Void, Never>] = []
   private var keepAliveTimer: Timers.ID?
   private var isClosing = false
   let abandonedCommands = AbandonedCommands()
@@ -81,7 +81,7 @@ extension SSHSession {
   ///
   /// libssh2 buffers unsolicited packets without a limit. Legitimate channel data is bounded by the window size and
   /// is read continuously.
-  private static let unclaimedLimit = 4 * 1024 * 1024
+  private static let unconsumedLimit = 4 * 1024 * 1024
 
   /// Retries a step until it completes, suspending between attempts until there is I/O progress.
   ///
@@ -92,21 +92,21 @@ extension SSHSession {
   ) async throws(SSHError) -> Value {
     while true {
       let handle = try usableHandle()
-      transport.beginTurn()
+      transport.beginStep()
       let outcome = try step(handle)
       // If the session failed during the step, the step's result may be incomplete.
       if let failure { throw failure }
       switch outcome {
       case .done(let value):
-        transport.claim()
+        transport.markConsumed()
         wakeAll()
         return value
       case .failed(let code):
         wakeAll()
         throw error(of: code, in: operation)
       case .again:
-        if transport.unclaimed > Self.unclaimedLimit * (1 + working) {
-          fail(.flooded(bytes: transport.unclaimed))
+        if transport.unconsumedBytes > Self.unconsumedLimit * (1 + activeOperations) {
+          fail(.flooded(bytes: transport.unconsumedBytes))
         }
         if transport.hasReceived { wakeAll() }
         if transport.hasMore { await Task.yield() } else { await park() }
@@ -128,14 +128,14 @@ extension SSHSession {
   }
 
   /// Serializes requests that expect a reply, because libssh2 stores their state in the session.
-  func gated<Value: Sendable>(
+  func serialized<Value: Sendable>(
     _ body: () async throws(SSHError) -> Value
   ) async throws(SSHError) -> Value {
-    while isGateTaken { await withCheckedContinuation { gateQueue.append($0) } }
-    isGateTaken = true
+    while isRequestPending { await withCheckedContinuation { requestQueue.append($0) } }
+    isRequestPending = true
     defer {
-      isGateTaken = false
-      if !gateQueue.isEmpty { gateQueue.removeFirst().resume() }
+      isRequestPending = false
+      if !requestQueue.isEmpty { requestQueue.removeFirst().resume() }
     }
     return try await body()
   }
@@ -154,10 +154,10 @@ extension SSHSession {
   func wakeAll() { parked.resumeAll() }
 
   private func socketReady(_ readiness: EventLoop.Readiness) {
-    transport.noteReady(readiness)
+    transport.handleReadiness(readiness)
     // An idle session has no reader to detect the disconnect.
-    if readiness.contains(.hangup), stage == .run, working == 0 {
-      fail(.disconnected(.run, said: nil))
+    if readiness.contains(.hangup), stage == .run, activeOperations == 0 {
+      fail(.disconnected(.run, serverMessage: nil))
     }
     wakeAll()
   }
@@ -170,11 +170,11 @@ extension SSHSession {
   func fail(_ error: SSHError) {
     guard failure == nil else { return }
     failure = error
-    transport.seal()
+    transport.shutDown()
     agent?.abort()
     signing?.cancel()
     wakeAll()
-    wakeSlots()
+    wakeSlotWaiters()
   }
 
   /// Sends a disconnect message if the session is usable, and frees its resources; later calls do nothing.
@@ -206,14 +206,14 @@ extension SSHSession {
   }
 
   /// Resumes the tasks that are waiting for a channel slot.
-  func wakeSlots() { slotQueue.resumeAll() }
+  func wakeSlotWaiters() { slotQueue.resumeAll() }
 }
 
 // MARK: - Keepalives
 
 extension SSHSession {
   /// Sends periodic keepalives, and fails the session if the server stops responding.
-  func keepAlive(every interval: Duration, giveUpAfter count: Int) {
+  func keepAlive(every interval: Duration, maxMissed count: Int) {
     guard interval > .zero, let handle else { return }
     libssh2_keepalive_config(handle, 1, UInt32(interval.components.seconds))
     scheduleKeepAlive(interval, count)
@@ -221,13 +221,13 @@ extension SSHSession {
 
   private func scheduleKeepAlive(_ interval: Duration, _ count: Int) {
     keepAliveTimer = loop.schedule(after: interval) { [weak self] in
-      self?.assumeIsolated { $0.checkLife(interval, count) }
+      self?.assumeIsolated { $0.checkKeepAlive(interval, count) }
     }
   }
 
-  private func checkLife(_ interval: Duration, _ count: Int) {
+  private func checkKeepAlive(_ interval: Duration, _ count: Int) {
     guard failure == nil, let handle else { return }
-    let silence = ContinuousClock.now - transport.lastHeard
+    let silence = ContinuousClock.now - transport.lastReceiveTime
     if silence > interval * (count + 1) {
       fail(.keepaliveTimeout(silence))
       return
@@ -243,21 +243,21 @@ final class AbandonedCommands {
   /// The maximum wait, which is long enough for the host to kill a command that ignores SIGTERM.
   private static let limit = Duration.seconds(8)
 
-  private var leaving = 0
+  private var pendingCount = 0
   private var end: Promise<Void>?
 
   /// Records that a command was abandoned and must be killed.
-  func begin() { leaving += 1 }
+  func begin() { pendingCount += 1 }
 
   /// Records that an abandoned command has been cleaned up.
   func finish() {
-    leaving -= 1
-    if leaving == 0 { end?.settle(.success(())) }
+    pendingCount -= 1
+    if pendingCount == 0 { end?.settle(.success(())) }
   }
 
   /// Waits up to `limit` for all abandoned commands to be cleaned up.
   func wait(on loop: EventLoop) async {
-    guard leaving > 0 else { return }
+    guard pendingCount > 0 else { return }
     let end = Promise<Void>()
     self.end = end
     try? await end.value(within: Self.limit, on: loop, otherwise: .success(()))
@@ -271,29 +271,31 @@ extension SSHSession {
   func error(of code: Int32, in operation: String) -> SSHError {
     if let failure { return failure }
     let greeting = transport.greeting
-    if greeting.version == nil, let said = greeting.said { return .notSSH(said: said) }
+    if greeting.version == nil, let serverMessage = greeting.receivedText {
+      return .notSSH(serverMessage: serverMessage)
+    }
     if let offer = greeting.offer, stage == .greet || stage == .exchangeKeys,
       let mismatch = AlgorithmMismatch(offer: offer, ours: ours)
     {
       return .noCommonAlgorithm(mismatch)
     }
-    let isCut = [
+    let isDisconnect = [
       LIBSSH2_ERROR_SOCKET_DISCONNECT, LIBSSH2_ERROR_SOCKET_RECV, LIBSSH2_ERROR_SOCKET_SEND,
       LIBSSH2_ERROR_BANNER_SEND, LIBSSH2_ERROR_BANNER_RECV,
     ].contains(code)
-    if isCut || transport.failure != 0
+    if isDisconnect || transport.failure != 0
       || transport.isHungUp && code != LIBSSH2_ERROR_AUTHENTICATION_FAILED
     {
-      let error = SSHError.disconnected(stage, said: transport.disconnectMessage)
+      let error = SSHError.disconnected(stage, serverMessage: transport.disconnectMessage)
       fail(error)
       return error
     }
     let error = SSHError.libssh2(operation: operation, code: code, detail: lastMessage())
     // Fail the session on a corrupted packet, because libssh2 would drop the packet and continue.
-    let isSpoiled = [
+    let isCorrupted = [
       LIBSSH2_ERROR_INVALID_MAC, LIBSSH2_ERROR_DECRYPT, LIBSSH2_ERROR_OUT_OF_BOUNDARY,
     ].contains(code)
-    if isSpoiled { fail(error) }
+    if isCorrupted { fail(error) }
     return error
   }
 

@@ -18,10 +18,10 @@ struct CommandStreams: Sendable {
   }
 
   /// The remote PID, or nil until the start marker is received.
-  var process: Int? { output.announcement.flatMap { Int($0) } }
+  var process: Int? { output.markerPayload.flatMap { Int($0) } }
 
   /// Whether input can be written without sudo reading it as a password.
-  var mayWriteInput: Bool { script.escalation?.mayPrompt != true || output.announcement != nil }
+  var mayWriteInput: Bool { script.escalation?.mayPrompt != true || output.markerPayload != nil }
 
   /// Returns the password and a newline for the first prompt only.
   mutating func takePassword() -> [UInt8]? {
@@ -48,13 +48,13 @@ struct CommandStreams: Sendable {
     if let own = errors.removeLine(script.ending).flatMap({ Int($0) }) {
       return RemoteResult(status: own, output: output, errors: errors, script: script)
     }
-    let isCertain = status != 0 || errors.isTruncated || output.announcement == nil
+    let isCertain = status != 0 || errors.isTruncated || output.markerPayload == nil
     guard isCertain else { throw .missingExitStatus }
     return RemoteResult(status: status, output: output, errors: errors, script: script)
   }
 
   /// The number of password prompts received; zero after the command has started.
   private var prompts: Int {
-    output.announcement == nil ? errors.count(ofNoise: script.prompt) : 0
+    output.markerPayload == nil ? errors.count(ofNoise: script.prompt) : 0
   }
 }

@@ -78,13 +78,15 @@ actor HostLink {
 
 extension HostLink {
   /// The retry delays after a `MaxStartups` rejection.
-  private static let greetingPauses: [Duration] = [.milliseconds(300), .seconds(1), .seconds(3)]
+  private static let maxStartupsRetryDelays: [Duration] = [
+    .milliseconds(300), .seconds(1), .seconds(3),
+  ]
 
   /// Connects, and retries if the server rejects the connection before sending its banner.
   ///
   /// sshd randomly drops connections when too many logins are in progress. No command has run yet, so a retry is safe.
   private func makeSession() async throws -> any RemoteSession {
-    for pause in Self.greetingPauses {
+    for pause in Self.maxStartupsRetryDelays {
       do {
         return try await trySession()
       } catch let error as SSHError
@@ -115,7 +117,7 @@ extension HostLink {
   private func tryOpenSSHSession(_ reason: String?) async throws -> any RemoteSession {
     if let reason, switchReason == nil { report(.openSSHFallback(settings.host, reason: reason)) }
     switchReason = reason
-    let permit = await limiter.enter(settings.limitedName)
+    let permit = await limiter.enter(settings.limiterKey)
     let session = OpenSSHSession(settings, loop: .next(), persistence: persistence) {
       [host = settings.host, report] key in
       report(.touchNeeded(host, key: key))
@@ -151,7 +153,7 @@ extension HostLink {
 
   private func tryLibssh2Login() async throws -> any RemoteSession {
     let route = try await Route(settings, jumpHosts: jumpHosts)
-    let permit = await limiter.enter(settings.limitedName)
+    let permit = await limiter.enter(settings.limiterKey)
     do {
       let session = try await logIn(over: route)
       await limiter.leave(permit)
@@ -172,7 +174,7 @@ extension HostLink {
       return session
     } catch {
       await session.close()
-      throw await blamed(error, on: open.proxy)
+      throw await attributingError(error, on: open.proxy)
     }
   }
 
@@ -184,7 +186,7 @@ extension HostLink {
   }
 
   /// Converts a disconnect before the SSH banner to a `ProxyCommand` failure, if a proxy is in use.
-  private func blamed(_ error: any Error, on proxy: ChildProcess?) async -> any Error {
+  private func attributingError(_ error: any Error, on proxy: ChildProcess?) async -> any Error {
     guard let proxy, let error = error as? SSHError, error.isMaxStartupsRejection else {
       return error
     }
@@ -198,7 +200,7 @@ extension HostLink {
 
 extension HostLink {
   /// The delays before a query is retried on a new connection.
-  private static let questionPauses: [Duration] = [.zero, .milliseconds(500), .seconds(2)]
+  private static let queryRetryDelays: [Duration] = [.zero, .milliseconds(500), .seconds(2)]
 
   /// Runs a command, and reconnects if necessary.
   ///
@@ -206,7 +208,7 @@ extension HostLink {
   /// connection. A query is retried even if it was sent.
   func run(_ request: RemoteRequest) async throws -> RemoteResult {
     let end = ContinuousClock.now + request.limit
-    var pauses = Self.questionPauses.prefix(request.isQuery ? .max : 1)
+    var pauses = Self.queryRetryDelays.prefix(request.isQuery ? .max : 1)
     while true {
       let session = try await liveSession()
       let wasSent = Lock(false)

@@ -10,10 +10,10 @@ struct OutputCollector {
   private let limit: Int
   private var noise: [UInt8] = []
   /// The offset at which the marker search resumes, so that small reads do not rescan the whole buffer.
-  private var unsearched = 0
+  private var searchOffset = 0
   private var kept: [UInt8] = []
   /// The text after the marker on the same line; nil until the marker is received.
-  private(set) var announcement: String?
+  private(set) var markerPayload: String?
   /// Whether output beyond the limit was discarded.
   private(set) var isTruncated = false
 
@@ -23,23 +23,23 @@ struct OutputCollector {
   }
 
   /// Creates a collector for a stream whose marker was already received.
-  init(announced announcement: String, limit: Int) {
+  init(announced markerPayload: String, limit: Int) {
     self.init(marker: "", limit: limit)
-    self.announcement = announcement
+    self.markerPayload = markerPayload
   }
 
   /// Processes the next bytes of the stream.
   mutating func take(_ bytes: UnsafeRawBufferPointer) {
-    guard announcement == nil else { return keep(bytes) }
+    guard markerPayload == nil else { return keep(bytes) }
     let rest = takeNoise(bytes)
     rest.withUnsafeBytes { keep($0) }
   }
 
   /// Processes the next bytes of the stream, and forwards the output after the marker instead of storing it.
   mutating func take(
-    _ bytes: UnsafeRawBufferPointer, passingOn pass: (UnsafeRawBufferPointer) -> Void
+    _ bytes: UnsafeRawBufferPointer, forwardingTo pass: (UnsafeRawBufferPointer) -> Void
   ) {
-    guard announcement == nil else { return pass(bytes) }
+    guard markerPayload == nil else { return pass(bytes) }
     let rest = takeNoise(bytes)
     if !rest.isEmpty { rest.withUnsafeBytes { pass($0) } }
   }
@@ -47,22 +47,22 @@ struct OutputCollector {
   /// Searches for the marker line and returns the bytes that follow it.
   private mutating func takeNoise(_ bytes: UnsafeRawBufferPointer) -> ArraySlice<UInt8> {
     noise.append(contentsOf: bytes)
-    let start = noise[unsearched...].firstRange(of: marker)?.lowerBound
-    unsearched = start ?? max(unsearched, noise.count - marker.count)
+    let start = noise[searchOffset...].firstRange(of: marker)?.lowerBound
+    searchOffset = start ?? max(searchOffset, noise.count - marker.count)
     guard let start, let end = noise[start...].firstIndex(of: UInt8(ascii: "\n")) else {
-      forgetOldNoise()
+      trimNoise()
       return []
     }
-    announcement = printable(noise[(start + marker.count)..<end].drop { $0 == UInt8(ascii: " ") })
+    markerPayload = printable(noise[(start + marker.count)..<end].drop { $0 == UInt8(ascii: " ") })
     defer { noise = Array(noise[..<start]) }
     return noise[(end + 1)...]
   }
 
-  private mutating func forgetOldNoise() {
+  private mutating func trimNoise() {
     guard noise.count > Self.noiseLimit else { return }
     let surplus = noise.count - Self.noiseLimit / 2
     noise.removeFirst(surplus)
-    unsearched = max(0, unsearched - surplus)
+    searchOffset = max(0, searchOffset - surplus)
   }
 
   private mutating func keep(_ bytes: UnsafeRawBufferPointer) {

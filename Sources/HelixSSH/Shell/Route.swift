@@ -24,7 +24,7 @@ struct Route: Sendable {
       self.jumpHost = nil
       return
     }
-    self.jumpHost = try await Self.named(jumpHost) {
+    self.jumpHost = try await Self.attributingErrors(jumpHost) {
       let link = try await jumpHosts(jumpHost)
       _ = try await link.liveSession()
       return (jumpHost, link)
@@ -38,7 +38,7 @@ struct Route: Sendable {
       return OpenRoute(descriptor: descriptor, address: settings.address, proxy: child)
     }
     if let jumpHost {
-      let descriptor = try await Self.named(jumpHost.settings) {
+      let descriptor = try await Self.attributingErrors(jumpHost.settings) {
         try await jumpHost.link.tunnel(to: settings.address, port: settings.port)
       }
       return OpenRoute(
@@ -51,7 +51,7 @@ struct Route: Sendable {
   }
 
   /// Runs `body` and attributes any `SSHError` to the jump host.
-  private static func named<Value: Sendable>(
+  private static func attributingErrors<Value: Sendable>(
     _ jumpHost: SSHSettings, _ body: () async throws -> Value
   ) async throws -> Value {
     do {
@@ -73,7 +73,7 @@ extension SSHSettings {
   /// The key that identifies the server in `ConnectionLimiter`.
   ///
   /// The key excludes the user, because all users share one sshd.
-  var limitedName: String {
+  var limiterKey: String {
     ([self] + jumps).map { "\($0.address):\($0.port)" }.joined(separator: " ")
   }
 }

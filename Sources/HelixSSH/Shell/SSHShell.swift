@@ -95,7 +95,7 @@ struct SSHShell: Shell {
 
   /// Returns a command's output; throws if the start marker is missing, regardless of the exit status.
   private func output(of result: RemoteResult) throws(SSHError) -> CommandOutput {
-    guard result.output.announcement != nil else {
+    guard result.output.markerPayload != nil else {
       if result.hasStarted { throw .outputLost }
       throw .notStarted(
         status: result.status, lines: result.errors.noiseLines + result.output.noiseLines)

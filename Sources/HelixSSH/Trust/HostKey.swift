@@ -58,7 +58,7 @@ extension HostKey {
   init(pinned text: Located<String>) throws(Diagnostic) {
     let fields = text.value.split(maxSplits: 2) { $0 == " " || $0 == "\t" || $0.isNewline }
     guard fields.count >= 2, let blob = Base64.decode(fields[1]),
-      HostKey(blob: blob).algorithm == fields[0], Self.isWhole(blob)
+      HostKey(blob: blob).algorithm == fields[0], Self.isComplete(blob)
     else {
       throw Diagnostic(
         "host_key is not a valid public key",
@@ -70,7 +70,7 @@ extension HostKey {
   }
 
   /// Returns whether a blob is complete; a truncated key would never match, and would look like an attack.
-  private static func isWhole(_ blob: [UInt8]) -> Bool {
+  private static func isComplete(_ blob: [UInt8]) -> Bool {
     var reader = WireReader(blob)
     var count = 0
     while !reader.isAtEnd {

@@ -19,7 +19,7 @@ struct HostKeyCheck: Sendable {
 
   /// Returns the host key algorithms to offer, with known key types first so that the host presents a known key.
   func algorithms(supported: [String]) -> Result<[String], HostKeyProblem> {
-    if let refusal = refusalBeforeMeeting(supported: supported) { return .failure(refusal) }
+    if let refusal = preflightProblem(supported: supported) { return .failure(refusal) }
     let wanted = Self.preferred.filter(supported.contains)
     if let pinned {
       return .success(wanted.filter(Self.signatures(with: pinned.algorithm).contains))
@@ -28,10 +28,10 @@ struct HostKeyCheck: Sendable {
     // has a valid key of the revoked type.
     let known = answer.keys + answer.portless
     let good = signatures(with: known.filter { !isRevoked($0.key) })
-    let spoilt = signatures(with: known.filter { isRevoked($0.key) })
+    let withRevokedKey = signatures(with: known.filter { isRevoked($0.key) })
     let groups = [
-      wanted.filter { good.contains($0) && !spoilt.contains($0) },
-      wanted.filter { good.contains($0) && spoilt.contains($0) },
+      wanted.filter { good.contains($0) && !withRevokedKey.contains($0) },
+      wanted.filter { good.contains($0) && withRevokedKey.contains($0) },
       wanted.filter { !good.contains($0) },
     ]
     return .success(groups.flatMap(\.self))
@@ -43,7 +43,7 @@ struct HostKeyCheck: Sendable {
     Set(keys.flatMap { Self.signatures(with: $0.key.algorithm) })
   }
 
-  private func refusalBeforeMeeting(supported: [String]) -> HostKeyProblem? {
+  private func preflightProblem(supported: [String]) -> HostKeyProblem? {
     func isUsable(_ key: HostKey) -> Bool {
       Self.signatures(with: key.algorithm).contains {
         supported.contains($0) && Self.preferred.contains($0)

@@ -58,13 +58,13 @@ struct KnownHosts: Sendable {
     let portless = portless?.lowercased()
     var answer = Answer()
     for entry in entries {
-      let isWhole = matches(entry.names, name)
-      guard isWhole || portless.map({ matches(entry.names, $0) }) == true else { continue }
+      let matchesFullName = matches(entry.names, name)
+      guard matchesFullName || portless.map({ matches(entry.names, $0) }) == true else { continue }
       switch entry.marker {
-      case .none where isWhole: answer.keys.append(entry.known)
+      case .none where matchesFullName: answer.keys.append(entry.known)
       case .none: answer.portless.append(entry.known)
       case .revoked: answer.revoked.append(entry.known)
-      case .authority where isWhole: answer.authorities.append(entry.known.place)
+      case .authority where matchesFullName: answer.authorities.append(entry.known.place)
       case .authority: break
       }
     }
@@ -123,7 +123,7 @@ extension KnownHosts {
       let bytes = Array(name.utf8)
       return helix_hmac_sha1(salt, Int32(salt.count), bytes, bytes.count, &digest) != 0
         && digest == hash
-    case .patterns(let patterns): return ConfigPattern.judge(patterns, name) == .matches
+    case .patterns(let patterns): return ConfigPattern.evaluate(patterns, name) == .matches
     }
   }
 }

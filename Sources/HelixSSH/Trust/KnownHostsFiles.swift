@@ -4,26 +4,26 @@ import HelixSystem
 
 /// Caches known_hosts files until they change, and appends accepted keys.
 final class KnownHostsFiles: Sendable {
-  private struct Reading {
+  private struct Snapshot {
     let known: KnownHosts
     /// The file stamps taken before reading, to detect changes.
     let stamps: [FileStamp?]
   }
 
   /// The parsed files, keyed by the list of paths.
-  private let cache = Lock<[[String]: Reading]>([:])
+  private let cache = Lock<[[String]: Snapshot]>([:])
 
   /// Returns the entries of the files; a missing file is treated as empty.
   func read(_ paths: [String]) async throws(SSHError) -> KnownHosts {
     let earlier = cache.withLock { $0[paths] }
-    let result = await blocking { () -> Result<Reading, HostKeyProblem> in
+    let result = await blocking { () -> Result<Snapshot, HostKeyProblem> in
       let stamps = paths.map { FileStamp($0) }
       if let earlier, earlier.stamps == stamps { return .success(earlier) }
-      return Self.parse(paths).map { Reading(known: $0, stamps: stamps) }
+      return Self.parse(paths).map { Snapshot(known: $0, stamps: stamps) }
     }
-    let reading = try result.mapError(SSHError.hostKey).get()
-    cache.withLock { $0[paths] = reading }
-    return reading.known
+    let snapshot = try result.mapError(SSHError.hostKey).get()
+    cache.withLock { $0[paths] = snapshot }
+    return snapshot.known
   }
 
   /// Appends a key to a file in a single write, and invalidates the cache.

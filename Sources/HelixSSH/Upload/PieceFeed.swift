@@ -35,7 +35,7 @@ actor PieceFeed: InputFeed {
   func next() async throws(SSHError) -> [UInt8]? {
     meter.reached(position)
     do throws(SSHError) {
-      guard number < file.pieceCount, try await !shouldChange() else { return nil }
+      guard number < file.pieceCount, try await !shouldStartCompressing() else { return nil }
       let piece = try await file.piece(number, level: level)
       number += 1
       return piece
@@ -50,23 +50,24 @@ actor PieceFeed: InputFeed {
   /// Returns whether the connection is slow enough for compression; checks after 1, 4, 16 blocks and so on.
   ///
   /// Throughput is measured over the second half of a block, because the first half fills the network buffers.
-  private func shouldChange() async throws(SSHError) -> Bool {
+  private func shouldStartCompressing() async throws(SSHError) -> Bool {
     guard mayCompress else { return false }
     let (blocks, pieces) = (number - start).quotientAndRemainder(
       dividingBy: SharedFile.piecesPerBlock)
-    if pieces == SharedFile.piecesPerBlock / 2, isTimeToLook(after: blocks + 1) {
+    if pieces == SharedFile.piecesPerBlock / 2, isCheckDue(after: blocks + 1) {
       halfway = .now
       sampleNextBlock()
     }
     guard pieces == 0, let began = halfway, let sampling else { return false }
     halfway = nil
     let time = (ContinuousClock.now - began) / .seconds(1)
-    let line = Double(SharedFile.blockSize / 2) / max(time, 1e-6)
-    nextLevel = Compression.level(line: line, rest: file.size - position, await sampling.value)
+    let bandwidth = Double(SharedFile.blockSize / 2) / max(time, 1e-6)
+    nextLevel = Compression.level(
+      bandwidth: bandwidth, remaining: file.size - position, await sampling.value)
     return nextLevel != nil
   }
 
-  private func isTimeToLook(after blocks: Int) -> Bool {
+  private func isCheckDue(after blocks: Int) -> Bool {
     blocks.nonzeroBitCount == 1 && blocks.trailingZeroBitCount.isMultiple(of: 2)
   }
 
@@ -121,8 +122,8 @@ enum Compression {
   /// The zlib levels to consider: the fastest level and gzip's default.
   static let levels = [1, 6]
   /// The minimum speedup factor and seconds saved that justify starting another command with compression.
-  private static let leastGain = 1.25
-  private static let leastSaving = 0.3
+  private static let minimumSpeedup = 1.25
+  private static let minimumSecondsSaved = 0.3
 
   /// The measurements from compressing part of a file locally.
   struct Sample: Hashable, Sendable {
@@ -136,11 +137,11 @@ enum Compression {
   /// Returns the level that transfers the remaining bytes fastest, or nil if compression is not worthwhile.
   ///
   /// Compression and sending run concurrently, so the slower of the two determines the throughput.
-  static func level(line: Double, rest: Int, _ samples: [Sample]) -> Int? {
-    guard line > 0 else { return nil }
-    let offers = samples.map { ($0.level, rate: min($0.rate, line * $0.ratio)) }
-    guard let best = offers.max(by: { $0.rate < $1.rate }), best.rate >= line * leastGain,
-      Double(rest) / line - Double(rest) / best.rate >= leastSaving
+  static func level(bandwidth: Double, remaining: Int, _ samples: [Sample]) -> Int? {
+    guard bandwidth > 0 else { return nil }
+    let offers = samples.map { ($0.level, rate: min($0.rate, bandwidth * $0.ratio)) }
+    guard let best = offers.max(by: { $0.rate < $1.rate }), best.rate >= bandwidth * minimumSpeedup,
+      Double(remaining) / bandwidth - Double(remaining) / best.rate >= minimumSecondsSaved
     else { return nil }
     return best.0
   }

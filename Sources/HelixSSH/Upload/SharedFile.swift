@@ -4,22 +4,22 @@ import HelixSystem
 
 /// The local files being uploaded, so that each is read once for all hosts.
 actor SharedFiles {
-  private struct Place {
+  private struct WeakFile {
     weak var file: SharedFile?
   }
 
-  private var places: [SharedFile.Identity: Place] = [:]
+  private var openFiles: [SharedFile.Identity: WeakFile] = [:]
 
   /// Opens a file, or returns the existing instance if another upload is still using the file.
   func file(at path: String) async throws(SSHError) -> SharedFile {
     let (descriptor, identity) = try await readingInput(at: path) { SharedFile.open(path) }
-    if let file = places[identity]?.file {
+    if let file = openFiles[identity]?.file {
       close(descriptor)
       return file
     }
     let file = SharedFile(path, descriptor, identity)
-    places = places.filter { $0.value.file != nil }
-    places[identity] = Place(file: file)
+    openFiles = openFiles.filter { $0.value.file != nil }
+    openFiles[identity] = WeakFile(file: file)
     return file
   }
 }
@@ -33,7 +33,7 @@ actor SharedFile {
   static let pieceSize = 256 * 1024
   static let piecesPerBlock = blockSize / pieceSize
   /// The maximum number of cached pieces.
-  private static let keptCount = 32
+  private static let cacheCapacity = 32
   /// The number of bytes used to estimate compressibility.
   private static let sampleSize = 64 * 1024
 
@@ -55,7 +55,7 @@ actor SharedFile {
   }
 
   /// The cache key of a piece.
-  private struct Form: Hashable {
+  private struct PieceKey: Hashable {
     let number: Int
     /// The zlib level; nil for uncompressed data.
     let level: Int?
@@ -66,9 +66,9 @@ actor SharedFile {
   nonisolated var size: Int { identity.size }
   nonisolated var pieceCount: Int { (size + Self.pieceSize - 1) / Self.pieceSize }
   private let descriptor: Int32
-  private var kept: [Form: Task<Result<[UInt8], SSHError>, Never>] = [:]
+  private var cache: [PieceKey: Task<Result<[UInt8], SSHError>, Never>] = [:]
   /// The cache keys, least recently used first.
-  private var order: [Form] = []
+  private var order: [PieceKey] = []
   private var samples: [Int: [Compression.Sample]] = [:]
   /// The number of pieces read from disk.
   private(set) var readCount = 0
@@ -100,27 +100,27 @@ actor SharedFile {
 extension SharedFile {
   /// Returns a piece at the given compression level, and prefetches the next piece.
   func piece(_ number: Int, level: Int?) async throws(SSHError) -> [UInt8] {
-    let task = task(for: Form(number: number, level: level))
-    if number + 1 < pieceCount { _ = self.task(for: Form(number: number + 1, level: level)) }
+    let task = task(for: PieceKey(number: number, level: level))
+    if number + 1 < pieceCount { _ = self.task(for: PieceKey(number: number + 1, level: level)) }
     return try await task.value.get()
   }
 
-  private func task(for form: Form) -> Task<Result<[UInt8], SSHError>, Never> {
-    if let task = kept[form] {
-      order.removeAll { $0 == form }
-      order.append(form)
+  private func task(for key: PieceKey) -> Task<Result<[UInt8], SSHError>, Never> {
+    if let task = cache[key] {
+      order.removeAll { $0 == key }
+      order.append(key)
       return task
     }
     readCount += 1
     let task = Task {
-      let range = self.range(ofPiece: form.number)
+      let range = self.range(ofPiece: key.number)
       return await self.read(range) { bytes in
-        form.level.map { Compression.gzip(bytes, level: $0) } ?? bytes
+        key.level.map { Compression.gzip(bytes, level: $0) } ?? bytes
       }
     }
-    kept[form] = task
-    order.append(form)
-    if order.count > Self.keptCount { kept[order.removeFirst()] = nil }
+    cache[key] = task
+    order.append(key)
+    if order.count > Self.cacheCapacity { cache[order.removeFirst()] = nil }
     return task
   }
 

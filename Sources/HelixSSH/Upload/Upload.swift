@@ -4,28 +4,28 @@ import HelixSystem
 /// Uploads one file to one host, and resumes when the connection is lost.
 struct Upload {
   /// Runs one command on the host, and reconnects first if necessary.
-  typealias Ask = (RemoteRequest) async throws -> CommandOutput
+  typealias CommandRunner = (RemoteRequest) async throws -> CommandOutput
 
   private let transfer: FileTransfer
   private let escalation: PrivilegeEscalation?
   private let file: SharedFile
-  private let ask: Ask
+  private let runCommand: CommandRunner
   private let meter: ProgressMeter
   private let deadline: ContinuousClock.Instant
   private var retryPolicy = RetryPolicy()
   /// Whether the host has responded at least once, after which connection failures are treated as transient.
-  private var hasBegun = false
+  private var hasConnected = false
   /// The compression level; nil for uncompressed data.
   private var level: Int?
 
   init(
     _ transfer: FileTransfer, escalation: PrivilegeEscalation?, of file: SharedFile,
-    ask: @escaping Ask
+    runCommand: @escaping CommandRunner
   ) {
     self.transfer = transfer
     self.escalation = escalation
     self.file = file
-    self.ask = ask
+    self.runCommand = runCommand
     meter = ProgressMeter(total: file.size, transfer.progress)
     deadline = .now + transfer.timeout
   }
@@ -37,7 +37,7 @@ struct Upload {
         try await attempt()
         return meter.finish()
       } catch let error as SSHError {
-        guard isWorthAnotherTry(error), let pause = retryPolicy.pause(), pause < left else {
+        guard isRetryable(error), let pause = retryPolicy.pause(), pause < remainingTime else {
           throw error
         }
         try await Task.sleep(for: pause)
@@ -45,27 +45,27 @@ struct Upload {
     }
   }
 
-  private var left: Duration { deadline - .now }
+  private var remainingTime: Duration { deadline - .now }
 
-  private func isWorthAnotherTry(_ error: SSHError) -> Bool {
+  private func isRetryable(_ error: SSHError) -> Bool {
     switch error {
-    case .upload(.overtaken), .missingExitStatus: true
-    case .jumpHost(_, let error): isWorthAnotherTry(error)
-    case .unreachable, .timedOut, .unresolvedHostname, .proxyFailed, .tunnelRefused: hasBegun
-    default: error.isConnectionLoss || error.isMaxStartupsRejection && hasBegun
+    case .upload(.concurrentWrite), .missingExitStatus: true
+    case .jumpHost(_, let error): isRetryable(error)
+    case .unreachable, .timedOut, .unresolvedHostname, .proxyFailed, .tunnelRefused: hasConnected
+    default: error.isConnectionLoss || error.isMaxStartupsRejection && hasConnected
     }
   }
 
   private mutating func attempt() async throws {
     let state = try await readState()
-    hasBegun = true
+    hasConnected = true
     var block = try await file.countOfBlocks(with: state.blocks)
     if state.unpacker == nil { level = nil }
     repeat {
       retryPolicy.noteProgress(blocks: block)
       let feed = PieceFeed(
         file, from: block, level: level, mayCompress: state.unpacker != nil, meter: meter)
-      let reached = try await receive(feed, behind: block, state)
+      let reached = try await receive(feed, fromBlock: block, state)
       block = reached / SharedFile.blockSize
       level = await feed.nextLevel
       if reached == file.size { return }
@@ -75,7 +75,7 @@ struct Upload {
   private func readState() async throws -> UploadState {
     let script = UploadScripts.readState(of: transfer.destination, size: file.size)
     let output = try await run(script, isQuery: true)
-    guard output.status == 0 else { throw unwritten(output) }
+    guard output.status == 0 else { throw writeFailed(output) }
     return UploadState(output.output)
   }
 }
@@ -83,7 +83,7 @@ struct Upload {
 extension Upload {
   /// Runs the receive script from a given block, and returns the resulting size of the remote file.
   private func receive(
-    _ feed: PieceFeed, behind block: Int, _ state: UploadState
+    _ feed: PieceFeed, fromBlock block: Int, _ state: UploadState
   ) async throws -> Int {
     let output: CommandOutput
     do {
@@ -98,29 +98,29 @@ extension Upload {
     case 0:
       let reached = Int(output.output.split(separator: "\n").last ?? "")
       if let reached, reached == (await feed.position) { return reached }
-      throw await refused(output)
-    case UploadScripts.Status.overtaken:
-      throw SSHError.upload(.overtaken(destination: transfer.destination))
+      throw await discardAndReport(output)
+    case UploadScripts.Status.concurrentWrite:
+      throw SSHError.upload(.concurrentWrite(destination: transfer.destination))
     case UploadScripts.Status.wrongChecksum:
       let sum = try await file.checksum()
       throw SSHError.upload(
         sum == transfer.sha256
-          ? .damaged(destination: transfer.destination)
-          : .unexpected(path: transfer.source, sum: sum))
-    default: throw await refused(output)
+          ? .corrupted(destination: transfer.destination)
+          : .sourceChecksumMismatch(path: transfer.source, sum: sum))
+    default: throw await discardAndReport(output)
     }
   }
 
   /// Removes the partial upload, because the disk may be full, and returns the write error.
-  private func refused(_ output: CommandOutput) async -> SSHError {
+  private func discardAndReport(_ output: CommandOutput) async -> SSHError {
     _ = try? await run(UploadScripts.discard(transfer.destination))
-    return unwritten(output)
+    return writeFailed(output)
   }
 
-  private func unwritten(_ output: CommandOutput) -> SSHError {
+  private func writeFailed(_ output: CommandOutput) -> SSHError {
     let lines = output.errors.split(separator: "\n").suffix(5).map { printableLine($0.utf8) }
     return .upload(
-      .unwritten(
+      .writeFailed(
         destination: transfer.destination, status: output.status,
         lines: lines.filter { !$0.hasSuffix("records in") && !$0.hasSuffix("records out") }))
   }
@@ -129,10 +129,10 @@ extension Upload {
     _ script: String, input: RemoteInput = .nothing, isQuery: Bool = false
   ) async throws -> CommandOutput {
     do {
-      return try await ask(
+      return try await runCommand(
         RemoteRequest(
           command: "sh -c \(shellQuoted(script)) helix", escalation: escalation, input: input,
-          isQuery: isQuery, limit: max(left, .milliseconds(1))))
+          isQuery: isQuery, limit: max(remainingTime, .milliseconds(1))))
     } catch SSHError.commandTimedOut {
       throw SSHError.upload(
         .timedOut(
@@ -171,12 +171,12 @@ enum UploadProblem: Hashable, Sendable {
   /// The local file changed during the upload.
   case changed(path: String)
   /// The local file does not have the expected SHA-256.
-  case unexpected(path: String, sum: String)
+  case sourceChecksumMismatch(path: String, sum: String)
   /// The remote copy has the wrong SHA-256, although the local file is correct.
-  case damaged(destination: String)
+  case corrupted(destination: String)
   /// The host could not write the file; `lines` holds its error output.
-  case unwritten(destination: String, status: Int, lines: [String])
-  case overtaken(destination: String)
+  case writeFailed(destination: String, status: Int, lines: [String])
+  case concurrentWrite(destination: String)
   case timedOut(destination: String, after: Duration, sent: Int, total: Int)
 }
 
@@ -190,22 +190,22 @@ extension UploadProblem {
         reason: "hosts may have received parts of both versions; the file was not installed on any"
           + " of them",
         remedy: "wait until no process is writing to the file, then try again")
-    case .unexpected(let path, let sum):
+    case .sourceChecksumMismatch(let path, let sum):
       .init(
         summary: "\(path) does not have the expected checksum",
         reason: "its SHA-256 is \(sum); the uploaded copy was removed",
         remedy: "remove the local file so that it is downloaded again")
-    case .damaged(let destination):
+    case .corrupted(let destination):
       .init(
         summary: "\(destination) was corrupted during the upload",
         reason: "its SHA-256 on the host does not match the local file; the uploaded copy was"
           + " removed",
         remedy: "check the host's disk and memory, then try again")
-    case .unwritten(let destination, let status, let lines):
+    case .writeFailed(let destination, let status, let lines):
       .init(
         summary: "cannot write \(destination)", reason: lines.last ?? "exit status \(status)",
         remedy: Self.remedy(for: lines))
-    case .overtaken(let destination):
+    case .concurrentWrite(let destination):
       .init(
         summary: "another process is writing to \(destination)",
         reason: "the file was replaced during the upload",

@@ -7,7 +7,7 @@ enum UploadScripts {
     /// The file is complete, but its SHA-256 does not match.
     static let wrongChecksum = 66
     /// Another upload to the same path interfered.
-    static let overtaken = 67
+    static let concurrentWrite = 67
   }
 
   /// Prints the `UploadState` of a destination for a file of this size.

@@ -7,17 +7,17 @@ import HelixModel
 ///
 /// One thread polls all sockets. A connection closes when either side closes it or the relay stops.
 final class FaultRelay: Sendable {
-  enum Way: String, Sendable { case toServer, toClient }
+  enum Direction: String, Sendable { case toServer, toClient }
 
   /// A fault to inject into a connection.
   enum Fault: Sendable {
     case none
     /// Closes the connection after the given number of bytes.
-    case cut(Way, after: Int)
+    case cut(Direction, after: Int)
     /// Discards data in one direction after the given number of bytes, but keeps the connection open.
-    case silence(Way, after: Int)
+    case stall(Direction, after: Int)
     /// Flips one bit of the byte at the given offset.
-    case corrupt(Way, at: Int)
+    case corrupt(Direction, at: Int)
     /// Adds latency in both directions.
     case delay(Duration)
     /// Delivers the server's data one byte at a time.
@@ -30,21 +30,21 @@ final class FaultRelay: Sendable {
     var toServer = 0
     var toClient = 0
     /// The number of round trips, counted whenever server data follows client data.
-    var waits = 0
+    var roundTrips = 0
     /// The first bytes from the server, including its unencrypted banner and key exchange.
-    var beginning: [UInt8] = []
-    fileprivate var clientSpoke = false
+    var handshakeBytes: [UInt8] = []
+    fileprivate var isAwaitingReply = false
 
-    fileprivate mutating func took(_ bytes: ArraySlice<UInt8>) {
+    fileprivate mutating func recordToServer(_ bytes: ArraySlice<UInt8>) {
       toServer += bytes.count
-      clientSpoke = true
+      isAwaitingReply = true
     }
 
-    fileprivate mutating func gave(_ bytes: ArraySlice<UInt8>) {
+    fileprivate mutating func recordToClient(_ bytes: ArraySlice<UInt8>) {
       toClient += bytes.count
-      if beginning.count < 8192 { beginning += bytes }
-      if clientSpoke { waits += 1 }
-      clientSpoke = false
+      if handshakeBytes.count < 8192 { handshakeBytes += bytes }
+      if isAwaitingReply { roundTrips += 1 }
+      isAwaitingReply = false
     }
   }
 
@@ -62,7 +62,7 @@ final class FaultRelay: Sendable {
     let listener = try Listener()
     self.listener = listener.descriptor
     self.port = listener.port
-    let work = FaultRelayWork(listener: listener, server: (address, port), fault)
+    let work = FaultRelayWorker(listener: listener, server: (address, port), fault)
     Thread.detachNewThread { [isStopped, tally] in
       work.run(until: { isStopped.withLock { $0 } }, tally)
     }
@@ -78,16 +78,16 @@ final class FaultRelay: Sendable {
 
 /// One direction of a connection, with its queued data and delivery times.
 private struct Lane {
-  private static let roomLimit = 1024 * 1024
+  private static let bufferLimit = 1024 * 1024
 
-  let way: FaultRelay.Way
+  let direction: FaultRelay.Direction
   let source: Int32
   let target: Int32
   var queue: [(due: ContinuousClock.Instant, bytes: ArraySlice<UInt8>)] = []
   var taken = 0
   var hasEnded = false
 
-  var mayRead: Bool { !hasEnded && queue.reduce(0) { $0 + $1.bytes.count } < Self.roomLimit }
+  var mayRead: Bool { !hasEnded && queue.reduce(0) { $0 + $1.bytes.count } < Self.bufferLimit }
 
   func isDue(_ now: ContinuousClock.Instant) -> Bool { queue.first.map { $0.due <= now } ?? false }
 
@@ -99,17 +99,17 @@ private struct Lane {
     let start = taken
     taken += bytes.count
     switch fault {
-    case .silence(way, let limit):
+    case .stall(direction, let limit):
       bytes = bytes.prefix(max(0, limit - start))
-    case .cut(way, let limit) where taken >= limit:
+    case .cut(direction, let limit) where taken >= limit:
       queue.append((now, bytes.prefix(limit - start)))
       return false
-    case .corrupt(way, let place) where start <= place && place < taken:
-      bytes[place - start] ^= 0x10
+    case .corrupt(direction, let offset) where start <= offset && offset < taken:
+      bytes[offset - start] ^= 0x10
     case .delay(let delay):
       queue.append((now + delay, bytes))
       return true
-    case .trickle(let pause) where way == .toClient:
+    case .trickle(let pause) where direction == .toClient:
       for byte in bytes { queue.append((max(now, queue.last?.due ?? now) + pause, [byte])) }
       return true
     default: break
@@ -135,7 +135,7 @@ private struct Lane {
 
 /// The state and poll loop of the relay thread.
 // @unchecked: after initialization, only the relay thread uses the instance.
-private final class FaultRelayWork: @unchecked Sendable {
+private final class FaultRelayWorker: @unchecked Sendable {
   private let listener: Listener
   private let server: (address: String, port: Int)
   private let fault: FaultRelay.Fault
@@ -151,7 +151,7 @@ private final class FaultRelayWork: @unchecked Sendable {
   func run(until isStopped: () -> Bool, _ tally: Lock<FaultRelay.Traffic>) {
     while !isStopped() {
       waitForEvents()
-      welcome(tally)
+      acceptConnection(tally)
       let now = ContinuousClock.now
       pairs = pairs.compactMap { serve($0, now, tally) }
     }
@@ -176,7 +176,7 @@ private final class FaultRelayWork: @unchecked Sendable {
     poll(&ends, nfds_t(ends.count), Int32(milliseconds))
   }
 
-  private func welcome(_ tally: Lock<FaultRelay.Traffic>) {
+  private func acceptConnection(_ tally: Lock<FaultRelay.Traffic>) {
     var listening = pollfd(fd: listener.descriptor, events: Int16(POLLIN), revents: 0)
     guard poll(&listening, 1, 0) > 0 else { return }
     let client = accept(listener.descriptor, nil, nil)
@@ -187,8 +187,8 @@ private final class FaultRelayWork: @unchecked Sendable {
     }
     tally.withLock { $0.connections += 1 }
     pairs.append([
-      Lane(way: .toServer, source: client, target: far),
-      Lane(way: .toClient, source: far, target: client),
+      Lane(direction: .toServer, source: client, target: far),
+      Lane(direction: .toClient, source: far, target: client),
     ])
   }
 
@@ -197,16 +197,18 @@ private final class FaultRelayWork: @unchecked Sendable {
     _ pair: [Lane], _ now: ContinuousClock.Instant, _ tally: Lock<FaultRelay.Traffic>
   ) -> [Lane]? {
     var pair = pair
-    var goesOn = true
+    var isOpen = true
     for index in pair.indices {
-      goesOn = read(&pair[index], now) && goesOn
-      let way = pair[index].way
+      isOpen = read(&pair[index], now) && isOpen
+      let direction = pair[index].direction
       let passed = pair[index].pass(now: now) { bytes in
-        tally.withLock { way == .toServer ? $0.took(bytes) : $0.gave(bytes) }
+        tally.withLock {
+          direction == .toServer ? $0.recordToServer(bytes) : $0.recordToClient(bytes)
+        }
       }
-      goesOn = passed && goesOn
+      isOpen = passed && isOpen
     }
-    if goesOn { return pair }
+    if isOpen { return pair }
     end(pair)
     return nil
   }

@@ -55,7 +55,8 @@ struct LoginBench {
   }
 
   /// Logs in, and returns the output and the reason for any fallback to the system's `ssh`.
-  func logInAnyhow(_ settings: SSHSettings) async throws -> (output: String?, reason: String?) {
+  func logInWithFallback(_ settings: SSHSettings) async throws -> (output: String?, reason: String?)
+  {
     let events = EventLog()
     let output = try? await logIn(settings, report: events.add)
     for case .openSSHFallback(_, let reason) in events.all { return (output, reason) }
@@ -74,7 +75,7 @@ struct LoginBench {
 }
 
 /// Runs blocking work, such as starting a process, outside the cooperative thread pool.
-func aside<Value: Sendable>(
+func runBlocking<Value: Sendable>(
   _ work: @escaping @Sendable () throws -> Value
 ) async throws -> Value {
   try await blocking { Result { try work() } }.get()

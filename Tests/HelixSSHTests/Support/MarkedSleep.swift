@@ -8,12 +8,12 @@ struct MarkedSleep {
   var command: String { "sleep \(mark)" }
 
   /// Waits for the process to start; returns false on timeout.
-  func isThere(_ shell: any Shell) async throws -> Bool {
+  func waitUntilRunning(_ shell: any Shell) async throws -> Bool {
     try await find("^[s]leep.\(mark)", shell) { $0 }
   }
 
   /// Waits for the process and its parent shells to exit; returns false on timeout.
-  func isGone(_ shell: any Shell) async throws -> Bool {
+  func waitUntilExited(_ shell: any Shell) async throws -> Bool {
     try await find("[s]leep.\(mark)", shell) { !$0 }
   }
 

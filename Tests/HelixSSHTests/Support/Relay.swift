@@ -7,7 +7,7 @@ import TestSupport
 /// A TCP proxy that counts the bytes sent to a server, and can throttle or drop connections.
 final class Relay: Sendable {
   /// The limits for one connection.
-  struct Fate: Sendable {
+  struct Limits: Sendable {
     /// The number of bytes sent to the server after which the connection is dropped.
     var cutAfter = Int.max
     /// Bytes per second to the server.
@@ -22,7 +22,7 @@ final class Relay: Sendable {
   ///   - server: The server to forward connections to.
   ///   - limits: Returns the limits for a connection, given its zero-based index.
   /// - Throws: A `Diagnostic` when no port is free.
-  init(to server: SSHServer, _ fate: @escaping @Sendable (Int) -> Fate) throws {
+  init(to server: SSHServer, _ limits: @escaping @Sendable (Int) -> Limits) throws {
     let (address, port, counts) = (server.address, server.port, counts)
     listener = try Listener { peer in
       guard let far = try? connectedSocket(to: address, port: port) else { return }
@@ -30,7 +30,7 @@ final class Relay: Sendable {
         counts.append(0)
         return counts.count - 1
       }
-      Self.relay(between: peer, far, fate(number)) { count in
+      Self.relay(between: peer, far, limits(number)) { count in
         counts.withLock { $0[number] += count }
       }
       // Close the server side gracefully, so that all forwarded data is delivered.
@@ -43,7 +43,7 @@ final class Relay: Sendable {
   }
 
   /// The number of bytes sent to the server on each connection.
-  var passed: [Int] { counts.withLock { $0 } }
+  var bytesSent: [Int] { counts.withLock { $0 } }
 
   func stop() { listener.stop() }
 
@@ -57,9 +57,9 @@ final class Relay: Sendable {
   }
 
   private static func relay(
-    between peer: Int32, _ far: Int32, _ fate: Fate, _ count: (Int) -> Void
+    between peer: Int32, _ far: Int32, _ limits: Limits, _ count: (Int) -> Void
   ) {
-    var left = fate.cutAfter
+    var left = limits.cutAfter
     var buffer = [UInt8](repeating: 0, count: 32 * 1024)
     while left > 0 {
       var ends = [
@@ -74,7 +74,7 @@ final class Relay: Sendable {
         guard from == 0 else { continue }
         left -= got
         count(got)
-        if fate.rate.isFinite { usleep(UInt32(Double(got) / fate.rate * 1e6)) }
+        if limits.rate.isFinite { usleep(UInt32(Double(got) / limits.rate * 1e6)) }
       }
     }
   }

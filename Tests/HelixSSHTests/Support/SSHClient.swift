@@ -14,7 +14,7 @@ enum SSHClient {
     || ProcessInfo.processInfo.environment["CI"] == "true"
 
   /// Returns the output of `ssh -G` by keyword, or nil if ssh rejects the configuration.
-  static func understands(_ arguments: [String]) throws -> [String: [String]]? {
+  static func effectiveConfig(_ arguments: [String]) throws -> [String: [String]]? {
     let folder = try ScratchFolder()
     try LocalProcess([program, "-G"] + arguments, log: folder.file("output")).wait()
     var values: [String: [String]] = [:]
@@ -94,7 +94,7 @@ struct SSHConfigCase: CustomTestStringConvertible, Sendable {
   func words(_ call: String, _ folder: ScratchFolder, config: String) throws -> [String] {
     let text = call.replacing("@HERE@", with: folder.path)
     let place = SourceLocation(file: "", line: 1, column: 1)
-    let words = try LineScanner(Array(text.utf8), .somewhere(place)).words().map(\.value)
+    let words = try LineScanner(Array(text.utf8), .fixed(place)).words().map(\.value)
     return words.contains("-F") ? words : ["-F", config] + words
   }
 }

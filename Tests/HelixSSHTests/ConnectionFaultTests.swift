@@ -7,12 +7,12 @@ import Testing
 @Suite(
   "dropped, stalled and corrupted connections to a real sshd", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(3)))
-struct SpoiledConnectionTests {
+struct ConnectionFaultTests {
   /// A command with known output and a distinctive exit status.
   private static let command = "head -c 60000 /dev/zero | tr '\\0' x; echo said >&2; exit 7"
 
   /// The byte offsets at which each stage ends in a session without faults.
-  private struct Course {
+  private struct StageOffsets {
     var greetingEnd = 0
     var keysEnd = 0
     var loginEnd = 0
@@ -28,33 +28,33 @@ struct SpoiledConnectionTests {
     try FaultRelay(to: server.address, port: server.port, fault)
   }
 
-  private func course() async throws -> Course {
+  private func offsets() async throws -> StageOffsets {
     let relay = try relay(.none)
     let link = peerLink(try server.settings(through: relay.port))
     _ = try await link.liveSession()
     // Wait for the additional messages that sshd sends right after the login.
     try await Task.sleep(for: .milliseconds(500))
-    var course = Course()
-    course.loginEnd = relay.traffic.toClient
+    var offsets = StageOffsets()
+    offsets.loginEnd = relay.traffic.toClient
     _ = try await link.run(request(limit: .seconds(30)))
-    (course.end, course.clientEnd) = (relay.traffic.toClient, relay.traffic.toServer)
-    let plain = relay.traffic.beginning
-    course.greetingEnd = try #require(plain.firstIndex(of: UInt8(ascii: "\n"))) + 1
-    course.keysEnd = try endOfPlainPackets(plain, from: course.greetingEnd)
+    (offsets.end, offsets.clientEnd) = (relay.traffic.toClient, relay.traffic.toServer)
+    let plain = relay.traffic.handshakeBytes
+    offsets.greetingEnd = try #require(plain.firstIndex(of: UInt8(ascii: "\n"))) + 1
+    offsets.keysEnd = try endOfPlainPackets(plain, from: offsets.greetingEnd)
     await link.close()
-    return course
+    return offsets
   }
 
   /// Returns the offset after the NEWKEYS packet, where encryption starts.
   private func endOfPlainPackets(_ bytes: [UInt8], from start: Int) throws -> Int {
     let newKeys: UInt8 = 21
-    var place = start
+    var offset = start
     while true {
-      var reader = WireReader(bytes[place...])
+      var reader = WireReader(bytes[offset...])
       let next = reader.string()
       let packet = try #require(next)
-      place += 4 + packet.count
-      if try #require(packet.dropFirst().first) == newKeys { return place }
+      offset += 4 + packet.count
+      if try #require(packet.dropFirst().first) == newKeys { return offset }
     }
   }
 
@@ -99,18 +99,18 @@ struct SpoiledConnectionTests {
 
   @Test("a disconnect at any point of the login reports the correct stage")
   func cutLogin() async throws {
-    let course = try await course()
+    let offsets = try await offsets()
     let outcomes = Lock<[Int: SSHError?]>([:])
-    try await concurrently((0..<280).map { course.loginEnd * $0 / 280 }, atOnce: 32) { place in
-      let error = try await login(.cut(.toClient, after: place), limit: .seconds(60))
-      outcomes.withLock { $0[place] = .some(error) }
+    try await concurrently((0..<280).map { offsets.loginEnd * $0 / 280 }, atOnce: 32) { offset in
+      let error = try await login(.cut(.toClient, after: offset), limit: .seconds(60))
+      outcomes.withLock { $0[offset] = .some(error) }
     }
-    try expectStages(outcomes.withLock { $0 }, course, atLeast: 200) { stageOfLoss($0) }
+    try expectStages(outcomes.withLock { $0 }, offsets, atLeast: 200) { stageOfLoss($0) }
   }
 
   /// Expects a fault at each offset within the login to report its stage, and later faults not to fail the login.
   private func expectStages(
-    _ outcomes: [Int: SSHError?], _ course: Course, atLeast count: Int,
+    _ outcomes: [Int: SSHError?], _ offsets: StageOffsets, atLeast count: Int,
     _ stage: (SSHError) -> SSHError.Stage?
   ) throws {
     let failed = outcomes.compactMapValues(\.self)
@@ -118,15 +118,16 @@ struct SpoiledConnectionTests {
     #expect(outcomes.keys.count { $0 <= end } == failed.count)
     #expect(failed.count >= count)
     // If libssh2 requests SSH_MSG_EXT_INFO, it arrives before the login service is accepted.
-    let extensionBytes = Algorithms.able[.keyExchange]?.contains("ext-info-c") == true ? 320 : 0
-    for (place, error) in failed.sorted(by: { $0.key < $1.key }) {
-      let stage = try #require(stage(error), "after \(place): \(error)")
-      switch place {
-      case ..<course.greetingEnd: #expect(stage == .greet, "after \(place)")
-      case ..<course.keysEnd: #expect(stage == .exchangeKeys, "after \(place)")
+    let extensionBytes =
+      Algorithms.available[.keyExchange]?.contains("ext-info-c") == true ? 320 : 0
+    for (offset, error) in failed.sorted(by: { $0.key < $1.key }) {
+      let stage = try #require(stage(error), "after \(offset): \(error)")
+      switch offset {
+      case ..<offsets.greetingEnd: #expect(stage == .greet, "after \(offset)")
+      case ..<offsets.keysEnd: #expect(stage == .exchangeKeys, "after \(offset)")
       // The request for the login service belongs to libssh2's key exchange.
-      case ..<(course.keysEnd + 200 + extensionBytes): #expect(stage != .greet, "after \(place)")
-      default: #expect(stage == .logIn, "after \(place)")
+      case ..<(offsets.keysEnd + 200 + extensionBytes): #expect(stage != .greet, "after \(offset)")
+      default: #expect(stage == .logIn, "after \(offset)")
       }
     }
   }
@@ -142,17 +143,17 @@ struct SpoiledConnectionTests {
 
   @Test("a disconnect during a command never returns partial output as success")
   func cutCommand() async throws {
-    let course = try await course()
-    let rest = course.end - course.loginEnd
+    let offsets = try await offsets()
+    let rest = offsets.end - offsets.loginEnd
     let losses = Lock(0)
     try await concurrently(0..<200, atOnce: 32) { index in
-      let place = course.loginEnd + rest * index / 200
+      let offset = offsets.loginEnd + rest * index / 200
       switch try await run(
-        .cut(.toClient, after: place), isQuery: index.isMultiple(of: 10))
+        .cut(.toClient, after: offset), isQuery: index.isMultiple(of: 10))
       {
-      case .success(let result): #expect(isComplete(result), "cut after \(place)")
+      case .success(let result): #expect(isComplete(result), "cut after \(offset)")
       case .failure(let error):
-        #expect(stageOfLoss(error) == .run, "cut after \(place): \(error)")
+        #expect(stageOfLoss(error) == .run, "cut after \(offset): \(error)")
         losses.withLock { $0 += 1 }
       }
     }
@@ -161,52 +162,54 @@ struct SpoiledConnectionTests {
 
   @Test("detects a disconnect while sending to the server")
   func cutTowardsServer() async throws {
-    let course = try await course()
-    try await concurrently((0..<60).map { course.clientEnd * $0 / 60 }, atOnce: 32) { place in
-      switch try await run(.cut(.toServer, after: place)) {
-      case .success(let result): #expect(isComplete(result), "cut after \(place)")
-      case .failure(let error): #expect(stageOfLoss(error) != nil, "cut after \(place): \(error)")
+    let offsets = try await offsets()
+    try await concurrently((0..<60).map { offsets.clientEnd * $0 / 60 }, atOnce: 32) { offset in
+      switch try await run(.cut(.toServer, after: offset)) {
+      case .success(let result): #expect(isComplete(result), "cut after \(offset)")
+      case .failure(let error): #expect(stageOfLoss(error) != nil, "cut after \(offset): \(error)")
       }
     }
   }
 
   @Test("a stall at any point of the login times out and reports the correct stage")
-  func silence() async throws {
-    let course = try await course()
+  func stall() async throws {
+    let offsets = try await offsets()
     let limit = Duration.seconds(10)
     let outcomes = Lock<[Int: SSHError?]>([:])
-    try await concurrently((0..<80).map { course.loginEnd * $0 / 80 }, atOnce: 80) { place in
-      let error = try await login(.silence(.toClient, after: place), limit: limit)
-      outcomes.withLock { $0[place] = .some(error) }
+    try await concurrently((0..<80).map { offsets.loginEnd * $0 / 80 }, atOnce: 80) { offset in
+      let error = try await login(.stall(.toClient, after: offset), limit: limit)
+      outcomes.withLock { $0[offset] = .some(error) }
     }
-    try expectStages(outcomes.withLock { $0 }, course, atLeast: 50) { error in
+    try expectStages(outcomes.withLock { $0 }, offsets, atLeast: 50) { error in
       if case .timedOut(let stage, limit) = error { stage } else { nil }
     }
   }
 
   @Test("a stall during a command triggers the command timeout")
-  func silenceInUse() async throws {
-    let course = try await course()
-    let rest = course.end - course.loginEnd
+  func stallDuringCommand() async throws {
+    let offsets = try await offsets()
+    let rest = offsets.end - offsets.loginEnd
     let limit = Duration.seconds(10)
-    try await concurrently((0..<32).map { course.loginEnd + rest * $0 / 32 }, atOnce: 32) { place in
-      switch try await run(.silence(.toClient, after: place), limit: limit) {
-      case .success(let result): #expect(isComplete(result), "silence after \(place)")
+    try await concurrently((0..<32).map { offsets.loginEnd + rest * $0 / 32 }, atOnce: 32) {
+      offset in
+      switch try await run(.stall(.toClient, after: offset), limit: limit) {
+      case .success(let result): #expect(isComplete(result), "stalled after \(offset)")
       case .failure(.commandTimedOut(limit)), .failure(.timedOut(.open, limit)): break
-      case .failure(let error): Issue.record("silence after \(place): \(error)")
+      case .failure(let error): Issue.record("stalled after \(offset): \(error)")
       }
     }
   }
 
   @Test(
-    "a flipped bit never produces a wrong result", arguments: [FaultRelay.Way.toClient, .toServer])
-  func corruption(_ way: FaultRelay.Way) async throws {
-    let course = try await course()
-    let end = way == .toClient ? course.end : course.clientEnd
-    try await concurrently((0..<80).map { end * $0 / 80 }, atOnce: 80) { place in
-      let outcome = try await run(.corrupt(way, at: place), limit: .seconds(10))
+    "a flipped bit never produces a wrong result",
+    arguments: [FaultRelay.Direction.toClient, .toServer])
+  func corruption(_ direction: FaultRelay.Direction) async throws {
+    let offsets = try await offsets()
+    let end = direction == .toClient ? offsets.end : offsets.clientEnd
+    try await concurrently((0..<80).map { end * $0 / 80 }, atOnce: 80) { offset in
+      let outcome = try await run(.corrupt(direction, at: offset), limit: .seconds(10))
       guard case .success(let result) = outcome else { return }
-      #expect(isComplete(result), "spoiled at \(place)")
+      #expect(isComplete(result), "corrupted at \(offset)")
     }
   }
 

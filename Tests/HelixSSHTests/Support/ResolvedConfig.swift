@@ -3,12 +3,12 @@ import HelixModel
 @testable import HelixSSH
 
 /// Our resolved settings for an `ssh` command line, in the format of `ssh -G`.
-struct Understanding {
+struct ResolvedConfig {
   private(set) var values: [String: [String]] = [:]
 
   private static let place = SourceLocation(file: "hosts.yaml", line: 1, column: 1)
   /// OpenSSH's default settings and supported algorithms.
-  private static let usual = try? SSHClient.understands(["-F", "none", "h"])
+  private static let defaults = try? SSHClient.effectiveConfig(["-F", "none", "h"])
   private static let known = ["kexalgorithms", "ciphers", "macs", "hostkeyalgorithms"].reduce(
     into: [String: [String]]()
   ) { $0[$1] = try? SSHClient.algorithms($1 == "hostkeyalgorithms" ? "HostKeyAlgorithms" : $1) }
@@ -63,7 +63,7 @@ struct Understanding {
 
   private mutating func fillFiles(_ settings: SSHSettings, _ options: SSHOptions) {
     let files = options.identityFiles.map(\.path.value)
-    values["identityfile"] = files.isEmpty ? Self.usual?["identityfile"] : files
+    values["identityfile"] = files.isEmpty ? Self.defaults?["identityfile"] : files
     values["certificatefile"] = options.certificateFiles.map(\.value)
     values["userknownhostsfile"] = [Self.list(settings.userKnownHostsFiles)]
     values["globalknownhostsfile"] = [Self.list(settings.globalKnownHostsFiles)]
@@ -96,8 +96,8 @@ struct Understanding {
       "macs": options.algorithms[.mac], "hostkeyalgorithms": options.algorithms[.hostKey],
     ]
     for (keyword, list) in lists {
-      let usual = Self.usual?[keyword]?.first?.split(separator: ",").map(String.init) ?? []
-      let chosen = list?.applied(to: usual, known: Self.known[keyword] ?? []) ?? usual
+      let defaults = Self.defaults?[keyword]?.first?.split(separator: ",").map(String.init) ?? []
+      let chosen = list?.applied(to: defaults, known: Self.known[keyword] ?? []) ?? defaults
       values[keyword] = [chosen.joined(separator: ",")]
     }
   }

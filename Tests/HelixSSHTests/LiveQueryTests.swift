@@ -8,8 +8,8 @@ import Testing
 @Suite(
   "queries on a real sshd", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
-struct LiveQuestionTests {
-  private func question(_ line: String, _ input: CommandInput = .nothing) -> Command {
+struct LiveQueryTests {
+  private func query(_ line: String, _ input: CommandInput = .nothing) -> Command {
     Command(line, input: input, become: .never, effect: .query, timeout: .seconds(30))
   }
 
@@ -25,7 +25,7 @@ struct LiveQuestionTests {
     let shell = try await provider.shell(to: server.host())
     for number in 0..<20 {
       let output = try await shell.run(
-        question("echo \(number)${x-}; x=1; cd /; echo e >&2; exit \(number)"))
+        query("echo \(number)${x-}; x=1; cd /; echo e >&2; exit \(number)"))
       #expect(output == CommandOutput(status: number, output: "\(number)\n", errors: "e\n"))
     }
     #expect(sessions(server) == 1)
@@ -33,7 +33,7 @@ struct LiveQuestionTests {
   }
 
   @Test("runs concurrent queries and commands within MaxSessions", arguments: [10, 2, 1])
-  func atOnce(sessions: Int) async throws {
+  func concurrentQueries(sessions: Int) async throws {
     let server = try SSHServer(config: ["MaxSessions \(sessions)"])
     let provider = SSHShellProvider(local: server.local)
     let shell = try await provider.shell(to: server.host())
@@ -42,7 +42,7 @@ struct LiveQuestionTests {
         group.addTask {
           let command =
             number.isMultiple(of: 2)
-            ? question("sleep 0.05; echo \(number)")
+            ? query("sleep 0.05; echo \(number)")
             : Command("sleep 0.05; echo \(number)", become: .never)
           let output = try await shell.run(command)
           #expect(output.output == "\(number)\n")
@@ -59,10 +59,10 @@ struct LiveQuestionTests {
     let provider = SSHShellProvider(local: server.local)
     let shell = try await provider.shell(to: server.host())
     let text = String(repeating: "0123456789abcdef\n", count: 120_000)
-    #expect(try await shell.run(question("cat", .text(text))).output == text)
-    #expect(try await shell.run(question("head -c 3", .text(text))).output == "012")
-    #expect(try await shell.run(question("wc -c", .text(text))).output == "2040000\n")
-    let flood = try await shell.run(question("head -c 9000000 /dev/zero | tr '\\0' x"))
+    #expect(try await shell.run(query("cat", .text(text))).output == text)
+    #expect(try await shell.run(query("head -c 3", .text(text))).output == "012")
+    #expect(try await shell.run(query("wc -c", .text(text))).output == "2040000\n")
+    let flood = try await shell.run(query("head -c 9000000 /dev/zero | tr '\\0' x"))
     #expect(flood.isTruncated && flood.output.utf8.count == SSHSession.outputLimit)
     #expect(sessions(server) == 1)
     await provider.closeAll()
@@ -73,12 +73,12 @@ struct LiveQuestionTests {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
     let shell = try await provider.shell(to: server.host())
-    let nap = MarkedSleep()
-    var slow = question(nap.command)
+    let sleeper = MarkedSleep()
+    var slow = query(sleeper.command)
     slow.timeout = .milliseconds(300)
     await #expect(throws: Diagnostic.self) { try await shell.run(slow) }
-    #expect(try await shell.run(question("echo next")).output == "next\n")
-    #expect(try await nap.isGone(shell))
+    #expect(try await shell.run(query("echo next")).output == "next\n")
+    #expect(try await sleeper.waitUntilExited(shell))
     await provider.closeAll()
   }
 
@@ -88,19 +88,19 @@ struct LiveQuestionTests {
     let events = EventLog()
     let provider = SSHShellProvider(local: server.local, report: events.add)
     let shell = try await provider.shell(to: server.host())
-    let process = try await shell.run(question("echo $$")).output
+    let process = try await shell.run(query("echo $$")).output
     _ = try await shell.run(Command("kill -9 \(process)", become: .never))
     // The killed shell's children may still answer until its exit is detected.
     var again = process
     _ = try await eventually {
-      again = try await shell.run(question("echo $$")).output
+      again = try await shell.run(query("echo $$")).output
       return again != process
     }
     #expect(again != process && Int(again.trimmingCharacters(in: .newlines)) != nil)
     let file = server.folder.file("once")
     // The query kills its own connection on the first attempt.
     let output = try await shell.run(
-      question(
+      query(
         """
         if [ -e \(file) ]; then echo second; else
           : >\(file); p=$$

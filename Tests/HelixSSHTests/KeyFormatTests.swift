@@ -9,7 +9,7 @@ import Testing
   "private key files", .serialized,
   .enabled(if: SSHServer.isAvailable, "ssh-keygen is not installed"),
   .timeLimit(.minutes(5)))
-struct KeyFormTests {
+struct KeyFormatTests {
   let folder: ScratchFolder
 
   init() throws { folder = try ScratchFolder() }
@@ -77,7 +77,7 @@ struct KeyFormTests {
   }
 
   @Test("decrypts ssh-keygen keys with each supported cipher and various round counts")
-  func locked() async throws { try await aside { try lockedForms() } }
+  func locked() async throws { try await runBlocking { try lockedForms() } }
 
   private func lockedForms() throws {
     let forms = [
@@ -103,7 +103,7 @@ struct KeyFormTests {
   }
 
   @Test("names an unsupported cipher in the error")
-  func foreignCipher() throws {
+  func unsupportedCipher() throws {
     let path = folder.file("key")
     try keygen(
       "-t", "ed25519", "-a", "1", "-Z", "chacha20-poly1305@openssh.com", "-N", "secret", "-f", path)
@@ -119,7 +119,7 @@ struct KeyFormTests {
     arguments: ["ecdsa:256", "ecdsa:384", "ecdsa:521", "rsa:2048", "ed25519:256"],
     ["PEM", "PKCS8"])
   func pem(type: String, form: String) async throws {
-    try await aside { try pemForms(type, form) }
+    try await runBlocking { try pemForms(type, form) }
   }
 
   private func pemForms(_ type: String, _ form: String) throws {
@@ -143,8 +143,8 @@ struct KeyFormTests {
   }
 
   @Test("never reports a wrong passphrase as a different error")
-  func manyWrong() async throws {
-    try await aside {
+  func wrongPassphrases() async throws {
+    try await runBlocking {
       let (plain, path) = (folder.file("plain"), folder.file("cheap"))
       try runLocally(
         "/usr/bin/openssl", "genpkey", "-algorithm", "RSA", "-pkeyopt", "rsa_keygen_bits:2048",
@@ -164,8 +164,8 @@ struct KeyFormTests {
   }
 
   @Test("reports a legacy PEM cipher as unsupported rather than as a wrong passphrase")
-  func legacyLock() async throws {
-    try await aside {
+  func legacyCipher() async throws {
+    try await runBlocking {
       let (plain, path) = (folder.file("plain"), folder.file("legacy"))
       try runLocally("/usr/bin/openssl", "genpkey", "-algorithm", "ed25519", "-out", plain)
       try runLocally(
@@ -196,7 +196,7 @@ struct KeyFormTests {
   }
 
   @Test("a truncated key file is refused at any length")
-  func cut() throws {
+  func truncated() throws {
     let path = folder.file("whole")
     try keygen("-t", "ecdsa", "-N", "", "-f", path)
     let whole = Array(try Data(contentsOf: URL(fileURLWithPath: path)))

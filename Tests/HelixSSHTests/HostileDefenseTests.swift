@@ -8,7 +8,7 @@ import Testing
   "defenses against a malicious server", .tags(.live),
   .enabled(if: HostileServer.isAvailable, "python3 with cryptography is not installed"),
   .timeLimit(.minutes(2)))
-struct HostileClaimTests {
+struct HostileDefenseTests {
   @Test("does not report success when the server omits the exit status")
   func noStatus() async throws {
     let link = peerLink(try HostileServer.shared.get().settings("closed-without-status"))
@@ -35,18 +35,18 @@ struct HostileClaimTests {
   @Test(
     "memory stays bounded during a flood of unsolicited packets",
     arguments: ["kexinit-flood", "banner-flood", "stranger-flood"])
-  func strangerFlood(_ scenario: String) async {
+  func unsolicitedPackets(_ scenario: String) async {
     await #expect(processExitsWith: .success) { [scenario] in
       try await expectBounded(scenario)
     }
   }
 
   @Test("memory stays bounded when a query's end marker line is never terminated")
-  func endlessEnding() async {
+  func unterminatedMarker() async {
     await #expect(processExitsWith: .success) {
       let server = try SSHServer()
       let link = peerLink(try server.settings(through: server.port))
-      let before = try await warmed(link)
+      let before = try await baselineMemory(link)
       let flood = "printf '\\n%s ' \"$helix_mark\"; head -c 200000000 /dev/zero"
       do {
         _ = try await link.run(

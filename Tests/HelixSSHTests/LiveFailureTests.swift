@@ -9,7 +9,7 @@ import Testing
 @Suite(
   "failures on a real sshd", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
-struct LiveTroubleTests {
+struct LiveFailureTests {
   @Test("output of login shells is not part of a command's output")
   func noise() async throws {
     let server = try SSHServer(
@@ -58,7 +58,7 @@ struct LiveTroubleTests {
     #expect(good.output.text == "in\nit's yes\n")
     #expect(good.status == 7)
     let bad = try await run("echo 'sudo: a password is required' >&2; exit 1")
-    #expect(bad.output.announcement == nil)
+    #expect(bad.output.markerPayload == nil)
     #expect(bad.becomeProblem == .passwordNeeded)
     await link.close()
   }
@@ -85,7 +85,7 @@ struct LiveTroubleTests {
   }
 
   @Test("reconnects after an idle connection is lost")
-  func idleEnd() async throws {
+  func idleDisconnect() async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
     let shell = try await provider.shell(to: server.host())

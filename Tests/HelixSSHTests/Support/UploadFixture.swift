@@ -6,7 +6,7 @@ import Testing
 @testable import HelixSSH
 
 /// A source file and destination path for an upload test.
-struct Cargo: Sendable {
+struct UploadFixture: Sendable {
   let folder: ScratchFolder
   let source: String
   let destination: String
@@ -46,17 +46,17 @@ struct Cargo: Sendable {
   }
 
   /// The contents of the destination file; nil if it does not exist.
-  var arrived: Data? { FileManager.default.contents(atPath: destination) }
+  var destinationContents: Data? { FileManager.default.contents(atPath: destination) }
 
   /// Creates the destination file with the given contents.
-  func leave(_ bytes: Data) throws {
+  func writeDestination(_ bytes: Data) throws {
     try FileManager.default.createDirectory(
       atPath: folder.file("there"), withIntermediateDirectories: true)
     try bytes.write(to: URL(fileURLWithPath: destination))
   }
 
   /// The file names in the destination directory.
-  var namesThere: [String] {
+  var destinationFileNames: [String] {
     (try? FileManager.default.contentsOfDirectory(atPath: folder.file("there")).sorted()) ?? []
   }
 }
