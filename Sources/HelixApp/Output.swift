@@ -38,12 +38,3 @@ package enum OwnerOnlyFile {
     }
   }
 }
-
-/// Formats a duration in seconds, minutes or hours, depending on its length.
-package func span(_ seconds: Int) -> String {
-  switch seconds {
-  case ..<120: "\(seconds) s"
-  case ..<7200: "\(seconds / 60) min"
-  default: "\(seconds / 3600) h"
-  }
-}

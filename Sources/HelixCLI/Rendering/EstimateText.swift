@@ -26,13 +26,9 @@ enum EstimateText {
 
   /// Formats a coarsely rounded duration: `about 40 s`, `about 6 min`.
   static func duration(_ seconds: Double) -> String {
-    let seconds = min(seconds, 1e9)
-    func rounded(to unit: Double) -> Int { Int((seconds / unit).rounded() * unit) }
-    switch seconds {
-    case ..<5: return "a few seconds"
-    case ..<117.5: return "about \(rounded(to: 5)) s"
-    case ..<7200: return "about \(rounded(to: 60) / 60) min"
-    default: return "about \(rounded(to: 3600) / 3600) h"
-    }
+    if seconds < 5 { return "a few seconds" }
+    let step: Double = seconds < 117.5 ? 5 : seconds < 7200 ? 60 : 3600
+    let rounded = DurationText(clamping: (seconds / step).rounded() * step)
+    return "about \(rounded.oneUnit(upTo: seconds < 7200 ? .minutes : .hours))"
   }
 }

@@ -79,7 +79,8 @@ struct FactsText {
         login.through.map { "\(login.user), becomes \(login.runsAs) with \($0)" } ?? login.user
       ),
       ("hostname", facts.hostname), ("machine-id", facts.machineID), ("boot-id", facts.bootID),
-      ("uptime", facts.uptime.map(span) ?? "unknown"), ("clock", clock(facts.clock)),
+      ("uptime", facts.uptime.map { DurationText(seconds: $0).twoUnits(upTo: .days) } ?? "unknown"),
+      ("clock", clock(facts.clock)),
       ("time zone", facts.timezone ?? "unknown"),
     ]
   }
@@ -105,15 +106,6 @@ extension FactsText {
     guard bytes >= 1 << 30 else { return "\(bytes >> 20) MiB" }
     let tenths = (bytes * 10 + (1 << 29)) >> 30
     return "\(tenths / 10).\(tenths % 10) GiB"
-  }
-
-  private func span(_ seconds: Int) -> String {
-    switch seconds {
-    case 86_400...: "\(seconds / 86_400) d \(seconds % 86_400 / 3600) h"
-    case 3600...: "\(seconds / 3600) h \(seconds % 3600 / 60) min"
-    case 60...: "\(seconds / 60) min"
-    default: "\(seconds) s"
-    }
   }
 
   private func clock(_ clock: HostFacts.Clock) -> String {

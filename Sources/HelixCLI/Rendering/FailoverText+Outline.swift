@@ -189,9 +189,10 @@ extension FailoverText {
     let all = (situation.others + [situation.newest].compactMap(\.self)).uniqued()
     let newer = all.filter { $0.saved > snapshot.saved }
     let others = newer.map {
-      "; \($0.from) has a newer snapshot, \($0.name), \(span(age(of: $0))) old"
+      "; \($0.from) has a newer snapshot, \($0.name), \(DurationText(seconds: age(of: $0)).oneUnit()) old"
     }
-    return "saved at \(snapshot.from) \(span(age(of: snapshot))) ago\(others.joined())"
+    return
+      "saved at \(snapshot.from) \(DurationText(seconds: age(of: snapshot)).oneUnit()) ago\(others.joined())"
   }
 
   private func stopStep(_ situation: FailoverSituation) -> String {

@@ -9,7 +9,8 @@ extension FailoverText {
     guard let coverage else { return ["cannot be listed, because the cluster is not responding"] }
     guard !coverage.entries.isEmpty else { return ["none is bound to a node"] }
     let backup = coverage.backup.map { name, started in
-      "; backup \(name)" + (started.map { ", \(span(max(0, now - $0))) old" } ?? "")
+      "; backup \(name)"
+        + (started.map { ", \(DurationText(seconds: max(0, now - $0)).oneUnit()) old" } ?? "")
     }
     let rows = coverage.entries.map { [$0.claim, $0.node ?? "-", describe($0.status)] }
     return ["\(coverage.entries.count) bound to nodes\(backup ?? "")"] + tableLines(rows)

@@ -33,7 +33,7 @@ struct FailoverText {
   }
 
   func snapshot(_ snapshot: ClusterRecord.Snapshot) -> String {
-    "  snapshot  \(snapshot.name), \(span(age(of: snapshot))) old\n"
+    "  snapshot  \(snapshot.name), \(DurationText(seconds: age(of: snapshot)).oneUnit()) old\n"
   }
 
   func age(of snapshot: ClusterRecord.Snapshot) -> Int { max(0, now - snapshot.saved) }
@@ -41,7 +41,10 @@ struct FailoverText {
   /// Returns the duration of each phase, followed by the final message.
   func summary(_ message: String, _ phases: [(title: String, seconds: Int)]) -> String {
     let total = phases.reduce(0) { $0 + $1.seconds }
-    let rows = phases.map { ["  \($0.title)", span($0.seconds)] } + [["  total", span(total)]]
+    let rows =
+      phases.map { ["  \($0.title)", DurationText(seconds: $0.seconds).oneUnit()] } + [
+        ["  total", DurationText(seconds: total).oneUnit()]
+      ]
     return "\n\(plainTable(rows))\n\(style.paint(message, .bold))\n"
   }
 
@@ -49,7 +52,8 @@ struct FailoverText {
     of target: SiteName, _ phases: [(title: String, seconds: Int)], dataAge: Int
   ) -> String {
     summary(
-      "A failover to \(target) would have taken this long, with data \(span(dataAge)) old.", phases)
+      "A failover to \(target) would have taken this long, with data \(DurationText(seconds: dataAge).oneUnit()) old.",
+      phases)
   }
 
   /// Describes the active site, any unfinished operation, and the lock holder.
@@ -99,11 +103,18 @@ struct FailoverText {
     }
     lines += section("addresses", status.addresses)
     if let snapshot = status.snapshot {
-      let limit = spec.recoveryPoint.map { ", at most \(span($0)) allowed" } ?? ""
-      lines.append(("snapshot", "\(snapshot.name), \(span(age(of: snapshot))) old\(limit)"))
+      let limit =
+        spec.recoveryPoint.map { ", at most \(DurationText(seconds: $0).oneUnit()) allowed" } ?? ""
+      lines.append(
+        (
+          "snapshot",
+          "\(snapshot.name), \(DurationText(seconds: age(of: snapshot)).oneUnit()) old\(limit)"
+        ))
     }
     if spec.isSite { lines += section("volumes", volumeLines(volumes)) }
-    let drill = lastDrill.map { "last passed \(span(max(0, now - $0))) ago" }
+    let drill = lastDrill.map {
+      "last passed \(DurationText(seconds: max(0, now - $0)).oneUnit()) ago"
+    }
     lines.append(("drill", drill ?? "none has been recorded"))
     if spec.platform == .ec2 { lines += Self.drillOnlyChecks }
     if status.isTokenUnverified {

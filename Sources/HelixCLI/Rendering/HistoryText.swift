@@ -41,7 +41,8 @@ struct HistoryText {
     let hosts = [run.start?.hosts.map { nameRanges($0, most: 4) }, rest].compactMap(\.self)
     let cells: [String] = [
       run.started, result,
-      run.end == nil ? "" : "\(wholeSeconds(run.seconds)) s", run.start?.command ?? "",
+      run.end == nil ? "" : DurationText(clamping: run.seconds.rounded()).inSeconds,
+      run.start?.command ?? "",
       run.start?.user ?? "", hosts.joined(separator: "; "),
     ]
     return cells.map(escaped)

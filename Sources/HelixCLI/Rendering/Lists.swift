@@ -166,16 +166,11 @@ struct PersistentConnectionsText {
       ? connections.map { [$0.host.rawValue, $0.target, "closed"] }
       : [["HOST", "LOGIN", "OPEN FOR", "IDLE FOR"]]
         + connections.map {
-          [$0.host.rawValue, $0.target, durationText($0.age), durationText($0.idle)]
+          [
+            $0.host.rawValue, $0.target, DurationText($0.age).twoUnits(upTo: .hours),
+            DurationText($0.idle).twoUnits(upTo: .hours),
+          ]
         }
     return plainTable(rows)
-  }
-
-  /// Formats a duration: `45 s`, `3 min`, `2 h 5 min`.
-  private func durationText(_ duration: Duration) -> String {
-    let seconds = Int(duration.components.seconds)
-    if seconds < 60 { return "\(seconds) s" }
-    if seconds < 3600 { return "\(seconds / 60) min" }
-    return "\(seconds / 3600) h \(seconds % 3600 / 60) min"
   }
 }

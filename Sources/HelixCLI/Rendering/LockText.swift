@@ -40,7 +40,7 @@ struct LockText {
         "expired"
       }
     return printable(
-      "\(holder.description), lock number \(holder.number), held for \(span(holder.held)), "
-        + "renewed \(span(holder.renewed)) ago: ") + state
+      "\(holder.description), lock number \(holder.number), held for \(DurationText(seconds: holder.held).oneUnit()), "
+        + "renewed \(DurationText(seconds: holder.renewed).oneUnit()) ago: ") + state
   }
 }

@@ -74,13 +74,14 @@ struct RunScreen {
     if state.phase != .ended, let activity = node.activities.first {
       // A step that is rolled back after a timeout runs longer than its limit.
       let seconds = Double(activity.limit ?? 0)
-      let limit = now - activity.since < seconds ? "/\(compactDuration(seconds))" : ""
+      let limit =
+        now - activity.since < seconds ? "/\(DurationText(clamping: seconds).compact)" : ""
       let others = node.activities.count > 1 ? " (+\(node.activities.count - 1) more)" : ""
       return Row(
         name: name, text: action(activity) + others,
-        time: compactDuration(now - activity.since) + limit)
+        time: DurationText(clamping: now - activity.since).compact + limit)
     }
-    let time = compactDuration(node.seconds.rounded())
+    let time = DurationText(clamping: node.seconds.rounded()).compact
     switch node.failure {
     case let outcome? where outcome.isRolledBack:
       return Row(name: name, text: "rolled back", time: time, colour: .yellow)

@@ -50,12 +50,12 @@ struct RunText {
   }
 
   private func done(_ group: SharedSteps.Result) -> String {
-    "\(printable(group.title))  \(style.paint("done", .green)) after \(wholeSeconds(group.seconds)) s"
+    "\(printable(group.title))  \(style.paint("done", .green)) after \(DurationText(clamping: group.seconds.rounded()).inSeconds)"
   }
 
   private func ended(_ end: Event.StepEnded, _ title: String) -> String? {
     let step = "\(end.step.address.scope.name): \(printable(title))"
-    let seconds = "\(wholeSeconds(end.seconds)) s"
+    let seconds = DurationText(clamping: end.seconds.rounded()).inSeconds
     return switch end.outcome {
     case .done: "\(step)  \(style.paint("done", .green)) after \(seconds)"
     case .failed(let why):
@@ -85,7 +85,7 @@ extension RunText {
     ].compactMap { key, word in summary.counts[key].map { "\($0) \(word)" } }
     lines.append(
       "Apply: \(counted(summary.ends.count, "step")), \(tally.joined(separator: ", "))"
-        + " in \(wholeSeconds(summary.seconds)) s. Record: \(record)")
+        + " in \(DurationText(clamping: summary.seconds.rounded()).inSeconds). Record: \(record)")
     return lines.map { $0 + "\n" }.joined()
   }
 

@@ -17,7 +17,9 @@ struct SimulationText {
   private func story(_ report: SimulationReport) -> [String] {
     let story = report.story
     var lines = report.runs > 1 ? [style.paint("run with seed \(story.seed)", .bold)] : []
-    lines += story.moments.map { "  \(time($0.seconds))  \(printable($0.text))" }
+    lines += story.moments.map {
+      "  \(DurationText(clamping: $0.seconds).stopwatch)  \(printable($0.text))"
+    }
     let incomplete = story.ends.filter { $0.outcome != "done" }
     if !incomplete.isEmpty {
       lines += ["", style.paint("steps not completed", .bold)]
@@ -56,11 +58,5 @@ struct SimulationText {
       ? "No safety rule was violated: in every case, running apply again resumes the work.\(worst)"
       : "\(counted(report.violations.count, "run")) violated a safety rule: do not apply this plan,"
         + " and report a bug.\(worst)"
-  }
-
-  /// Formats the time since the start of the run as `MM:SS`.
-  private func time(_ seconds: Double) -> String {
-    let (minutes, rest) = Int(seconds).quotientAndRemainder(dividingBy: 60)
-    return "\(String(minutes).zeroPadded(to: 2)):\(String(rest).zeroPadded(to: 2))"
   }
 }

@@ -38,7 +38,8 @@ enum SnapshotsText {
       + snapshots.map { snapshot in
         [
           snapshot.name, snapshot.server?.rawValue ?? "S3", size(snapshot.size),
-          age(now - snapshot.saved), snapshot.token == .other ? "differs" : snapshot.token.rawValue,
+          DurationText(seconds: max(0, now - snapshot.saved)).oneUnit(upTo: .days),
+          snapshot.token == .other ? "differs" : snapshot.token.rawValue,
         ]
       }
     return plainTable(rows)
@@ -46,14 +47,5 @@ enum SnapshotsText {
 
   private static func size(_ bytes: Int) -> String {
     bytes < 1 << 20 ? "\((bytes + 1023) >> 10) KiB" : "\((bytes + (1 << 19)) >> 20) MiB"
-  }
-
-  private static func age(_ seconds: Int) -> String {
-    switch seconds {
-    case ..<120: "\(max(0, seconds)) s"
-    case ..<7200: "\(seconds / 60) min"
-    case ..<172_800: "\(seconds / 3600) h"
-    default: "\(seconds / 86_400) d"
-    }
   }
 }

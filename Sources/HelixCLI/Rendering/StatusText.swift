@@ -50,7 +50,9 @@ extension StatusText {
     let lines =
       [("version", release(report))] + datastore(report) + endpoint(report.endpoint)
       + upgrades(report) + pools(report) + lock(report.lock)
-      + (report.snapshot.map { [("snapshot", "the latest in S3 is \(span($0.age)) old")] } ?? [])
+      + (report.snapshot.map {
+        [("snapshot", "the latest in S3 is \(DurationText(seconds: $0.age).oneUnit()) old")]
+      } ?? [])
     return lines.map { line in
       let gap = String(repeating: " ", count: 10 - line.name.count)
       return "  \(style.paint(line.name, .faint))\(gap)\(line.text)\n"
@@ -124,7 +126,8 @@ extension StatusText {
     switch lock.state {
     case .free: return [("lock", "")]
     case .live:
-      let text = style.paint("held for \(span(holder.held)) by \(who)", .cyan)
+      let text = style.paint(
+        "held for \(DurationText(seconds: holder.held).oneUnit()) by \(who)", .cyan)
       guard !lock.hasMajority else { return [("lock", text)] }
       let servers = "\(lock.servers.count) of \(counted(lock.copies, "server"))"
       return [("lock", text), ("", "held on \(servers), which is not a quorum")]

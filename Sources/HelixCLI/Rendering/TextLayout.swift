@@ -53,16 +53,3 @@ extension Unicode.Scalar {
     value >= 0x2E80 || (0x1100...0x115F).contains(value) || properties.isEmojiPresentation ? 2 : 1
   }
 }
-
-/// Rounds and clamps a duration, because a value in an edited run record could overflow `Int`.
-func wholeSeconds(_ seconds: Double) -> Int { Int(min(max(0, seconds), 1e9).rounded()) }
-
-/// Formats a duration for a narrow column: `12s`, `1m05s`, `10m`, `1h30m`.
-func compactDuration(_ seconds: Double) -> String {
-  let whole = wholeSeconds(seconds.rounded(.down))
-  guard whole >= 60 else { return "\(whole)s" }
-  let (large, small, units) =
-    whole < 3600
-    ? (whole / 60, whole % 60, ("m", "s")) : (whole / 3600, whole / 60 % 60, ("h", "m"))
-  return "\(large)\(units.0)" + (small == 0 ? "" : String(small).zeroPadded(to: 2) + units.1)
-}

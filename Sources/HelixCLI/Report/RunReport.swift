@@ -78,7 +78,7 @@ struct RunReport {
         "Not applied",
         RunText.rest(leftOut: end?.leftOut ?? [], rolledBackHosts: end?.rolledBackHosts ?? [])
       ),
-      ("Duration", compactDuration(timeline.seconds.rounded())),
+      ("Duration", DurationText(clamping: timeline.seconds.rounded()).compact),
       ("Steps", (ran + notRun).isEmpty ? "none" : (ran + notRun).joined(separator: ", ")),
       ("Started", timeline.startTime.map { $0.prefix(19).replacing("T", with: " ") + " UTC" }),
       ("User", timeline.start?.user),
@@ -93,14 +93,16 @@ struct RunReport {
   private var failures: [Markup] {
     timeline.spans.compactMap { span in
       guard case .failed(let why) = span.outcome else { return nil }
-      let notes = span.notes.map { "\(compactDuration($0.time))  \(printable($0.text))" }
+      let notes = span.notes.map {
+        "\(DurationText(clamping: $0.time).compact)  \(printable($0.text))"
+      }
       let log: Markup =
         notes.isEmpty
         ? ""
         : "<details><summary>Messages of the step</summary>\(html: .block(notes.joined(separator: "\n")))</details>"
       return """
         <h3>\(span.step.subject): \(span.action) \
-        <span class="\(span.resultClass)">\(span.result) at \(compactDuration(span.end))</span></h3>
+        <span class="\(span.resultClass)">\(span.result) at \(DurationText(clamping: span.end).compact)</span></h3>
         \(html: explanation(why))\(html: why.evidence.map(output) ?? "")\(html: log)
 
         """

@@ -54,7 +54,7 @@ struct TimelineChart {
     let least = length / Double(Self.maxTicks)
     let step = steps.first { $0 >= least } ?? (least / 3600).rounded(.up) * 3600
     let ticks = stride(from: 0, to: length * 0.96, by: step).map { time -> Markup in
-      "<span style=\"left:\(percent: time / length)\">\(compactDuration(time))</span>"
+      "<span style=\"left:\(percent: time / length)\">\(DurationText(clamping: time).compact)</span>"
     }
     return
       "<div class=\"axis\" aria-hidden=\"true\"><span class=\"track\">\(html: ticks)</span></div>\n"
@@ -166,6 +166,6 @@ struct TimelineChart {
   }
 
   private func seconds(_ time: Double) -> String {
-    time < 60 ? "\((time * 10).rounded() / 10)s" : compactDuration(time)
+    time < 60 ? "\((time * 10).rounded() / 10)s" : DurationText(clamping: time).compact
   }
 }

@@ -212,7 +212,7 @@ extension Failover {
       reason: "a final snapshot cannot be saved",
       remedy: remedy
         + "; or, to discard all changes of the last"
-        + " \(span(max(0, Int(Date().timeIntervalSince1970) - newest.saved))), add"
+        + " \(DurationText(seconds: max(0, Int(Date().timeIntervalSince1970) - newest.saved)).oneUnit()), add"
         + " --snapshot \(newest.name)")
   }
 

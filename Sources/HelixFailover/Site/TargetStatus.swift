@@ -92,8 +92,8 @@ package struct TargetStatus {
     isTokenUnverified = token == .unknown
     guard let limit = target.target.recoveryPoint, now - newest.saved > limit else { return }
     throw Diagnostic(
-      "the newest snapshot for \(target.target.name.value) is \(span(now - newest.saved)) old",
-      reason: "aws.yaml allows a maximum age of \(span(limit))",
+      "the newest snapshot for \(target.target.name.value) is \(DurationText(seconds: now - newest.saved).oneUnit()) old",
+      reason: "aws.yaml allows a maximum age of \(DurationText(seconds: limit).oneUnit())",
       remedy:
         "schedule more frequent snapshots with etcd-snapshot-schedule-cron, or save one now:"
         + " helix-infra etcd save",

@@ -42,7 +42,7 @@ extension InstructionRunner {
       let pause = min(policy.pause, left)
       if policy.wasUnreachable {
         await note(
-          "host is unreachable; retrying in \(inSeconds(pause)) (\(inSeconds(left)) left)"
+          "host is unreachable; retrying in \(DurationText(pause).inSeconds) (\(DurationText(left).inSeconds) left)"
         )
       } else if !hasReportedStatus, context.clock.now - start >= Self.statusDelay {
         hasReportedStatus = true
@@ -102,8 +102,8 @@ extension InstructionRunner {
   ) -> Diagnostic {
     let summary =
       policy.isHopeless
-      ? "gave up after \(inSeconds(time)) waiting until \(wait.condition): the error is permanent"
-      : "timed out after \(inSeconds(time)) waiting until \(wait.condition)"
+      ? "gave up after \(DurationText(time).inSeconds) waiting until \(wait.condition): the error is permanent"
+      : "timed out after \(DurationText(time).inSeconds) waiting until \(wait.condition)"
     let lines =
       policy.evidence.isEmpty ? plainLines(last.output + last.errors) : policy.evidence
     return Diagnostic(

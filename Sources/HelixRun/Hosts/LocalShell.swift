@@ -96,7 +96,7 @@ package struct LocalShell: Shell {
       throw CancellationError()
     } catch Program.Failure.timedOut {
       throw Diagnostic(
-        "the command timed out after \(inSeconds(command.timeout))",
+        "the command timed out after \(DurationText(command.timeout).inSeconds)",
         at: .host(host, address: nil))
     } catch Program.Failure.cannotStart(let error) {
       throw error.diagnostic("cannot start \(call.arguments[0])")

@@ -30,12 +30,6 @@ package struct SystemClock: RunClock {
   }
 }
 
-/// A duration for people: `90 s`, `1.5 s`.
-func inSeconds(_ duration: Duration) -> String {
-  let tenths = (duration.inMilliseconds + 50) / 100
-  return tenths % 10 == 0 ? "\(tenths / 10) s" : "\(tenths / 10).\(tenths % 10) s"
-}
-
 extension Duration {
   var inMilliseconds: Int64 {
     let (seconds, attoseconds) = components
