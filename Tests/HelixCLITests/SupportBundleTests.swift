@@ -140,7 +140,7 @@ struct SupportBundleTests {
       """
     let store = SecretsContext(inventory).store(directory: root.file("secrets"))
     let known = KnownSecrets(inventory, in: store, environment: [:])
-    let text = bundle.redactedFiles(known).map(\.text).joined()
+    let text = bundle.redactedFiles(known, SupportBundleText()).map(\.text).joined()
     #expect(!text.contains("canary"), "\(text)")
     for kept in [
       "  - eviction-hard=nodefs.available<90%\n", "tokn: ‹redacted›\n", "started ‹secret on ",

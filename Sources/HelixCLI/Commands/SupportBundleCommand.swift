@@ -49,7 +49,10 @@ struct SupportBundleCommand: AsyncParsableCommand {
     try await Console(common).reportingErrors { console in
       let selection = try HostSelection.read(limit, in: try inventory.read(), onlyToNodes: true)
       console.report(selection.inventory.warnings)
-      let collector = try SupportCollector(selection)
+      guard let cluster = selection.inventory.cluster else {
+        throw Diagnostics(StatusCommand.noCluster(in: selection.inventory.directory))
+      }
+      let collector = try SupportCollector(cluster, selection, renderer: SupportBundleText())
       let now = SystemClock().wallTime
       let name = "support-bundle-\(UTCTime(milliseconds: now).compact)"
       let path = output ?? "\(name).tar.gz"
@@ -60,7 +63,9 @@ struct SupportBundleCommand: AsyncParsableCommand {
       var bundle = try await collect(collector, selection.inventory, store, &known, console)
       bundle.addLastRun()
       var archive = TarArchive(time: Int(now / 1000))
-      for (file, text) in bundle.redactedFiles(known) { archive.add("\(name)/\(file)", text) }
+      for (file, text) in bundle.redactedFiles(known, SupportBundleText()) {
+        archive.add("\(name)/\(file)", text)
+      }
       try archive.create(at: path)
       console.answer(bundle.summary(path: path, unreadableSecrets: known.unreadable) + "\n")
     }

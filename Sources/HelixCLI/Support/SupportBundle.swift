@@ -42,18 +42,20 @@ struct SupportBundle {
   }
 
   /// Returns all files in order, including missing.txt, without secrets and terminal control characters.
-  func redactedFiles(_ secrets: KnownSecrets) -> [(path: String, text: String)] {
+  func redactedFiles(_ secrets: KnownSecrets, _ renderer: some SupportBundleRenderer) -> [(
+    path: String, text: String
+  )] {
     var secrets = secrets
     for (host, values) in credentials.sorted(by: { $0.key < $1.key }) {
       secrets.add(values, named: "on \(host)")
     }
     let redactor = secrets.redactor
     var files = files
-    files["version.txt"] = "helix-infra \(HelixInfra.version)\n"
+    files["version.txt"] = "helix-infra \(renderer.version)\n"
     let gaps =
       missing.map { (title: $0.part, reason: $0.reason) }
       + secrets.unreadable.map { (title: "a secret may not be redacted", reason: $0) }
-    files["missing.txt"] = gaps.map { "# \($0.title)\n\(DiagnosticText().render($0.reason))\n" }
+    files["missing.txt"] = gaps.map { "# \($0.title)\n\(renderer.text(of: $0.reason))\n" }
       .joined(separator: "\n")
     return files.sorted { $0.key < $1.key }.map { path, text in
       if path.hasSuffix(".json") || path.hasSuffix(".jsonl") {
@@ -61,21 +63,7 @@ struct SupportBundle {
       }
       let clean =
         path.hasSuffix(".log") ? redactor.redacted(journal: text) : redactor.redacted(text)
-      return (path, sanitizedKeepingColours(clean))
+      return (path, renderer.sanitized(clean))
     }
-  }
-
-  /// Returns the summary line that `support-bundle` prints.
-  func summary(path: String, unreadableSecrets: [Diagnostic]) -> String {
-    var line = "Wrote \(printable(path)). "
-    line +=
-      missing.isEmpty
-      ? "Nothing is missing."
-      : "Missing: \(printable(nameRanges(missing.map(\.part), most: 6))); see missing.txt in the archive."
-    if !unreadableSecrets.isEmpty {
-      line +=
-        " Secrets that this machine cannot read (see missing.txt) may remain in it; review it before you share it."
-    }
-    return line
   }
 }

@@ -24,12 +24,13 @@ struct SupportCollector {
   private let servers: [HostName]
   private let status: StatusQuery
   private let cluster: K3sCluster
+  private let renderer: any SupportBundleRenderer
 
-  init(_ selection: HostSelection) throws(Diagnostics) {
+  init(_ cluster: ClusterSpec, _ selection: HostSelection, renderer: any SupportBundleRenderer)
+    throws(Diagnostics)
+  {
     let inventory = selection.inventory
-    guard let cluster = inventory.cluster else {
-      throw Diagnostics(StatusCommand.noCluster(in: inventory.directory))
-    }
+    self.renderer = renderer
     self.cluster = try K3sCluster(cluster, inventory: inventory, managed: [])
     servers = cluster.k3s.servers
     hosts = cluster.k3s.servers + cluster.k3s.agents.filter(selection.names.contains)
@@ -77,7 +78,7 @@ struct SupportCollector {
     for (host, reason) in unreachable { observation.hosts[host] = .unreachable(reason) }
     let report = status.report(
       observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.isGone)
-    bundle.files["status.txt"] = StatusText().render(report)
+    bundle.files["status.txt"] = renderer.text(of: report)
     try bundle.add(json: report, as: "status.json")
   }
 
@@ -100,7 +101,7 @@ struct SupportCollector {
           let page = JournalPage(answer.output, of: query)
           guard page.isInstalled else { throw Diagnostic("k3s is not installed") }
           bundle.files[file, default: ""] +=
-            page.entries.flatMap { $0.lines() }.map { $0 + "\n" }.joined()
+            page.entries.flatMap { renderer.lines(of: $0) }.map { $0 + "\n" }.joined()
           guard page.hasMore else { return }
           guard number < Self.journalPages else {
             throw Diagnostic("the newest entries exceed the size limit")
