@@ -3,9 +3,9 @@ import HelixPlan
 
 /// Makes a host roll back a change that locks users out.
 ///
-/// A timer on the host runs the rollback unless a new connection succeeds; an open connection often outlives a
-/// firewall or an sshd that accepts no others. The timer survives a reboot, and does nothing once a newer run
-/// has logged in.
+/// A timer on the host runs the rollback unless a new connection succeeds; existing connections often keep working
+/// when a firewall or sshd rejects new ones. The timer survives a reboot, and does nothing once a newer run has
+/// logged in.
 enum ConnectionGuard {
   /// The timer that guards changes to services and kernel parameters.
   private static let timer = RollbackTimer()
@@ -53,7 +53,7 @@ enum ConnectionGuard {
     ]
   }
 
-  /// Moves files next to the service that loads them, so that the canary has both before other hosts get either.
+  /// Moves file resources next to the service that loads them, so that both are applied to the canary first.
   static func groupingFilesWithServices(_ stages: [Stage]) -> [Stage] {
     stages.map { stage in
       var stage = stage
@@ -74,7 +74,7 @@ enum ConnectionGuard {
     }
   }
 
-  /// Starts with a canary, because the same change would lock out every host.
+  /// The rollout of guarded changes, which starts with a canary because a bad change would lock users out of all hosts.
   static let rollout = RolloutPosition(
     group: "connections", index: 0, concurrency: 10, isHealthy: true)
 

@@ -6,15 +6,15 @@ struct DirectoryContents: Sendable {
   /// The entries that share a type, mode and owner.
   struct Group: Sendable {
     /// The shared state, without content or link target.
-    var seen: FileState
+    var observed: FileState
     var count: Int
   }
 
   let all: [Group]
   /// The targets of symlinks that are outside the tree, by path.
-  let targets: [(path: String, seen: FileState)]
+  let targets: [(path: String, observed: FileState)]
 
-  var states: [FileState] { all.map(\.seen) + targets.map(\.seen) }
+  var states: [FileState] { all.map(\.observed) + targets.map(\.observed) }
 
   static func fact(_ path: String) -> Fact<DirectoryContents> {
     Fact(
@@ -31,15 +31,16 @@ struct DirectoryContents: Sendable {
           targets: FactLines(answer.output).all("target").compactMap(target))
       },
       summary: { contents in
-        contents.all.map { "\($0.count) \($0.seen.summary)" }.joined(separator: ", ")
+        contents.all.map { "\($0.count) \($0.observed.summary)" }.joined(separator: ", ")
       })
   }
 
-  private static func target(_ line: String) -> (path: String, seen: FileState)? {
-    guard let start = line.firstIndex(of: "/"), let seen = state(words(of: line[..<start])) else {
+  private static func target(_ line: String) -> (path: String, observed: FileState)? {
+    guard let start = line.firstIndex(of: "/"), let observed = state(words(of: line[..<start]))
+    else {
       return nil
     }
-    return (String(line[start...]), seen)
+    return (String(line[start...]), observed)
   }
 
   /// Parses a type, a mode, two IDs and two names; the IDs replace names that are missing or contain spaces.
@@ -64,9 +65,9 @@ extension DirectoryContents.Group {
   fileprivate init?(_ line: Substring) {
     let words = line.split(separator: " ").map(String.init)
     guard let count = words.first.flatMap({ Int($0) }),
-      let seen = DirectoryContents.state(Array(words.dropFirst()))
+      let observed = DirectoryContents.state(Array(words.dropFirst()))
     else { return nil }
-    self.init(seen: seen, count: count)
+    self.init(observed: observed, count: count)
   }
 }
 
@@ -76,12 +77,14 @@ extension FileAttributes {
   /// A symlink has an owner but no mode.
   func mismatched(in contents: DirectoryContents) -> Int {
     contents.all.filter { group in
-      differences(from: group.seen).contains { group.seen.type != .link || $0.name != "mode" }
+      differences(from: group.observed).contains {
+        group.observed.type != .link || $0.name != "mode"
+      }
     }.reduce(0) { $0 + $1.count }
   }
 
   /// Returns the first symlink target outside the tree whose attributes differ from the requested ones.
   func mismatchedTarget(in contents: DirectoryContents) -> String? {
-    contents.targets.first { !differences(from: $0.seen).isEmpty }?.path
+    contents.targets.first { !differences(from: $0.observed).isEmpty }?.path
   }
 }

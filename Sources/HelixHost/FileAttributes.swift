@@ -26,43 +26,44 @@ struct FileAttributes: Sendable {
 
   var isEmpty: Bool { permissions == nil && owner == nil && group == nil }
 
-  /// Returns the mode that a path has after the change, as four octal digits; nil if it is missing and the task sets none.
+  /// Returns the mode after the change, as four octal digits; nil if the path is missing and the task sets no mode.
   ///
   /// A symbolic mode applies to the existing mode, otherwise to `base`, otherwise to the default mode.
-  func mode(of seen: FileState, base: String? = nil) -> String? {
-    let current = modeAfterChown(seen)
-    return permissions?.applied(to: current ?? base, isDirectory: seen.type == .directory)
+  func mode(of observed: FileState, base: String? = nil) -> String? {
+    let current = modeAfterChown(observed)
+    return permissions?.applied(to: current ?? base, isDirectory: observed.type == .directory)
       ?? current
   }
 
-  /// A change of ownership clears a file's set-user-ID bit, and its set-group-ID bit if the group can execute it
-  /// (chown(2)).
-  private func modeAfterChown(_ seen: FileState) -> String? {
-    guard seen.type == .file, changesOwner(of: seen) || changesGroup(of: seen),
-      let bits = seen.mode.flatMap({ Int($0, radix: 8) })
-    else { return seen.mode }
+  /// Returns the mode after any change of ownership.
+  ///
+  /// chown(2) clears a file's set-user-ID bit, and its set-group-ID bit if the group can execute the file.
+  private func modeAfterChown(_ observed: FileState) -> String? {
+    guard observed.type == .file, changesOwner(of: observed) || changesGroup(of: observed),
+      let bits = observed.mode.flatMap({ Int($0, radix: 8) })
+    else { return observed.mode }
     return String(bits & ~(bits & 0o010 == 0 ? 0o4000 : 0o6000), radix: 8).zeroPadded(to: 4)
   }
 
-  private func changesOwner(of seen: FileState) -> Bool {
-    (ownerID ?? owner).map { seen.owner?.matches($0) != true } ?? false
+  private func changesOwner(of observed: FileState) -> Bool {
+    (ownerID ?? owner).map { observed.owner?.matches($0) != true } ?? false
   }
 
-  private func changesGroup(of seen: FileState) -> Bool {
-    (groupID ?? group).map { seen.group?.matches($0) != true } ?? false
+  private func changesGroup(of observed: FileState) -> Bool {
+    (groupID ?? group).map { observed.group?.matches($0) != true } ?? false
   }
 
   /// Returns the attributes that differ; for a missing path, these are all requested attributes.
-  func differences(from seen: FileState, base: String? = nil) -> [FieldChange] {
+  func differences(from observed: FileState, base: String? = nil) -> [FieldChange] {
     var fields: [FieldChange] = []
-    if let mode = mode(of: seen, base: base), mode != seen.mode {
-      fields.append(FieldChange("mode", before: seen.mode, after: mode))
+    if let mode = mode(of: observed, base: base), mode != observed.mode {
+      fields.append(FieldChange("mode", before: observed.mode, after: mode))
     }
-    if changesOwner(of: seen) {
-      fields.append(FieldChange("owner", before: seen.owner?.name, after: owner))
+    if changesOwner(of: observed) {
+      fields.append(FieldChange("owner", before: observed.owner?.name, after: owner))
     }
-    if changesGroup(of: seen) {
-      fields.append(FieldChange("group", before: seen.group?.name, after: group))
+    if changesGroup(of: observed) {
+      fields.append(FieldChange("group", before: observed.group?.name, after: group))
     }
     return fields
   }
@@ -84,7 +85,9 @@ struct FileAttributes: Sendable {
     return commands.joined(separator: "\n")
   }
 
-  /// Ansible uses everything that Python's `int` accepts as a numeric ID (`set_owner_if_different` in basic.py).
+  /// Parses the `owner` or `group` argument.
+  ///
+  /// Ansible treats any value that Python's `int` accepts as a numeric ID (`set_owner_if_different` in basic.py).
   private static func principal(
     _ name: String, _ arguments: Arguments
   ) throws(Diagnostics) -> String? {
@@ -100,6 +103,8 @@ struct FileAttributes: Sendable {
   }
 }
 
+/// The lookup of numeric IDs for user and group names.
+///
 /// `stat` reports one name per ID, but an ID can have several: aliases, or `user` and `user@domain` in a directory
 /// service.
 extension FileAttributes {
@@ -108,12 +113,12 @@ extension FileAttributes {
       .compactMap { fact in fact.map { FactQuery($0, on: host) } }
   }
 
-  /// Returns the attributes with the IDs of the names that differ from those of existing paths.
+  /// Resolves the owner and group to numeric IDs if an existing path reports a different name.
   func resolvingNames(
-    for seen: [FileState], on host: HostName, _ facts: inout FactReader
+    for observed: [FileState], on host: HostName, _ facts: inout FactReader
   ) throws(Diagnostic) -> FileAttributes {
     var resolved = self
-    let existing = seen.filter { $0.type != .nothing }
+    let existing = observed.filter { $0.type != .nothing }
     if existing.contains(where: changesOwner), let fact = Self.id(of: owner, in: "passwd") {
       resolved.ownerID = try facts.read(fact, on: host)
     }

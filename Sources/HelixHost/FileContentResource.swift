@@ -107,38 +107,43 @@ package struct FileContentResource: TaskResource, FileTask {
   ) throws(Diagnostic) -> ComparisonOutcome {
     var file = self
     file.defaults = defaults
-    var seen = try facts.read(fact(path), on: host)
+    var observed = try facts.read(fact(path), on: host)
     // If dest is a directory, Ansible copies the file into it (`_copy_file` in plugins/action/copy.py).
-    if seen.resolvesToDirectory, let pathInDirectory, facts.newLink(above: path, on: host) == nil {
+    if observed.resolvesToDirectory, let pathInDirectory,
+      facts.newLink(above: path, on: host) == nil
+    {
       guard !ConnectionGuard.covers(file: pathInDirectory) else {
         return .refused(unprotected(pathInDirectory))
       }
       file.path = pathInDirectory
-      seen = try facts.read(fact(pathInDirectory), on: host)
+      observed = try facts.read(fact(pathInDirectory), on: host)
     }
     file.attributes = try attributes.with(umask: defaults.umask).resolvingNames(
-      for: [seen], on: host, &facts)
-    return try file.compare(with: seen, facts)
+      for: [observed], on: host, &facts)
+    return try file.compare(with: observed, facts)
   }
 
   private func compare(
     with state: FileState, _ facts: FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
-    var seen = state
+    var observed = state
     // An earlier change that may create the file before this task runs.
-    var provider = seen.type == .nothing ? facts.newPackage(for: path, on: host) : nil
-    if let link = facts.newLink(above: path, on: host) { (seen, provider) = (.nothing, link) }
-    guard !seen.resolvesToDirectory else { return .refused(typeConflict(seen)) }
-    guard !keepsExisting || seen.type == .nothing else {
+    var provider = observed.type == .nothing ? facts.newPackage(for: path, on: host) : nil
+    if let link = facts.newLink(above: path, on: host) { (observed, provider) = (.nothing, link) }
+    guard !observed.resolvesToDirectory else { return .refused(typeConflict(observed)) }
+    guard !keepsExisting || observed.type == .nothing else {
       return .unchanged(reason: "file already exists and force is false")
     }
     // Replacing a symlink loses no data, because its target is left unchanged.
-    let link = seen.type == .link ? seen.target : nil
-    if link != nil { seen = .nothing }
-    guard seen.type == .file || seen.type == .nothing else { return .refused(typeConflict(seen)) }
-    let contentFields = try contentDifference(from: seen, facts.fingerprints)
+    let link = observed.type == .link ? observed.target : nil
+    if link != nil { observed = .nothing }
+    guard observed.type == .file || observed.type == .nothing else {
+      return .refused(typeConflict(observed))
+    }
+    let contentFields = try contentDifference(from: observed, facts.fingerprints)
     var fields =
-      contentFields + attributes.differences(from: seen, base: newMode) + implicitSecretMode(seen)
+      contentFields + attributes.differences(from: observed, base: newMode)
+      + implicitSecretMode(observed)
     guard !fields.isEmpty else {
       return .unchanged(reason: "content, mode and owner already match")
     }
@@ -148,20 +153,20 @@ package struct FileContentResource: TaskResource, FileTask {
     let work =
       contentFields.isEmpty
       ? step("write", "set mode and owner of \(path)", on: host, run: attributes.script(for: path))
-      : step("write", title, on: host, [.write(write(over: seen, mayExist: provider != nil))])
+      : step("write", title, on: host, [.write(write(over: observed, mayExist: provider != nil))])
     return ConnectionGuard.change(
       of: path,
       ResourceChange(
-        link != nil ? .replace : seen.type == .nothing ? .create : .update, fields: fields,
-        reason: link != nil ? "path is a symlink" : reason(seen, provider), steps: [work]))
+        link != nil ? .replace : observed.type == .nothing ? .create : .update, fields: fields,
+        reason: link != nil ? "path is a symlink" : reason(observed, provider), steps: [work]))
   }
 
-  private func typeConflict(_ seen: FileState) -> Diagnostic {
-    let type = seen.type == .link ? "a symlink to a directory" : seen.type.description
+  private func typeConflict(_ observed: FileState) -> Diagnostic {
+    let type = observed.type == .link ? "a symlink to a directory" : observed.type.description
     return Diagnostic(
       "\(path) is \(type), not a file",
       reason: "replacing it with a file could lose data",
-      remedy: seen.resolvesToDirectory
+      remedy: observed.resolvesToDirectory
         ? "set dest to the full path of the file" : "use a different path",
       at: .resource(address))
   }
@@ -177,8 +182,8 @@ package struct FileContentResource: TaskResource, FileTask {
     "write \(path)" + (validation.map { " (validated with: \($0))" } ?? "")
   }
 
-  private func reason(_ seen: FileState, _ provider: ResourceAddress?) -> String {
-    guard seen.type == .nothing else { return "file differs" }
+  private func reason(_ observed: FileState, _ provider: ResourceAddress?) -> String {
+    guard observed.type == .nothing else { return "file differs" }
     let kept = keepsExisting ? [.content] : keeping(mayExist: provider != nil)
     guard let provider, !kept.isEmpty else { return "file does not exist" }
     let words = kept.map(\.rawValue).joined(separator: ", ")
@@ -200,71 +205,72 @@ package struct FileContentResource: TaskResource, FileTask {
   }
 
   /// Returns the default mode of a new file with secrets, if the task sets no mode.
-  private func implicitSecretMode(_ seen: FileState) -> [FieldChange] {
-    guard content.holdsSecret, seen.type == .nothing, attributes.permissions == nil else {
+  private func implicitSecretMode(_ observed: FileState) -> [FieldChange] {
+    guard content.holdsSecret, observed.type == .nothing, attributes.permissions == nil else {
       return []
     }
     return [FieldChange("mode", after: Self.secretMode)]
   }
 
   private func contentDifference(
-    from seen: FileState, _ fingerprints: any Fingerprinter
+    from observed: FileState, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> [FieldChange] {
     if let bytes {
       let sum = fingerprints.digest(of: bytes)
-      return seen.sha256 == sum ? [] : [FieldChange("sha256", before: seen.sha256, after: sum)]
+      return observed.sha256 == sum
+        ? [] : [FieldChange("sha256", before: observed.sha256, after: sum)]
     }
     guard let text = content.plain, !isSealed(path) else {
-      return try secretDifference(from: seen, fingerprints)
+      return try secretDifference(from: observed, fingerprints)
     }
-    return plainDifference(from: seen, to: text, sum: fingerprints.digest(of: text))
+    return plainDifference(from: observed, to: text, sum: fingerprints.digest(of: text))
   }
 
   /// Returns a diff that shows secrets by name and hides the existing content.
   private func secretDifference(
-    from seen: FileState, _ fingerprints: any Fingerprinter
+    from observed: FileState, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> [FieldChange] {
     let wanted = try fingerprints.fingerprint(of: content)
-    guard seen.type == .nothing || seen.fingerprint != wanted else { return [] }
+    guard observed.type == .nothing || observed.fingerprint != wanted else { return [] }
     let shown = content.shown
     guard shown.utf8.count <= FileState.maxDiffBytes else {
-      return [FieldChange(FieldChange.fingerprint, before: seen.fingerprint, after: wanted)]
+      return [FieldChange(FieldChange.fingerprint, before: observed.fingerprint, after: wanted)]
     }
-    let before = seen.type == .nothing ? "" : "‹current content, not read from the host›\n"
+    let before = observed.type == .nothing ? "" : "‹current content, not read from the host›\n"
     return [FieldChange("content", diff: unifiedDiff(from: before, to: shown))]
   }
 
   /// Returns a line diff if both sides are short text, and the checksums otherwise.
   private func plainDifference(
-    from seen: FileState, to content: String, sum: String
+    from observed: FileState, to content: String, sum: String
   ) -> [FieldChange] {
-    guard seen.sha256 != sum else { return [] }
-    guard seen.type != .nothing || !content.isEmpty else {
+    guard observed.sha256 != sum else { return [] }
+    guard observed.type != .nothing || !content.isEmpty else {
       return [FieldChange("content", after: "empty")]
     }
     let isShort = content.utf8.count <= FileState.maxDiffBytes
-    if isShort, let before = seen.type == .nothing ? "" : seen.content {
+    if isShort, let before = observed.type == .nothing ? "" : observed.content {
       return [FieldChange("content", diff: unifiedDiff(from: before, to: content))]
     }
-    return [FieldChange("sha256", before: seen.sha256, after: sum)]
+    return [FieldChange("sha256", before: observed.sha256, after: sum)]
   }
 
   /// The default mode of a new file, which is also the base of a symbolic mode.
   private var newMode: String { content.holdsSecret ? Self.secretMode : defaults.fileMode }
 
-  private func mode(over seen: FileState, mayExist: Bool) -> String {
+  private func mode(over observed: FileState, mayExist: Bool) -> String {
     // A symbolic mode applies to whichever file exists when the step runs.
     if mayExist, let symbols = attributes.permissions?.symbols { return "\(newMode) \(symbols)" }
-    return attributes.mode(of: seen, base: newMode) ?? newMode
+    return attributes.mode(of: observed, base: newMode) ?? newMode
   }
 
-  private func write(over seen: FileState, mayExist: Bool) -> FileWrite {
+  private func write(over observed: FileState, mayExist: Bool) -> FileWrite {
     FileWrite(
       path: path, content: content,
-      mode: mode(over: seen, mayExist: mayExist),
-      owner: attributes.owner ?? seen.owner?.name ?? defaults.owner,
-      group: attributes.group ?? seen.group?.name ?? defaults.group,
-      keeping: seen.type == .nothing ? keeping(mayExist: mayExist) : [],
+      mode: mode(over: observed, mayExist: mayExist),
+      owner: attributes.owner ?? observed.owner?.name ?? defaults.owner,
+      group: attributes.group ?? observed.group?.name ?? defaults.group,
+      keeping: observed.type == .nothing ? keeping(mayExist: mayExist) : [],
       validation: validation, directoryMode: directoryMode?.with(umask: defaults.umask).word,
       umask: defaults.umaskDigits, isEncoded: bytes != nil)
   }

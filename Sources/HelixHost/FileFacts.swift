@@ -88,7 +88,7 @@ extension Fact where Value == FileState {
     fact("followed-attributes", path, follows: true, checksum: nil, content: ":")
   }
 
-  /// Only the facts that need sha256sum mention it; see `FactRequest.comparesFiles`.
+  /// Builds a file fact; its command contains sha256sum only if it needs a checksum (see `FactRequest.comparesFiles`).
   private static func fact(
     _ name: String, _ path: String, follows: Bool = false,
     checksum: (@Sendable (FileState) -> String?)?, content: String
@@ -102,8 +102,10 @@ extension Fact where Value == FileState {
         \(content)
         """,
       parse: { (answer) throws(Diagnostic) in
-        let seen = try parse(answer, path: path)
-        guard seen.type == .file, let checksum, checksum(seen) == nil else { return seen }
+        let observed = try parse(answer, path: path)
+        guard observed.type == .file, let checksum, checksum(observed) == nil else {
+          return observed
+        }
         throw unreadable(path, "sha256sum failed")
       },
       summary: \.summary)

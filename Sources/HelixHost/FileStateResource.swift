@@ -22,7 +22,7 @@ package struct FileStateResource: TaskResource, FileTask {
     /// A directory, including its contents if the task sets `recurse`.
     case directory
     case link(to: String)
-    /// No path; with a trailing slash, only a directory is removed.
+    /// The path must not exist; with a trailing slash, it is removed only if it is a directory.
     case absent(onlyDirectory: Bool)
     /// An existing path, and whether it must be a file.
     case present(asFile: Bool)
@@ -129,46 +129,49 @@ package struct FileStateResource: TaskResource, FileTask {
   private func compare(
     _ facts: inout FactReader, _ defaults: FileDefaults
   ) throws(Diagnostic) -> ComparisonOutcome {
-    var seen = try facts.read(fact, on: host)
+    var observed = try facts.read(fact, on: host)
     var contents = recurses ? try facts.read(DirectoryContents.fact(path), on: host) : nil
     // An earlier change that may create the path before this task runs.
     var provider = facts.newPackage(for: path, on: host)
     let file = ResourceAddress(host: host, kind: "file", name: path)
     if let link = facts.newLink(above: path, on: host) ?? (facts.changesLink(file) ? file : nil) {
-      (seen, contents, provider) = (.nothing, nil, link)
+      (observed, contents, provider) = (.nothing, nil, link)
     }
     let attributes = try attributes.with(umask: defaults.umask).resolvingNames(
-      for: [seen] + (contents?.states ?? []), on: host, &facts)
+      for: [observed] + (contents?.states ?? []), on: host, &facts)
     switch state {
     case .directory:
       let writer = recurses ? facts.change(below: path, on: host) ?? provider : nil
-      let outcome = directory(seen, contents, attributes, defaults, writtenBy: writer)
+      let outcome = directory(observed, contents, attributes, defaults, writtenBy: writer)
       guard let target = contents.flatMap(attributes.mismatchedTarget) else { return outcome }
       return outcome.adding(warning: linkLeavesDirectory(to: target))
-    case .link(let target): return link(seen, to: target)
+    case .link(let target): return link(observed, to: target)
     case .absent(let onlyDirectory):
-      guard onlyDirectory, seen.type != .directory, seen.type != .nothing else {
-        return absence(seen, provider)
+      guard onlyDirectory, observed.type != .directory, observed.type != .nothing else {
+        return absence(observed, provider)
       }
-      return absenceOfDirectory(seen)
+      return absenceOfDirectory(observed)
     case .present(let mustBeFile):
-      // A task for a path below it creates missing parent directories.
-      let parent = seen.type == .nothing ? facts.change(below: path, on: host) : nil
+      // An earlier task may create this path as a missing parent directory.
+      let parent = observed.type == .nothing ? facts.change(below: path, on: host) : nil
       return permissions(
-        of: seen, mustBeFile, attributes, facts.changing(file) == nil ? parent ?? provider : file)
+        of: observed, mustBeFile, attributes,
+        facts.changing(file) == nil ? parent ?? provider : file)
     }
   }
 
   // MARK: - Directories
 
   private func directory(
-    _ seen: FileState, _ contents: DirectoryContents?, _ attributes: FileAttributes,
+    _ observed: FileState, _ contents: DirectoryContents?, _ attributes: FileAttributes,
     _ defaults: FileDefaults, writtenBy writer: ResourceAddress?
   ) -> ComparisonOutcome {
-    guard seen.type == .directory || seen.type == .nothing else { return typeConflict(seen) }
-    let isNew = seen.type == .nothing
+    guard observed.type == .directory || observed.type == .nothing else {
+      return typeConflict(observed)
+    }
+    let isNew = observed.type == .nothing
     let directory = FileState(
-      type: .directory, mode: seen.mode, owner: seen.owner, group: seen.group)
+      type: .directory, mode: observed.mode, owner: observed.owner, group: observed.group)
     var fields =
       (isNew ? [FieldChange("folder", after: path)] : []) + attributes.differences(from: directory)
     let mismatched = contents.map(attributes.mismatched) ?? 0
@@ -194,7 +197,9 @@ package struct FileStateResource: TaskResource, FileTask {
       step("make", title, on: host, [.run(titled: title, script)]))
   }
 
-  /// Ansible's `recursive_set_attributes` also changes the targets of symlinks, which may be system files.
+  /// Returns the warning for a symlink whose target is outside the directory.
+  ///
+  /// Ansible's `recursive_set_attributes` also changes such targets, which may be system files.
   private func linkLeavesDirectory(to target: String) -> Diagnostic {
     Diagnostic(
       "a symlink in \(path) points to \(target), which keeps its mode and owner",
@@ -205,13 +210,13 @@ package struct FileStateResource: TaskResource, FileTask {
 
   // MARK: - Links, removal and permissions
 
-  private func link(_ seen: FileState, to target: String) -> ComparisonOutcome {
-    guard seen.type == .link || seen.type == .nothing else { return typeConflict(seen) }
-    guard seen.target != target else { return .unchanged(reason: "already links to \(target)") }
-    let isNew = seen.type == .nothing
+  private func link(_ observed: FileState, to target: String) -> ComparisonOutcome {
+    guard observed.type == .link || observed.type == .nothing else { return typeConflict(observed) }
+    guard observed.target != target else { return .unchanged(reason: "already links to \(target)") }
+    let isNew = observed.type == .nothing
     return change(
       isNew ? .create : .update,
-      fields: [FieldChange("target", before: seen.target, after: target)],
+      fields: [FieldChange("target", before: observed.target, after: target)],
       reason: isNew ? "symlink does not exist" : "symlink has a different target",
       step(
         "link", "link \(path) to \(target)", on: host,
@@ -224,8 +229,8 @@ package struct FileStateResource: TaskResource, FileTask {
           """))
   }
 
-  private func absence(_ seen: FileState, _ provider: ResourceAddress?) -> ComparisonOutcome {
-    guard seen.type != .nothing || provider != nil else {
+  private func absence(_ observed: FileState, _ provider: ResourceAddress?) -> ComparisonOutcome {
+    guard observed.type != .nothing || provider != nil else {
       return .unchanged(reason: "already absent")
     }
     let pendingContent = "if created by \(provider?.onHost ?? "")"
@@ -233,7 +238,8 @@ package struct FileStateResource: TaskResource, FileTask {
     return change(
       .delete,
       fields: [
-        FieldChange(seen.type == .nothing ? pendingContent : seen.type.rawValue, before: path)
+        FieldChange(
+          observed.type == .nothing ? pendingContent : observed.type.rawValue, before: path)
       ],
       reason: "task sets state: absent",
       step(
@@ -241,9 +247,11 @@ package struct FileStateResource: TaskResource, FileTask {
         run: "rm -rf --one-file-system --preserve-root=all \(shellQuoted(path))"))
   }
 
-  /// With a trailing slash, Ansible finds no file; for a symlink it empties the target directory and then fails.
-  private func absenceOfDirectory(_ seen: FileState) -> ComparisonOutcome {
-    guard seen.resolvesToDirectory else {
+  /// Plans `state: absent` for a path that has a trailing slash but is not a directory.
+  ///
+  /// Ansible treats a regular file as absent; for a symlink, it empties the target directory and then fails.
+  private func absenceOfDirectory(_ observed: FileState) -> ComparisonOutcome {
+    guard observed.resolvesToDirectory else {
       return .unchanged(reason: "path ends with a slash and is not a directory")
     }
     return .refused(
@@ -255,10 +263,10 @@ package struct FileStateResource: TaskResource, FileTask {
   }
 
   private func permissions(
-    of seen: FileState, _ mustBeFile: Bool, _ attributes: FileAttributes,
+    of observed: FileState, _ mustBeFile: Bool, _ attributes: FileAttributes,
     _ provider: ResourceAddress?
   ) -> ComparisonOutcome {
-    guard seen.type != .nothing || provider != nil else {
+    guard observed.type != .nothing || provider != nil else {
       return .refused(
         Diagnostic(
           "\(path) does not exist",
@@ -267,24 +275,24 @@ package struct FileStateResource: TaskResource, FileTask {
             "set state: directory to create a directory, or create the file in an earlier task",
           at: .resource(address)))
     }
-    guard seen.type != .link, !mustBeFile || seen.type != .directory else {
-      return typeConflict(seen)
+    guard observed.type != .link, !mustBeFile || observed.type != .directory else {
+      return typeConflict(observed)
     }
-    let fields = attributes.differences(from: seen)
+    let fields = attributes.differences(from: observed)
     guard !fields.isEmpty else { return .unchanged(reason: "mode and owner already match") }
     return change(
       .update, fields: fields,
-      reason: seen.type == .nothing
+      reason: observed.type == .nothing
         ? "path will be created by \(provider?.onHost ?? "")" : "mode or owner differs",
       step(
         "set", "set mode and owner of \(path)", on: host,
         run: attributes.script(for: path)))
   }
 
-  private func typeConflict(_ seen: FileState) -> ComparisonOutcome {
+  private func typeConflict(_ observed: FileState) -> ComparisonOutcome {
     .refused(
       Diagnostic(
-        "\(seen.type.description) already exists at \(path)",
+        "\(observed.type.description) already exists at \(path)",
         reason: "replacing it could lose data",
         remedy: "remove it manually, or use a different path", at: .resource(address)))
   }

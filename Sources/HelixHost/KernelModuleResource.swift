@@ -57,12 +57,12 @@ package struct KernelModuleResource: TaskResource {
   package var requiredFacts: [FactQuery] { [FactQuery(fact, on: host)] }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let seen = try facts.read(fact, on: host)
-    let mustList = isPersistent && !seen.isListed
-    guard !seen.isLoaded || mustList else { return .unchanged(reason: "already loaded") }
+    let observed = try facts.read(fact, on: host)
+    let mustList = isPersistent && !observed.isListed
+    guard !observed.isLoaded || mustList else { return .unchanged(reason: "already loaded") }
     var instructions: [Instruction] = []
     var fields: [FieldChange] = []
-    if !seen.isLoaded {
+    if !observed.isLoaded {
       instructions.append(.run(script: "modprobe \(name)"))
       fields.append(FieldChange("loaded", before: "no", after: "yes"))
     }
@@ -73,8 +73,8 @@ package struct KernelModuleResource: TaskResource {
     }
     return .change(
       ResourceChange(
-        seen.isLoaded ? .update : .create, fields: fields,
-        reason: seen.isLoaded
+        observed.isLoaded ? .update : .create, fields: fields,
+        reason: observed.isLoaded
           ? "module would not be loaded after a reboot" : "module is not loaded",
         steps: [step("load", "load the kernel module \(name)", on: host, instructions)]))
   }

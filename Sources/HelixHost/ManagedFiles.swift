@@ -7,7 +7,7 @@ package import HelixSpec
 /// A file belongs to the playbooks that applied it last. Only a run that includes them can detect its removal.
 package struct ManagedFiles {
   private static let prefix: String = "managed file "
-  /// The files that the k3s role may take over from a task.
+  /// The files that are not tracked, because the k3s role may manage them after their task is removed.
   private static let untracked: Set<String> = [K3sPaths.config, K3sPaths.registries]
 
   /// The digests of the requested playbooks, separated by commas.
@@ -52,7 +52,7 @@ package struct ManagedFiles {
     }
   }
 
-  /// Adds the files that a run has applied, and removes those that no task writes, so that their warning ends.
+  /// Records the files that a run has applied, and untracks the files that no task writes, which stops their warning.
   package func record(after plan: Plan, done: Set<StepID>, in records: inout SecretFiles.Records) {
     let copiesByHost = Dictionary(grouping: copies) { $0.key.host }
     for (host, record) in records {
@@ -69,7 +69,7 @@ package struct ManagedFiles {
       // The comparison reads the file in `dest` only if that is a directory.
       let isDirectory = change.relied.contains { $0.fact.rawValue.hasSuffix("file:\(inDirectory)") }
       let path = isDirectory ? inDirectory : change.address.name
-      // A record has one line for each entry.
+      // Skip paths with control characters, because the record stores one entry per line.
       guard !path.unicodeScalars.contains(where: { $0 < " " }), !Self.untracked.contains(path)
       else { continue }
       records[host]?[Self.prefix + path] = owner

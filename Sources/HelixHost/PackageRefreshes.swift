@@ -1,7 +1,7 @@
 import HelixModel
 import HelixSpec
 
-/// Passes the `update_cache` of a task on to later installations, because a task without changes refreshes nothing.
+/// Propagates `update_cache` to later `apt` tasks, because a task without changes does not refresh the package lists.
 struct PackageRefreshes {
   /// The smallest maximum age, in seconds, that a task has set for the package lists of each host.
   private var maxAges: [HostName: Int] = [:]
@@ -14,7 +14,7 @@ struct PackageRefreshes {
     return arguments.bool("update_cache") == true || seconds != 0 ? max(seconds, 0) : nil
   }
 
-  /// Returns an `apt` task with the refresh of earlier tasks, or nil if it only concerns the package lists.
+  /// Returns an `apt` task with the cache settings of earlier tasks; nil if it only refreshes the package lists.
   mutating func inherited(by call: TaskCall) -> TaskCall? {
     let maxAge = [maxAges[call.host], Self.maxAge(Arguments(call))].compactMap(\.self).min()
     maxAges[call.host] = maxAge

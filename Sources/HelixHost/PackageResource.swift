@@ -74,7 +74,7 @@ package struct PackageResource: TaskResource {
         in: "name", "a package version cannot be combined with state: latest",
         remedy: "remove either the version or state: latest", delegation: .always)
     }
-    // Lists of extra packages are often empty.
+    // Allow an empty list, which is common for optional extra packages.
     guard packages.count == specifiers.count, !specifiers.isEmpty || arguments.texts("name").isEmpty
     else {
       let invalid = specifiers.first { WantedPackage($0) == nil }
@@ -103,34 +103,35 @@ package struct PackageResource: TaskResource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard !packages.isEmpty else { return .unchanged(reason: "package list is empty") }
-    let seen = try facts.read(fact, on: host)
-    return isWanted ? installation(seen) : removal(seen, facts.newPackage(on: host))
+    let observed = try facts.read(fact, on: host)
+    return isWanted ? installation(observed) : removal(observed, facts.newPackage(on: host))
   }
 }
 
 // MARK: - Installation
 
 extension PackageResource {
-  private func installation(_ seen: PackageState) -> ComparisonOutcome {
-    let pending = packages.filter { !isSatisfied($0, seen) }
+  private func installation(_ observed: PackageState) -> ComparisonOutcome {
+    let pending = packages.filter { !isSatisfied($0, observed) }
     let automatic = names.filter { name in
-      seen.automatic.contains(name) && !pending.contains { $0.name == name }
+      observed.automatic.contains(name) && !pending.contains { $0.name == name }
     }
     guard !pending.isEmpty || !automatic.isEmpty else {
       return .unchanged(reason: "already installed")
     }
     var fields = pending.map { package in
       FieldChange(
-        package.name, before: seen.packages[package.name]?.description, after: wanted(package, seen)
+        package.name, before: observed.packages[package.name]?.description,
+        after: wanted(package, observed)
       )
     }
     fields += automatic.map { FieldChange($0, before: "automatically installed", after: "kept") }
     guard !pending.isEmpty else { return .change(keeping(automatic, fields)) }
-    let conflicting = seen.removed.filter { !names.contains($0) }
+    let conflicting = observed.removed.filter { !names.contains($0) }
     fields += conflicting.map { FieldChange($0, before: "installed") }
     let title = "install " + pending.map(\.specifier).joined(separator: " ")
-    let script = installing(pending, seen, removing: conflicting)
-    let isNew = pending.contains { !seen.isProvided($0.name) }
+    let script = installing(pending, observed, removing: conflicting)
+    let isNew = pending.contains { !observed.isProvided($0.name) }
     return .change(
       ResourceChange(
         isNew ? .create : .update, fields: fields,
@@ -141,19 +142,19 @@ extension PackageResource {
         ]))
   }
 
-  private func isSatisfied(_ package: WantedPackage, _ seen: PackageState) -> Bool {
-    guard seen.isProvided(package.name) else { return false }
-    guard let installed = seen.packages[package.name] else {
-      return package.version == nil && seen.newest[package.name] == nil
+  private func isSatisfied(_ package: WantedPackage, _ observed: PackageState) -> Bool {
+    guard observed.isProvided(package.name) else { return false }
+    guard let installed = observed.packages[package.name] else {
+      return package.version == nil && observed.newest[package.name] == nil
     }
-    if state == .latest, let newest = seen.newest[package.name], newest != installed.version {
+    if state == .latest, let newest = observed.newest[package.name], newest != installed.version {
       return false
     }
     return package.accepts(installed.version)
   }
 
-  private func wanted(_ package: WantedPackage, _ seen: PackageState) -> String {
-    package.version ?? (state == .latest ? seen.newest[package.name] : nil) ?? "installed"
+  private func wanted(_ package: WantedPackage, _ observed: PackageState) -> String {
+    package.version ?? (state == .latest ? observed.newest[package.name] : nil) ?? "installed"
   }
 
   private func keeping(_ automatic: [String], _ fields: [FieldChange]) -> ResourceChange {
@@ -167,14 +168,14 @@ extension PackageResource {
   }
 
   private func installing(
-    _ pending: [WantedPackage], _ seen: PackageState, removing conflicting: [String]
+    _ pending: [WantedPackage], _ observed: PackageState, removing conflicting: [String]
   ) -> String {
     var arguments = installsRecommended.map { ["-o", "APT::Install-Recommends=\($0)"] } ?? []
     if mayDowngrade { arguments.append("--allow-downgrades") }
     arguments += pending.map(\.specifier)
     // A refresh can reveal newer versions of the other packages, which the next plan would then report.
     if state == .latest, maxListAge != nil {
-      arguments += names.filter { seen.packages[$0] != nil && !arguments.contains($0) }
+      arguments += names.filter { observed.packages[$0] != nil && !arguments.contains($0) }
     }
     return renderScript(
       PackageResources.package_install_sh,
@@ -188,18 +189,19 @@ extension PackageResource {
 // MARK: - Removal
 
 extension PackageResource {
-  private func removal(_ seen: PackageState, _ provider: ResourceAddress?) -> ComparisonOutcome {
+  private func removal(_ observed: PackageState, _ provider: ResourceAddress?) -> ComparisonOutcome
+  {
     var pending = packages.filter { package in
-      guard let installed = seen.packages[package.name] else {
-        return state == .purged && seen.configured.contains(package.name)
+      guard let installed = observed.packages[package.name] else {
+        return state == .purged && observed.configured.contains(package.name)
       }
       // As in Ansible, a version restricts a removal but not a purge.
       return state == .purged || package.accepts(installed.version)
     }.map(\.name)
     let isInstalled = !pending.isEmpty
-    if !isInstalled, provider != nil { pending = names.filter { seen.packages[$0] == nil } }
+    if !isInstalled, provider != nil { pending = names.filter { observed.packages[$0] == nil } }
     guard !pending.isEmpty else { return .unchanged(reason: "not installed") }
-    let dependents = seen.removed.filter { !names.contains($0) }
+    let dependents = observed.removed.filter { !names.contains($0) }
     guard dependents.isEmpty else {
       return .refused(
         Diagnostic(
@@ -212,7 +214,7 @@ extension PackageResource {
     let fields = pending.map { name in
       FieldChange(
         name,
-        before: seen.packages[name]?.description
+        before: observed.packages[name]?.description
           ?? (isInstalled
             ? "configuration files only" : "may be installed by \(provider?.onHost ?? "")"))
     }

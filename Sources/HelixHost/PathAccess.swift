@@ -13,7 +13,7 @@ struct PathAccess: Sendable {
   /// The nearest parent directory that exists and that the user can see.
   let parent: String
   let parentEntry: Entry
-  /// Nil if the path does not exist or is not visible.
+  /// The attributes of the path; nil if it does not exist or is not visible.
   let entry: Entry?
   private let flags: [String]
 

@@ -17,7 +17,7 @@ struct RollbackTimer {
     let directory: String
   }
 
-  /// The directory of its script and state.
+  /// The directory of the timer's script and state.
   let directory: String
   private let library: ScriptLibrary
   /// Seconds until the rollback.
@@ -54,7 +54,7 @@ struct RollbackTimer {
 
   /// Logs in over a new connection and stops the timer; fails if the timer has rolled the change back.
   ///
-  /// An optional timer does not exist on a host without systemd.
+  /// With `isOptional`, the timer may be missing, as on a host without systemd.
   func confirming(on host: HostName, isOptional: Bool = false) -> [Instruction] {
     [
       .wait(

@@ -5,12 +5,12 @@ package import HelixSpec
 /// Records the files to which a task has written a secret, so that their content stays hidden in the plan that removes
 /// the secret from the task.
 package enum SecretFiles {
-  /// The entries that hosts store about what runs have applied.
+  /// The applied-state entries that each host stores.
   package typealias Records = [HostName: [String: String]]
 
   private static let prefix = "secret in "
 
-  /// Records 1 for the files that have a secret after a run, and 0 for those that it has written without one.
+  /// Records "1" for each file that contains a secret after a run, and "0" for each file written without a secret.
   package static func record(after plan: Plan, done: Set<StepID>, in records: inout Records) {
     let writes = Set(
       plan.graph.steps.filter {
@@ -31,8 +31,8 @@ package enum SecretFiles {
 
   /// Adds the files that have a secret but no record, because an earlier version or another tool wrote them.
   ///
-  /// `hasSecret` receives only lines that no task has in plain text. So an added file differs from its task, and
-  /// withholding its checksum causes no change.
+  /// `hasSecret` receives only lines that no task declares in plain text. An added file therefore already differs from
+  /// its task, so redacting its checksum does not cause a spurious change.
   package static func detect(
     in observation: Observation, tasks: [TaskCall], addingTo records: inout Records,
     hasSecret: (String) -> Bool
@@ -61,10 +61,10 @@ package enum SecretFiles {
     }
   }
 
-  /// Returns whether an earlier version last applied content that is neither the file's nor its task's.
+  /// Returns whether the content that an older helix-infra last applied differs from both the file and its task.
   ///
-  /// `AppliedState` has the digest of that content with secrets by name, so this needs no secret's value. It also
-  /// matches a plain file that has changed both on the host and in its task.
+  /// `AppliedState` hashes content with secrets replaced by names, so a mismatch suggests a secret without needing
+  /// its value. A file without secrets also matches if it has changed both on the host and in its task.
   private static func mayHaveFormerSecret(
     _ file: (path: String, content: String), _ calls: [TaskCall], record: [String: String]
   ) -> Bool {
@@ -107,7 +107,7 @@ package enum SecretFiles {
     }
   }
 
-  /// Returns the path in `NAME:PATH`, which may follow the user who reads the fact.
+  /// Returns the path in a fact ID of the form `NAME:PATH`, which may be prefixed with a user.
   private static func path(in fact: FactID, named name: String) -> String? {
     let id = ":\(fact.rawValue)"
     return id.firstRange(of: ":\(name):").map { id[$0.upperBound...].replacing("\n", with: " ") }

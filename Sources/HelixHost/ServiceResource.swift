@@ -29,7 +29,7 @@ package struct ServiceResource: TaskResource {
   private let mustBeEnabled: Bool?
   private let mustBeMasked: Bool?
   private let reloads: Bool
-  /// How the unit loads changed files; nil if the task neither restarts nor reloads it.
+  /// The action that makes the unit load changed files; nil if the task neither restarts nor reloads it.
   private let refresh: UnitRefresh?
   /// Files that earlier tasks of the play write.
   private let files: [String]
@@ -135,7 +135,7 @@ package struct ServiceResource: TaskResource {
     files.isEmpty ? nil : refresh?.newerFiles(among: files, of: unit)
   }
 
-  /// The files that control access to the host, if the unit also does.
+  /// The earlier files that control access to the host; empty unless the unit has lockout protection.
   package var dependencies: [Dependency] {
     guard ConnectionGuard.covers(unit: unit) else { return [] }
     return Dependency.on(
@@ -148,63 +148,63 @@ package struct ServiceResource: TaskResource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let seen = try facts.read(fact, on: host)
-    guard !Self.runsK3s(seen.id) else {
-      return .refused(Self.managedByRoleError(seen.id, at: .resource(address)))
+    let observed = try facts.read(fact, on: host)
+    guard !Self.runsK3s(observed.id) else {
+      return .refused(Self.managedByRoleError(observed.id, at: .resource(address)))
     }
-    if let masked = maskError(seen) { return .refused(masked) }
-    let provider = seen.isMissing ? facts.provider(ofUnit: unit, on: host) : nil
-    guard !seen.isMissing || provider != nil || (mustRun == nil && mustBeEnabled == nil) else {
+    if let masked = maskError(observed) { return .refused(masked) }
+    let provider = observed.isMissing ? facts.provider(ofUnit: unit, on: host) : nil
+    guard !observed.isMissing || provider != nil || (mustRun == nil && mustBeEnabled == nil) else {
       return .refused(missing)
     }
     let changedUnits = reloads ? facts.newUnitFile(on: host) : nil
-    let staleFile = try staleFile(seen, &facts)
-    let stale = seen.isActive ? staleFile : nil
-    let unmet = settings(of: seen, isStale: staleFile != nil, facts).filter(\.isUnmet)
-    let reload = reloads && (seen.isOutdated || changedUnits != nil)
+    let staleFile = try staleFile(observed, &facts)
+    let stale = observed.isActive ? staleFile : nil
+    let unmet = settings(of: observed, isStale: staleFile != nil, facts).filter(\.isUnmet)
+    let reload = reloads && (observed.isOutdated || changedUnits != nil)
     guard reload || stale != nil || !unmet.isEmpty else {
-      return .unchanged(reason: unchangedReason(with: seen))
+      return .unchanged(reason: unchangedReason(with: observed))
     }
     var fields = reload ? [FieldChange("definition", before: "outdated", after: "reloaded")] : []
     fields += unmet.map(\.field)
     if let refresh, let stale {
       fields.append(FieldChange("\(refresh.rawValue)ed for", after: stale))
     }
-    let script = script(for: seen, unmet, refreshes: stale != nil)
-    let title = "update \(target(seen))"
+    let script = script(for: observed, unmet, refreshes: stale != nil)
+    let title = "update \(target(observed))"
     var change = ResourceChange(
       .update, fields: fields,
-      reason: seen.isMissing
+      reason: observed.isMissing
         ? "unit does not exist yet; \(provider?.onHost ?? "an earlier task") may install it"
         : "unit is not in the desired state",
-      disruption: disruption(seen, isRefreshed: stale != nil),
+      disruption: disruption(observed, isRefreshed: stale != nil),
       steps: [step("set", title, on: host, [.run(titled: title, script)])])
-    if ConnectionGuard.covers(unit: seen.isMissing ? unit : seen.id),
+    if ConnectionGuard.covers(unit: observed.isMissing ? unit : observed.id),
       stale != nil || !unmet.isEmpty
     {
-      protect(&change, seen, title, script)
+      protect(&change, observed, title, script)
     }
     return .change(change)
   }
 
   /// Makes the host roll the change back if it locks users out.
   private func protect(
-    _ change: inout ResourceChange, _ seen: UnitState, _ title: String, _ script: String
+    _ change: inout ResourceChange, _ observed: UnitState, _ title: String, _ script: String
   ) {
     let before =
-      seen.isMissing
+      observed.isMissing
       ? ["disable --now"]
       : [
-        seen.isMasked ? nil : "unmask",
-        isEnabled(seen) ? "enable" : seen.canBeEnabled ? "disable" : nil,
-        seen.isActive ? "restart" : "stop", seen.isMasked ? "mask" : nil,
+        observed.isMasked ? nil : "unmask",
+        isEnabled(observed) ? "enable" : observed.canBeEnabled ? "disable" : nil,
+        observed.isActive ? "restart" : "stop", observed.isMasked ? "mask" : nil,
       ].compactMap(\.self)
     change.steps = [
       step(
         "set", "\(title) and verify SSH access", on: host,
         ConnectionGuard.guarding(
           script, on: host, title: title, files: files,
-          rollback: .unit(target(seen), commands: before)))
+          rollback: .unit(target(observed), commands: before)))
     ]
     change.rollout = ConnectionGuard.rollout
   }
@@ -212,21 +212,21 @@ package struct ServiceResource: TaskResource {
   /// Returns the name to pass to systemctl.
   ///
   /// An alias is masked by its own name, because masking ctrl-alt-del.target must not mask reboot.target.
-  private func target(_ seen: UnitState) -> String {
-    seen.isMissing || mustBeMasked == true ? unit : seen.id
+  private func target(_ observed: UnitState) -> String {
+    observed.isMissing || mustBeMasked == true ? unit : observed.id
   }
 
   /// Returns the error for a task that must start or enable a unit that stays masked.
-  private func maskError(_ seen: UnitState) -> Diagnostic? {
-    let starts = mustRun == true && (!seen.isActive || refresh != nil)
-    guard seen.isMaskedUntilReboot || seen.isMasked && mustBeMasked != false,
+  private func maskError(_ observed: UnitState) -> Diagnostic? {
+    let starts = mustRun == true && (!observed.isActive || refresh != nil)
+    guard observed.isMaskedUntilReboot || observed.isMasked && mustBeMasked != false,
       starts || mustBeEnabled == true
     else { return nil }
     return Diagnostic(
-      "\(seen.id) is masked", reason: "systemd cannot start a masked unit",
-      remedy: seen.isMaskedUntilReboot
+      "\(observed.id) is masked", reason: "systemd cannot start a masked unit",
+      remedy: observed.isMaskedUntilReboot
         ? "unmask it: "
-          + FixCommand.asRoot("systemctl unmask --runtime \(shellQuoted(seen.id))", on: host)
+          + FixCommand.asRoot("systemctl unmask --runtime \(shellQuoted(observed.id))", on: host)
         : "add masked: false to the task, or remove the task", at: .resource(address))
   }
 
@@ -241,9 +241,10 @@ package struct ServiceResource: TaskResource {
   }
 
   /// Returns a changed file or new package that the running unit will not have loaded when this task runs.
-  private func staleFile(_ seen: UnitState, _ facts: inout FactReader) throws(Diagnostic) -> String?
+  private func staleFile(_ observed: UnitState, _ facts: inout FactReader) throws(Diagnostic)
+    -> String?
   {
-    guard refresh != nil, seen.isActive || seen.hasCompleted else { return nil }
+    guard refresh != nil, observed.isActive || observed.hasCompleted else { return nil }
     var newer: [String] = []
     if let newerFiles { newer = try facts.read(newerFiles, on: host) }
     let changed = files.filter {
@@ -251,67 +252,72 @@ package struct ServiceResource: TaskResource {
         || newer.contains($0)
     }
     // Prefer a path that contains the unit's name, because the unit most likely reads it.
-    return changed.last { $0.contains("/\(Self.shortName(seen.id))") } ?? changed.last
+    return changed.last { $0.contains("/\(Self.shortName(observed.id))") } ?? changed.last
       ?? facts.newPackage(on: host)?.onHost
   }
 
-  private func disruption(_ seen: UnitState, isRefreshed: Bool) -> String? {
-    if mustRun == false, seen.isActive { return "stops \(seen.id) on \(host)" }
-    return isRefreshed && refresh == .restart ? "restarts \(seen.id) on \(host)" : nil
+  private func disruption(_ observed: UnitState, isRefreshed: Bool) -> String? {
+    if mustRun == false, observed.isActive { return "stops \(observed.id) on \(host)" }
+    return isRefreshed && refresh == .restart ? "restarts \(observed.id) on \(host)" : nil
   }
 
-  private func script(for seen: UnitState, _ unmet: [UnitSetting], refreshes: Bool) -> String {
+  private func script(for observed: UnitState, _ unmet: [UnitSetting], refreshes: Bool) -> String {
     // A package starts its services on installation, before later tasks write their configuration.
     let refreshVerb = refresh == .restart ? "restart" : "reload-or-restart"
-    let startVerb = seen.isMissing && refresh != nil ? refreshVerb : "start"
+    let startVerb = observed.isMissing && refresh != nil ? refreshVerb : "start"
     var verbs = unmet.map { $0.verb == "start" ? startVerb : $0.verb }
     if refreshes, let refresh { verbs.append(refresh.rawValue) }
     let starts = mustRun == true && (refreshes || unmet.contains { $0.verb == "start" })
     return renderScript(
       PackageResources.service_state_sh,
       [
-        "unit": target(seen), "verbs": verbs.joined(separator: " "),
-        "reloads_systemd": reloads, "is_new": seen.isMissing && mustBeMasked != true,
+        "unit": target(observed), "verbs": verbs.joined(separator: " "),
+        "reloads_systemd": reloads, "is_new": observed.isMissing && mustBeMasked != true,
         "checks_start": starts, "stamp": UnitState.stamp(of: unit),
       ])
   }
 
   /// Returns the settings in the order they are applied: a masked unit can be neither enabled nor started.
-  private func settings(of seen: UnitState, isStale: Bool, _ facts: FactReader) -> [UnitSetting] {
+  private func settings(of observed: UnitState, isStale: Bool, _ facts: FactReader) -> [UnitSetting]
+  {
     let changedFiles = facts.changing("file", on: host).map(\.resource.address.name)
     // Ansible runs a oneshot unit every time; here, it runs again if anything may have changed its result.
     let isComplete =
-      mustRun == true && seen.hasCompleted && !isStale && changedFiles.isEmpty
+      mustRun == true && observed.hasCompleted && !isStale && changedFiles.isEmpty
       && facts.newPackage(on: host) == nil
     // A mask hides whether the unit is enabled.
-    let isHidden = seen.isMasked && mustBeMasked == false && mustBeEnabled == false
+    let isHidden = observed.isMasked && mustBeMasked == false && mustBeEnabled == false
     // A new unit file may add an [Install] section.
     let isEffective =
-      mustBeEnabled != true || seen.canBeEnabled
-      || changedFiles.contains { $0.hasSuffix("/\(seen.id)") }
+      mustBeEnabled != true || observed.canBeEnabled
+      || changedFiles.contains { $0.hasSuffix("/\(observed.id)") }
     return [
       UnitSetting(
-        "masked", wanted: mustBeMasked, current: seen.isMasked, words: ("unmasked", "masked"),
+        "masked", wanted: mustBeMasked, current: observed.isMasked, words: ("unmasked", "masked"),
         verbs: ("unmask", "mask")),
       UnitSetting(
         "at boot", wanted: isEffective ? mustBeEnabled : nil,
-        current: seen.isMissing || isHidden ? nil : isEnabled(seen), words: ("disabled", "enabled"),
+        current: observed.isMissing || isHidden ? nil : isEnabled(observed),
+        words: ("disabled", "enabled"),
         verbs: ("disable", "enable")),
       UnitSetting(
-        "state", wanted: mustRun, current: seen.isMissing ? nil : seen.isActive || isComplete,
+        "state", wanted: mustRun,
+        current: observed.isMissing ? nil : observed.isActive || isComplete,
         words: ("stopped", "running"), verbs: ("stop", "start")),
     ]
   }
 
-  /// An indirect unit with links must be disabled, but may still lack some of the links that enabling creates.
-  private func isEnabled(_ seen: UnitState) -> Bool {
-    seen.isEnabled || mustBeEnabled == false && seen.hasIndirectLinks
+  /// Returns whether the unit counts as enabled.
+  ///
+  /// An indirect unit with links counts only if the task disables it, because enabling it may create further links.
+  private func isEnabled(_ observed: UnitState) -> Bool {
+    observed.isEnabled || mustBeEnabled == false && observed.hasIndirectLinks
   }
 
-  private func unchangedReason(with seen: UnitState) -> String {
-    if mustRun == true, seen.hasCompleted { return "the oneshot unit has already run" }
-    return mustBeEnabled == nil || seen.canBeEnabled
+  private func unchangedReason(with observed: UnitState) -> String {
+    if mustRun == true, observed.hasCompleted { return "the oneshot unit has already run" }
+    return mustBeEnabled == nil || observed.canBeEnabled
       ? "already in the desired state"
-      : "already in the desired state; the unit is \(seen.file), so other units start it"
+      : "already in the desired state; the unit is \(observed.file), so other units start it"
   }
 }

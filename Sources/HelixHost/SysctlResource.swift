@@ -21,7 +21,7 @@ package struct SysctlResource: TaskResource {
   private let key: KernelParameter
   /// The name as the task writes it, dots or slashes; Ansible compares it exactly.
   private let writtenName: String
-  /// Nil removes the parameter from the file.
+  /// The desired value; nil removes the parameter from the file.
   private let value: KernelValue?
   private let file: String
   /// Whether the value is also set in the running kernel, as Ansible does on request.
@@ -52,10 +52,10 @@ package struct SysctlResource: TaskResource {
   }
 
   private struct Setting: Sendable {
-    /// Nil when it cannot be read, or this kernel has no such parameter.
+    /// The kernel's current value; nil if it is unreadable or the parameter does not exist.
     var running: String?
     var isKnown: Bool
-    /// Nil when the file does not set it.
+    /// The value in the sysctl file; nil if the file does not set it.
     var listed: String?
     /// Whether the parameter triggers an action and has no value, such as vm.drop_caches.
     var isWriteOnly: Bool
@@ -76,7 +76,7 @@ package struct SysctlResource: TaskResource {
         """,
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
-        // An empty value is valid. The kernel separates numbers by tabs, and users by any blanks.
+        // An empty value is valid. Normalize whitespace: the kernel prints tabs, while tasks may use any whitespace.
         return Setting(
           running: lines.all("running").last.map(singleSpaced),
           isKnown: lines.has("running") || lines.has("known"),
@@ -119,13 +119,13 @@ package struct SysctlResource: TaskResource {
   package var requiredFacts: [FactQuery] { [FactQuery(fact, on: host)] }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let seen = try facts.read(fact, on: host)
-    guard let wanted = value else { return absence(seen) }
+    let observed = try facts.read(fact, on: host)
+    guard let wanted = value else { return absence(observed) }
     let value = wanted.text
     let mayAppear =
       facts.newPackage(on: host) != nil
       || ["kernel-module", "service"].contains { !facts.changing($0, on: host).isEmpty }
-    guard seen.isKnown || !setsNow || mayAppear else {
+    guard observed.isKnown || !setsNow || mayAppear else {
       return .refused(
         Diagnostic(
           "the kernel of \(host) has no parameter \(key.name)",
@@ -136,24 +136,25 @@ package struct SysctlResource: TaskResource {
             "correct the name, or load the module that provides it first; list the parameters with:"
             + " sysctl -a", at: location.map { .source($0) } ?? .resource(address)))
     }
-    let mustList = seen.listed != value
+    let mustList = observed.listed != value
     let isSet =
-      seen.running.map { wanted.isReported(as: $0, for: key) } ?? (seen.isWriteOnly && !mustList)
+      observed.running.map { wanted.isReported(as: $0, for: key) }
+      ?? (observed.isWriteOnly && !mustList)
     let mustSet = setsNow && !isSet
-    let warning = seen.isFileReadAtBoot ? nil : bootWarning
+    let warning = observed.isFileReadAtBoot ? nil : bootWarning
     guard mustSet || mustList else {
       return .unchanged(reason: "already \(value)", warning: warning)
     }
     let fields = [
-      mustSet ? FieldChange("running", before: seen.running, after: value) : nil,
-      mustList ? FieldChange("in \(file)", before: seen.listed, after: value) : nil,
+      mustSet ? FieldChange("running", before: observed.running, after: value) : nil,
+      mustList ? FieldChange("in \(file)", before: observed.listed, after: value) : nil,
     ]
     // Set the running value first, so that a value the kernel rejects is not persisted for the next boot.
     let script = [mustSet ? setting(value) : nil, mustList ? editing(to: value) : nil]
       .compactMap(\.self).joined(separator: "\n")
     let title = "set \(key.name) to \(value)"
     var instructions = [Instruction.run(titled: title, script)]
-    let former = mustSet && key.affectsConnectivity ? seen.running : nil
+    let former = mustSet && key.affectsConnectivity ? observed.running : nil
     if let former {
       instructions =
         ConnectionGuard.backingUp(file)
@@ -162,26 +163,26 @@ package struct SysctlResource: TaskResource {
           rollback: .parameter(file: key.file, value: former))
     }
     var change = ResourceChange(
-      seen.listed == nil ? .create : .update, fields: fields.compactMap(\.self),
-      reason: reason(for: seen, value, setting: mustSet), warnings: warning.map { [$0] } ?? [],
+      observed.listed == nil ? .create : .update, fields: fields.compactMap(\.self),
+      reason: reason(for: observed, value, setting: mustSet), warnings: warning.map { [$0] } ?? [],
       steps: [step("set", title, on: host, instructions)])
     if former != nil { change.rollout = ConnectionGuard.rollout }
     return .change(change)
   }
 
-  private func reason(for seen: Setting, _ value: String, setting: Bool) -> String {
+  private func reason(for observed: Setting, _ value: String, setting: Bool) -> String {
     guard setting else {
-      return seen.listed.map(singleSpaced) == singleSpaced(value)
+      return observed.listed.map(singleSpaced) == singleSpaced(value)
         ? "line in the file differs only in whitespace" : "value would be lost on reboot"
     }
-    return !seen.isKnown
+    return !observed.isKnown
       ? "parameter does not exist yet; an earlier task may add it"
       : "value differs"
   }
 
   /// Removes the parameter from the file; as with Ansible, the running value remains until the next boot.
-  private func absence(_ seen: Setting) -> ComparisonOutcome {
-    guard let listed = seen.listed else {
+  private func absence(_ observed: Setting) -> ComparisonOutcome {
+    guard let listed = observed.listed else {
       return .unchanged(reason: "parameter is not set in \(file)")
     }
     let title = "remove \(key.name) from \(file)"
@@ -208,7 +209,7 @@ package struct SysctlResource: TaskResource {
 }
 
 extension SysctlResource {
-  /// Returns a diagnostic for each task whose reload is expected to load what an earlier task only wrote.
+  /// Returns a diagnostic for each task that reloads a file with parameters that an earlier task wrote but did not set.
   ///
   /// Ansible reloads the whole file, whereas a native task sets only its own parameter.
   static func sharedReloads(among calls: [TaskCall]) -> [Diagnostic] {

@@ -95,7 +95,7 @@ extension TaskConflicts {
     }
   }
 
-  /// Reports a copy into a directory in which other tasks manage paths, because it may be one of their files.
+  /// Reports a copy into a directory in which other tasks manage paths, because it may overwrite one of those paths.
   private mutating func checkDestinations(on host: HostName) {
     let all = present[host] ?? [:]
     let copies = all.compactMapValues { $0.first { $0.sourceName != nil } }

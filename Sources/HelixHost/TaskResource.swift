@@ -6,7 +6,7 @@ package import HelixSpec
 package protocol TaskResource: Resource {
   /// The module's names and parameters; the first name is its canonical one.
   static var module: ModuleSpec { get }
-  /// Whether it handles a task, where several resource types share a module.
+  /// Returns whether this resource type handles a task; needed when several types share a module.
   static func handles(_ call: TaskCall) -> Bool
   /// - Throws: a diagnostic for each invalid argument, with its location.
   init(_ call: TaskCall) throws(Diagnostics)

@@ -19,7 +19,7 @@ struct FileDefaults: Sendable {
 
 /// Runs a file task as the user that Ansible would use if that user can make the change, and as root otherwise.
 struct TaskUser: Sendable {
-  /// What a task does to its path, which determines the permissions that it needs.
+  /// The operation on the path, which determines the permissions that the task needs.
   enum Operation: Sendable {
     /// Replaces the content through a rename.
     case write
@@ -104,7 +104,7 @@ struct TaskUser: Sendable {
     }
     facts.user = .root
     if obstacle == nil, rootFailure == nil {
-      // An earlier task grants the access, so only root can see the path yet.
+      // The user gains access only through an earlier task, so read the current state as root.
       let outcome = try body(&facts, defaults)
       guard case .change(let change) = outcome, change.action != .create else {
         return running(outcome, as: account, isFenced: true)
@@ -121,7 +121,7 @@ struct TaskUser: Sendable {
         insteadOf: become, because: cause.reason, alternative: cause.remedy, at: location))
   }
 
-  /// The user in messages, which must be the same for all hosts.
+  /// The description of the user in messages, which must be the same for all hosts.
   var subject: String { if case .user(let name) = become { name } else { "the login user" } }
 
   private func running(
@@ -139,7 +139,7 @@ struct TaskUser: Sendable {
 }
 
 extension ComparisonOutcome {
-  /// Returns the outcome with a warning; an unchanged resource keeps the one that it already has.
+  /// Returns the outcome with a warning; an unchanged resource keeps its existing warning instead.
   func adding(warning: Diagnostic) -> ComparisonOutcome {
     switch self {
     case .unchanged(let reason, let other):

@@ -72,8 +72,8 @@ package struct TimezoneResource: TaskResource {
   package var requiredFacts: [FactQuery] { [FactQuery(fact, on: host)] }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let seen = try facts.read(fact, on: host)
-    guard seen.isKnown || facts.newPackage(on: host) != nil else {
+    let observed = try facts.read(fact, on: host)
+    guard observed.isKnown || facts.newPackage(on: host) != nil else {
       return .refused(
         Diagnostic(
           "\(host) has no time zone named \"\(zone)\"",
@@ -83,7 +83,7 @@ package struct TimezoneResource: TaskResource {
             + " may require tzdata-legacy",
           at: .resource(address)))
     }
-    guard seen.current != zone else { return .unchanged(reason: "already \(zone)") }
+    guard observed.current != zone else { return .unchanged(reason: "already \(zone)") }
     let check = """
       [ "$(head -c 4 \(file))" = TZif ] || { echo '\(file) is not a time zone file' >&2; exit 1; }
 
@@ -98,12 +98,12 @@ package struct TimezoneResource: TaskResource {
       """
     return .change(
       ResourceChange(
-        .update, fields: [FieldChange("zone", before: seen.current, after: zone)],
+        .update, fields: [FieldChange("zone", before: observed.current, after: zone)],
         reason: "time zone differs",
         steps: [
           step(
             "set", "set the time zone to \(zone)", on: host,
-            run: (seen.isKnown ? "" : check) + script)
+            run: (observed.isKnown ? "" : check) + script)
         ]))
   }
 }

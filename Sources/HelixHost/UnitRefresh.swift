@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// How a running unit loads changed files; the raw value is systemctl's command.
+/// The action that makes a running unit load changed files; the raw value is the systemctl command.
 enum UnitRefresh: String {
   case restart, reload
 

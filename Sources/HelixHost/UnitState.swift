@@ -14,7 +14,7 @@ struct UnitState: Sendable {
   var hasIndirectLinks: Bool
   /// Whether it is a oneshot unit that does not remain active after it exits.
   var runsOnce: Bool
-  /// Whether it is such a unit, and a task has run it successfully since the host booted.
+  /// Whether `runsOnce` is true, and a task has run the unit successfully since the host booted.
   var hasCompleted: Bool
   /// Whether systemd needs to reload the unit's files and the task sets `daemon_reload`.
   var isOutdated: Bool

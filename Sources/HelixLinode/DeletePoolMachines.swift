@@ -46,29 +46,29 @@ struct StrandedMachines: Resource {
     let clusterState = try ClusterState.read(api.cluster, &facts)
     guard let identity = clusterState.identity, let server = clusterState.runningServers.first
     else { return .refused(noServer) }
-    let mark = LinodeMachine.clusterMark(identity)
-    let ours = try facts.read(machines, on: .linode).machines
-      .filter { $0.cluster == mark && !$0.isLeaving }.sorted { $0.name < $1.name }
+    let clusterTag = LinodeMachine.clusterMark(identity)
+    let clusterMachines = try facts.read(machines, on: .linode).machines
+      .filter { $0.cluster == clusterTag && !$0.isLeaving }.sorted { $0.name < $1.name }
     let nodes = clusterState.nodes.filter { _, node in
       node.pool != nil && node.providerID?.hasPrefix("linode://") == true
     }
-    guard !ours.isEmpty || !nodes.isEmpty else {
+    guard !clusterMachines.isEmpty || !nodes.isEmpty else {
       return .unchanged(reason: "the cluster has no Linode instances")
     }
-    let names = ours.map(\.name).joined(separator: ", ")
+    let names = clusterMachines.map(\.name).joined(separator: ", ")
     var fields: [FieldChange] = []
-    if !ours.isEmpty { fields.append(FieldChange(names, before: "Linode instance")) }
+    if !clusterMachines.isEmpty { fields.append(FieldChange(names, before: "Linode instance")) }
     if !nodes.isEmpty {
       fields.append(FieldChange(nodes.keys.sorted().joined(separator: ", "), before: "node"))
     }
     return .change(
       ResourceChange(
         .delete, fields: fields, reason: "the cluster has moved to another site",
-        disruption: ours.isEmpty ? nil : "deletes \(names) without draining",
-        steps: steps(ours, nodes, clusterState, on: server.host)))
+        disruption: clusterMachines.isEmpty ? nil : "deletes \(names) without draining",
+        steps: steps(clusterMachines, nodes, clusterState, on: server.host)))
   }
 
-  /// Returns steps in which no machine waits for the Kubernetes API, so that its failure cannot prolong the billing.
+  /// Returns the deletion steps; machines are deleted first, so that billing stops even if the Kubernetes API fails.
   private func steps(
     _ machines: [LinodeMachine], _ nodes: [String: LiveNode], _ clusterState: ClusterState,
     on server: HostName

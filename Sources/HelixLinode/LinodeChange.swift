@@ -22,7 +22,7 @@ package enum LinodeChange: Hashable, Sendable {
 package struct MachineCreation: Hashable, Sendable, Codable {
   package var names: [String]
   package var template: MachineTemplate
-  /// The CA hash of the cluster that they join.
+  /// The CA hash of the cluster that the machines join.
   package var cluster: TemplateText
   package var userData: TemplateText
 

@@ -11,7 +11,7 @@ import HelixSpec
 package struct LinodePool: Resource {
   package static let kind = "pool"
   static let joinToken = LearnedName("join token")
-  /// The seconds after a server's start in which a node's status may still date from before the start.
+  /// The period after a server starts in which node statuses may be stale, in seconds.
   private static let staleStatusPeriod = 300
 
   let api: ClusterAPI
@@ -59,7 +59,7 @@ package struct LinodePool: Resource {
     if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
     let host: HostName
     switch try api.availability(&facts) {
-    case .unavailable(let why): return .deferred(why)
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .available(let server), .starting(let server): host = server
     }
     let clusterState = try ClusterState.read(cluster, &facts)
@@ -70,12 +70,12 @@ package struct LinodePool: Resource {
     let all = try facts.read(machines, on: .linode)
     let type = try facts.read(type, on: .linode)
     let template = try template(&facts)
-    let mark = clusterState.identity.map(LinodeMachine.clusterMark)
-    let ours = all.machines.filter { $0.cluster == mark }
-    let others = all.machines.filter { $0.cluster != mark && $0.pool == name }
+    let clusterTag = clusterState.identity.map(LinodeMachine.clusterMark)
+    let clusterMachines = all.machines.filter { $0.cluster == clusterTag }
+    let others = all.machines.filter { $0.cluster != clusterTag && $0.pool == name }
     let now = try facts.read(ClockReading.fact, on: host).host
     var state = PoolState(
-      pool, machines: ours, nodes: clusterState.nodes,
+      pool, machines: clusterMachines, nodes: clusterState.nodes,
       taken: Set(all.otherNames + others.map(\.name)), digest: template.digest, size: size,
       now: now)
     // A site that resumes with its own etcd data lists the nodes of deleted machines as ready, until
@@ -88,7 +88,8 @@ package struct LinodePool: Resource {
     let problem = imageProblem(try facts.read(image, on: .linode), state)
     if let problem, problem.severity == .error { return .refused(problem) }
     let warnings = [
-      problem, others.isEmpty ? nil : ofOtherCluster(others), commaInLabel(template, ours),
+      problem, others.isEmpty ? nil : ofOtherCluster(others),
+      commaInLabel(template, clusterMachines),
     ].compactMap { $0 }
     guard !state.created.isEmpty || !state.leaving.isEmpty || !state.lostNodes.isEmpty else {
       return .unchanged(reason: description(state, type), warning: warnings.first)
@@ -178,7 +179,9 @@ extension LinodePool {
       at: spec.token.location)
   }
 
-  /// The config of a machine cannot be read or corrected, and its digest is the same with split labels.
+  /// Returns a warning if existing machines may have been created with several labels in one `node-label` item.
+  ///
+  /// A machine's config cannot be read or corrected, and its template digest does not show whether labels were split.
   private func commaInLabel(_ template: PoolTemplate, _ machines: [LinodeMachine]) -> Diagnostic? {
     let labels = template.script.unsplitSettings["node-label"]?.texts ?? []
     guard labels.contains(where: { $0.contains(",") }),

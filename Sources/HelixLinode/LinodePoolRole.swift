@@ -18,13 +18,14 @@ package enum LinodePoolRole: BuiltInRole {
     let (firewall, pools, cluster) = try declared(
       clusterSpec, in: inventory,
       managed: Set(call.earlier[K3sRole.role.name] ?? []), at: call.location)
-    let elastic = pools.filter { $0.pool.minimum < $0.pool.maximum }
+    let autoscaled = pools.filter { $0.pool.minimum < $0.pool.maximum }
     // The autoscaler is removed first, because it would recreate deleted machines.
-    let removals = elastic.isEmpty ? cluster.servers.map { AutoscalerRemoval(host: $0.host) } : []
+    let removals =
+      autoscaled.isEmpty ? cluster.servers.map { AutoscalerRemoval(host: $0.host) } : []
     let former = FormerPools(
       api: ClusterAPI(cluster: cluster), pools: pools.map(\.pool.name.value),
       after: removals.map(\.address))
-    return removals + [firewall, former] + pools + (try autoscaler(elastic, call, inventory))
+    return removals + [firewall, former] + pools + (try autoscaler(autoscaled, call, inventory))
   }
 
   /// Returns the resources that linode.yaml declares.
@@ -63,10 +64,10 @@ package enum LinodePoolRole: BuiltInRole {
     let objects = PoolAutoscaler(
       version: api.cluster.version.value, location: first.pool.name.location
     ).all.map { object in
-      let made = ClusterObject(
+      let resource = ClusterObject(
         api: api, manifest: object, after: previous, bundle: PoolAutoscaler.name)
-      previous = [made.address]
-      return made
+      previous = [resource.address]
+      return resource
     }
     return services + objects
   }

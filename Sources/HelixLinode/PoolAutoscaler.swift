@@ -16,7 +16,7 @@ struct PoolAutoscaler {
   var all: [ManifestObject] {
     var objects = AutoscalerObjects(name: Self.name, minor: version.minor, location: location)
     objects.configuration = [configuration]
-    // It grows the cheapest pool that fits, because `helix-autoscaler` saves the prices as priorities.
+    // The priority expander grows the cheapest pool that fits, because `helix-autoscaler` saves prices as priorities.
     objects.flags = [
       "--cloud-provider=externalgrpc", "--cloud-config=\(Self.configPath)/cloud-config",
       "--address=127.0.0.1:\(objects.port)", "--expander=priority,least-waste",

@@ -5,7 +5,7 @@ import HelixSpec
 
 /// The machines and nodes of one pool, and which of them to create and delete, computed without side effects.
 struct PoolState: Sendable {
-  /// The seconds that a machine has to become a node, which matches cluster-autoscaler's timeout.
+  /// The timeout in seconds for a machine to join the cluster, which matches cluster-autoscaler's.
   static let joinTimeout = 900
 
   /// The reason to delete a machine.

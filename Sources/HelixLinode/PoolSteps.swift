@@ -42,13 +42,13 @@ extension LinodePool {
       (state.lostNodes, "node without an instance", nil),
     ]
     let cost = { (count: Int) in "\(dollars(count * type.price)) per hour" }
-    let both =
+    let overlapNote =
       before == state.size && !leaving(.outdated).isEmpty
       ? ", doubled while both old and new instances are running" : ""
     return [
       before == state.size
         ? nil : FieldChange("machines", before: String(before), after: String(state.size)),
-      FieldChange("cost", before: cost(before), after: cost(state.size) + both),
+      FieldChange("cost", before: cost(before), after: cost(state.size) + overlapNote),
     ].compactMap(\.self)
       + machines.filter { !$0.names.isEmpty }.map { names, before, after in
         FieldChange(names.joined(separator: ", "), before: before, after: after)
@@ -93,7 +93,7 @@ package struct PoolSteps {
 
   /// The step that waits until the unconfirmed nodes are unreachable; empty if there are none.
   ///
-  /// It fails if they are running, so that the token of another account cannot delete them or duplicate their machines.
+  /// It fails if the nodes are running, so that a token for the wrong account cannot delete or duplicate them.
   private var confirmation: [Step] {
     let nodes = state.unconfirmedNodes
     guard !nodes.isEmpty else { return [] }
@@ -118,7 +118,7 @@ package struct PoolSteps {
     ]
   }
 
-  /// The deletion of node passwords under the new machines' names, with which k3s would reject those machines.
+  /// Deletes stale node passwords with the new machines' names, which would make k3s reject those machines.
   ///
   /// A password remains if its machine was deleted while the cluster ran at another site.
   private var deleteStalePasswords: Instruction {
@@ -151,7 +151,7 @@ package struct PoolSteps {
 
   private var join: Step {
     let names = state.created.map(shellQuoted).joined(separator: " ")
-    let good = pool.api.cluster.providesNetwork ? "True" : "True | False"
+    let acceptedStatuses = pool.api.cluster.providesNetwork ? "True" : "True | False"
     let wait = Wait(
       "\(state.created.joined(separator: ", ")) \(state.created.count == 1 ? "is" : "are") ready",
       script: """
@@ -159,7 +159,7 @@ package struct PoolSteps {
         for node in \(names); do
           case $(helix_kubectl get node "$node" \\
             -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' 2>&1) in
-          \(good)) ;;
+          \(acceptedStatuses)) ;;
           False | Unknown) echo "$node is not ready"; exit 1 ;;
           *) echo "$node has not joined"; exit 1 ;;
           esac

@@ -23,7 +23,7 @@ struct AppliedObjects: Sendable, Hashable {
   var entries: [String: String]
   /// The ownership of the objects that are no longer in the files, by key.
   var stale: [String: Ownership]
-  /// What the deletion of those objects also affects, by key.
+  /// The side effects of deleting each stale object, by key.
   var losses: [String: PruningLosses] = [:]
 
   /// Returns the object's ConfigMap key, which does not depend on its API version.
@@ -169,14 +169,14 @@ struct AppliedObjectsConfigMap: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
-    case .unavailable(let why): return .deferred(why)
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .starting(let host):
       return .change(change(from: AppliedObjects(entries: [:], stale: [:]), on: host))
     case .available(let host):
       let applied = try known(&facts, on: host)
       var change = change(from: applied, on: host)
-      // A Job that is removed from the files runs again when it is added back. So does one whose
-      // namespace is gone; its completion is removed here, before the namespace is created.
+      // Clear the completion of a Job that was removed from the files or whose namespace is gone, so that it runs
+      // again when it is recreated. This must happen before the namespace is created.
       let jobs = expiringJobs
       let keys = Set(objects.map(AppliedObjects.key))
       for completion in try facts.read(PhaseRecord.fact, on: host).done.sorted() {

@@ -36,9 +36,9 @@ struct ApplyFailure {
 
   /// Whether the request failed before the API validated the object.
   private var isTransient: Bool {
-    let own = message.split(separator: "\n").filter { !$0.hasPrefix("Warning:") }
-    return own.isEmpty
-      || Self.transientErrors.contains { text in own.contains { $0.contains(text) } }
+    let errorLines = message.split(separator: "\n").filter { !$0.hasPrefix("Warning:") }
+    return errorLines.isEmpty
+      || Self.transientErrors.contains { text in errorLines.contains { $0.contains(text) } }
   }
 
   private static let transientErrors = [
@@ -53,12 +53,12 @@ struct ApplyFailure {
     let lines = message.split(separator: "\n").map(String.init)
     let end = lines.firstIndex { $0.hasPrefix("Please review the fields above") } ?? lines.endIndex
     // For Pods and volume claims the API appends a diff of its internal structures.
-    let own = lines[..<end].filter { !$0.hasPrefix("Warning:") }.prefix { line in
+    let errorLines = lines[..<end].filter { !$0.hasPrefix("Warning:") }.prefix { line in
       !line.hasPrefix("@@ ") && !(line.first?.isWhitespace == true && line.hasSuffix("Spec{"))
     }
-    return own.isEmpty
+    return errorLines.isEmpty
       ? "no error message was returned"
-      : own.map { Self.withoutLongValues($0[...]) }.joined(separator: "; ")
+      : errorLines.map { Self.withoutLongValues($0[...]) }.joined(separator: "; ")
   }
 
   /// Shortens the structures that the API prints after "Invalid value", as Go syntax or as JSON.
@@ -121,12 +121,12 @@ extension ApplyFailure {
     let conflicts = conflicts
     guard message.contains("Apply failed with"), !conflicts.isEmpty else { return nil }
     let managers = Array(Set(conflicts.map(\.manager))).sorted().joined(separator: ", ")
-    let what = conflicts.map { conflict in
+    let descriptions = conflicts.map { conflict in
       "\(conflict.manager) manages \(conflict.fields.joined(separator: ", "))"
     }
     return Diagnostic(
       "\(object.title) has field conflicts with \(managers)",
-      reason: what.joined(separator: "; "),
+      reason: descriptions.joined(separator: "; "),
       remedy: "remove the fields from the manifest, or take ownership with the annotation"
         + " helix.infra/force-conflicts: \"true\"", at: .source(object.manifest.location))
   }
@@ -164,7 +164,7 @@ extension ApplyFailure {
     }
   }
 
-  /// Other groups below `k8s.io`, such as that of VolumeSnapshots, consist of custom resources.
+  /// The built-in API groups under `k8s.io`; other groups, such as that of VolumeSnapshots, are custom resources.
   private static let builtInGroups = [
     "admissionregistration", "apiregistration", "certificates", "coordination", "discovery",
     "flowcontrol.apiserver", "networking", "node", "rbac.authorization", "resource", "scheduling",

@@ -5,8 +5,8 @@ import HelixSpec
 
 /// The Secret with Flux's age identities, which are written only if they pass the decryption check.
 ///
-/// With `secrets.identity`, it has the identities of that file. Otherwise operators may have different ones, and the
-/// policy decides.
+/// If `secrets.identity` is set, the Secret contains the identities of that file. Otherwise each operator may have
+/// different identities, and `Policy` determines whether they replace the installed ones.
 struct ClusterAgeSecret: Resource {
   enum Policy {
     /// Removes no identity, and adds the operator's only if the Secret decrypts no file.
@@ -39,7 +39,7 @@ struct ClusterAgeSecret: Resource {
       let own = try facts.identityCheck().fingerprints
       return try write(secret, losing: live?.identities.subtracting(own).count ?? 0, &facts)
     }
-    if case .unavailable(let why) = availability { return .deferred(why) }
+    if case .unavailable(let diagnostic) = availability { return .deferred(diagnostic) }
     let keys = InstalledAgeKeys(live, of: secret, check: check, personal: personal)
     let warning = Self.combined(keys.warnings)
     var writer = secret

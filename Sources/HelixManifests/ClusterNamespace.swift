@@ -45,7 +45,7 @@ struct ClusterNamespace: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
-    case .unavailable(let why): return .deferred(why)
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .starting(let host): return .change(creation(on: host))
     case .available(let host):
       switch try facts.read(phase, on: host) {

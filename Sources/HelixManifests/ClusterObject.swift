@@ -22,7 +22,7 @@ package struct ClusterObject: Resource {
   let phase: ManifestPhase?
   /// The manifest as it is sent to the API, without the annotations that configure helix-infra.
   let json: String
-  /// Whether it is only created: its controller overwrites it, so an existing one is never changed.
+  /// Whether the object is created but never updated, because its controller overwrites it.
   let isCreateOnly: Bool
 
   package init(
@@ -107,9 +107,9 @@ package struct ClusterObject: Resource {
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if let why = HelmChartSpec.invalidTimeout(in: manifest) { return .refused(why) }
+    if let diagnostic = HelmChartSpec.invalidTimeout(in: manifest) { return .refused(diagnostic) }
     switch try api.availability(&facts) {
-    case .unavailable(let why): return .deferred(why)
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .starting(let host): return .change(creation(.cluster, on: host))
     case .available(let host):
       if try isHandedOver(&facts, on: host) {
@@ -151,7 +151,7 @@ package struct ClusterObject: Resource {
     }
   }
 
-  /// Returns nil where the Job is compared like any other object.
+  /// Compares a Job that has a TTL; returns nil if the regular comparison applies.
   private func compare(
     _ job: ExpiringJob, _ state: LiveObject, _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> ComparisonOutcome? {
@@ -217,7 +217,7 @@ package struct ClusterObject: Resource {
       .update, [FieldChange("rollout", before: unfinished, after: rollout.check.end)],
       reason: "object matches the manifest but its rollout has not finished", waitsAgain: true,
       on: host)
-    // The rollout may depend on later objects, so only the deletion of objects that it may replace waits for it.
+    // Detach the wait, because the rollout may depend on later objects. Pruning still waits for it.
     change.isDetached = true
     return .change(change)
   }
@@ -238,7 +238,7 @@ package struct ClusterObject: Resource {
     }
     let isAdopted = isOurs && ObjectAdoption.sharedFields(of: live).isEmpty
     guard !fields.isEmpty || !isAdopted else { return matchingManifest(unfinished, on: host) }
-    // The command that created an object has not changed it.
+    // Do not report the kubectl command that created the object as a manual change.
     let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
     let commands = LiveObject.revertedCommands(on: live, after: after).filter {
       !creators.contains($0)
@@ -288,7 +288,7 @@ extension ClusterObject {
       ?? rollout.instructions(title, within: timeout)
   }
 
-  /// The object as a Job with a TTL; nil outside the project's manifests, which alone have a phase record.
+  /// The object as a Job with a TTL; always nil for generated objects, which have no phase record.
   private var expiringJob: ExpiringJob? { phase == nil ? nil : ExpiringJob(manifest) }
 
   /// The readiness timeout in seconds: the object's own, or else that of its phase.
@@ -304,7 +304,7 @@ extension ClusterObject {
   ) -> ResourceChange {
     var fields = ObjectDifference.between(
       nil, ObjectDifference.written(in: Self.applied(manifest)))
-    // A short plan truncates the manifest before its containers.
+    // List the images separately, because a short plan truncates the manifest before its containers.
     if phase != nil { fields += manifest.images.map { FieldChange("image", after: $0) } }
     let reason =
       switch missing {
@@ -339,7 +339,7 @@ extension ClusterObject {
     if differs {
       instructions.append(
         apply(
-          first, skippedIfLeft: checksRecord, preparation(for: live, isUnknown: isUnknown),
+          first, skippedIfHandedOver: checksRecord, preparation(for: live, isUnknown: isUnknown),
           strategyPatch: strategy?.patch))
     }
     if strategy != nil || live.map(LiveObject.hasManualFields) == true {
@@ -352,7 +352,7 @@ extension ClusterObject {
       let patch = expiringJob.completionPatch
       instructions.append(
         differs
-          ? apply(json, skippedIfLeft: checksRecord, .nothing, completionPatch: patch)
+          ? apply(json, skippedIfHandedOver: checksRecord, .nothing, completionPatch: patch)
           : PhaseRecord.write(patch, titled: "record that \(title) has completed"))
       instructions = instructions.map(expiringJob.skippedIfExpired)
     }
@@ -362,7 +362,7 @@ extension ClusterObject {
       steps: [step("apply", "apply \(title)\(until)", on: host, instructions)])
   }
 
-  /// What apply-object.sh does first, so that it changes no more than the plan shows.
+  /// The action that apply-object.sh takes before the apply, so that it changes no more than the plan shows.
   private enum Preparation: String {
     case nothing, skipIfExists
     /// Removes the annotation of client-side apply.
@@ -376,14 +376,15 @@ extension ClusterObject {
   }
 
   private func apply(
-    _ json: String, skippedIfLeft: Bool, _ preparation: Preparation, strategyPatch: String? = nil,
+    _ json: String, skippedIfHandedOver: Bool, _ preparation: Preparation,
+    strategyPatch: String? = nil,
     completionPatch: String? = nil
   ) -> Instruction {
     let script = renderScript(
       PackageResources.apply_object_sh,
       [
         "helix_force": options.forcesConflicts ? "--force-conflicts" : "",
-        "left_path": skippedIfLeft ? PhaseRecord.leftPath(of: manifest) : "",
+        "left_path": skippedIfHandedOver ? PhaseRecord.leftPath(of: manifest) : "",
         "preparation": preparation.rawValue, "strategy_patch": strategyPatch ?? "",
         "completion_patch": completionPatch ?? "",
       ], using: [.kubectl, manifest.library, .phaseRecord, .serverSideApply])

@@ -17,7 +17,7 @@ struct ClusterSecret: Resource {
   /// The jsonpath of the phase record's entry that makes the step skip the Secret, or empty.
   var leftPath: String = ""
 
-  /// What the step does with a Secret that exists.
+  /// The action to take if the Secret already exists.
   enum Existing: String { case replace, keep, append }
 
   var address: ResourceAddress {
@@ -37,7 +37,7 @@ struct ClusterSecret: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
-    case .unavailable(let why): return .deferred(why)
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .starting(let host): return .change(try creation(on: host, &facts))
     case .available(let host):
       guard let live = try facts.read(fact, on: host) else {
@@ -88,8 +88,8 @@ struct ClusterSecret: Resource {
   ) throws(Diagnostic) -> [FieldChange] {
     var fields: [FieldChange] = []
     for entry in manifest.data {
-      let print = try facts.fingerprints.fingerprint(of: entry.value)
-      guard live.values[entry.key] != print else { continue }
+      let desiredFingerprint = try facts.fingerprints.fingerprint(of: entry.value)
+      guard live.values[entry.key] != desiredFingerprint else { continue }
       let before = live.values[entry.key].map { _ in "‹different value›" }
       fields.append(FieldChange(entry.key, before: before, after: try shown(entry, &facts)))
     }
@@ -112,8 +112,8 @@ struct ClusterSecret: Resource {
       fields.append(FieldChange("label \(key)", before: live.labels[key], after: text))
     }
     for (key, text) in manifest.annotations.sorted(by: { $0.key < $1.key }) {
-      let print = try facts.fingerprints.fingerprint(of: TemplateText(text))
-      guard live.annotations[key] != print else { continue }
+      let desiredFingerprint = try facts.fingerprints.fingerprint(of: TemplateText(text))
+      guard live.annotations[key] != desiredFingerprint else { continue }
       fields.append(FieldChange("annotation \(key)", before: "different value", after: text))
     }
     for key in live.keys(in: ["metadata", "labels"]).sorted() where manifest.labels[key] == nil {

@@ -20,7 +20,7 @@ struct ExpiringJob {
     self.manifest = manifest
   }
 
-  /// The recorded value: the object's key, and a digest of the pod template, whose change makes it another Job.
+  /// The recorded value: the object's key and a digest of the pod template, so that a changed template runs again.
   var completion: String {
     let template = manifest.body["spec"]?.mapping?["template"].map(Self.canonical) ?? ""
     return "\(AppliedObjects.key(of: manifest)) \(shortDigest(template))"
@@ -43,7 +43,7 @@ struct ExpiringJob {
 
   /// Fails unless the completion is recorded.
   ///
-  /// The Job itself may be gone.
+  /// It checks the record because the Job itself may have been deleted.
   var requireCompletion: Instruction {
     let message =
       "\(manifest.title) has not completed; check its logs, delete it and run apply again"
@@ -57,7 +57,7 @@ struct ExpiringJob {
       """)
   }
 
-  /// Makes an instruction do nothing if the Job has expired since the plan, or the plan could not read it.
+  /// Makes an instruction do nothing if the Job has expired by the time it runs, which the plan may not have detected.
   func skippedIfExpired(_ instruction: Instruction) -> Instruction {
     let check =
       renderScript(
@@ -86,7 +86,7 @@ struct ExpiringJob {
     "done.\(shortDigest(key(in: completion)))"
   }
 
-  /// A text that does not depend on the order of keys.
+  /// Serializes a node with sorted keys.
   private static func canonical(_ node: YAMLNode) -> String {
     if let list = node.list { return "[\(list.map(canonical).joined(separator: ","))]" }
     guard let mapping = node.mapping else { return JSONText.write(node) }

@@ -12,7 +12,9 @@ enum HelmChartSpec {
     manifest.group == "helm.cattle.io" && manifest.kind == "HelmChart"
   }
 
-  /// The API accepts any text, but the controller cannot decode its list of charts if one is not a Go duration.
+  /// Returns an error if the chart's `timeout` is not a Go duration.
+  ///
+  /// The API accepts any text, but one invalid duration prevents the controller from decoding its list of charts.
   static func invalidTimeout(in manifest: ManifestObject) -> Diagnostic? {
     guard describes(manifest), let node = manifest.body["spec"]?.mapping?["timeout"],
       let text = node.text,

@@ -9,7 +9,7 @@ struct InstalledAgeKeys {
   struct Key: Equatable {
     let entry: String
     let fingerprint: String
-    /// Nil if the public key is unknown.
+    /// The public key; nil if it is unknown.
     let recipient: String?
   }
 
@@ -66,7 +66,7 @@ struct InstalledAgeKeys {
       + removed.map { FieldChange("removed key", before: $0.recipient ?? "‹unknown public key›") }
   }
 
-  /// The warnings about a Secret that stays as it is.
+  /// The warnings to report if the Secret is left unchanged.
   var warnings: [Diagnostic] {
     unrelatedWarnings(except: []) + [coverageWarning].compactMap(\.self)
   }
@@ -97,10 +97,11 @@ struct InstalledAgeKeys {
           + " unknown whether Flux can decrypt the files",
         remedy: "run this on the machine that has the key: helix-infra secrets bootstrap")
     }
-    let closed = paths(for: check.recipients).subtracting(paths(for: recipients)).sorted()
-    guard let first = closed.first else { return nil }
+    let undecryptable = paths(for: check.recipients).subtracting(paths(for: recipients)).sorted()
+    guard let first = undecryptable.first else { return nil }
     return warning(
-      "\(name) cannot decrypt \(first)" + (closed.count > 1 ? " and \(closed.count - 1) more" : ""),
+      "\(name) cannot decrypt \(first)"
+        + (undecryptable.count > 1 ? " and \(undecryptable.count - 1) more" : ""),
       reason: "its keys are not among the recipients, and apply does not change them",
       remedy: "if Flux reads these files, encrypt them for the Secret's key too, or install your"
         + " keys: helix-infra secrets bootstrap")

@@ -10,9 +10,9 @@ struct LiveSecret: Sendable, Hashable {
   var values: [String: String]
   /// Keyed fingerprints of the age identities in the entries that Flux reads.
   var identities: Set<String>
-  /// The fingerprints of those identities, by the key of their entry.
+  /// The fingerprints of the age identities, by the key of their entry.
   var identitiesByEntry: [String: [String]]
-  /// The public keys that comments give for those identities, by fingerprint.
+  /// The public key in each identity's comment, by the identity's fingerprint.
   var recipients: [String: String]
   /// An object with only the Secret's `metadata.managedFields`.
   var ownership: Mapping

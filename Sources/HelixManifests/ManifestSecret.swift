@@ -60,7 +60,7 @@ struct ManifestSecret: PhaseMember {
     guard let live = try facts.read(secret.fact, on: host) else {
       return try secret.compare(&facts)
     }
-    if let why = try conflict(with: live, &facts) { return .refused(why) }
+    if let diagnostic = try conflict(with: live, &facts) { return .refused(diagnostic) }
     let outcome = try secret.comparison(with: live, adoption: adoption(of: live), on: host, &facts)
     guard case .change(var change) = outcome, LiveObject.hasManualFields(live.ownership) else {
       return outcome
@@ -69,7 +69,9 @@ struct ManifestSecret: PhaseMember {
     return .change(change)
   }
 
-  /// Only an adopted Secret can be pruned, or lose a key that kubectl has set.
+  /// Returns the change of field managers that adopts the Secret; nil if it is already adopted.
+  ///
+  /// Adoption is required to prune the Secret, or to remove a key that kubectl has set.
   private func adoption(of live: LiveSecret) -> FieldChange? {
     if live.isOurs, ObjectAdoption.sharedFields(of: live.ownership).isEmpty { return nil }
     let others = LiveObject.managers(of: live.ownership).joined(separator: ", ")

@@ -16,9 +16,9 @@ package enum ManifestsRole: BuiltInRole {
     let cluster = try K3sCluster(
       spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
-    let whole = ApplyOrder(manifests.objects)
+    let overallOrder = ApplyOrder(manifests.objects)
     let record = AppliedObjectsConfigMap(
-      api: api, objects: whole.objects, prune: manifests.prune, location: manifests.location,
+      api: api, objects: overallOrder.objects, prune: manifests.prune, location: manifests.location,
       bootstrap: spec.secrets?.bootstrap?.allSecrets ?? [])
     var resources: [any Resource] = [record]
     var earlier: [ResourceAddress] = []
@@ -30,7 +30,7 @@ package enum ManifestsRole: BuiltInRole {
           return secret
         }
         return ClusterObject(
-          api: api, manifest: object, after: after, definition: whole.definition(of: object),
+          api: api, manifest: object, after: after, definition: overallOrder.definition(of: object),
           phase: phase)
       }
       for object in objects { resources.append(object) }

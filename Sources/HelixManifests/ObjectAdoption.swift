@@ -5,7 +5,7 @@ import HelixSpec
 
 /// The adoption of an object that a user has created or changed with kubectl.
 enum ObjectAdoption {
-  /// The plan's entry for the removal of the annotation; nil if the object does not have it.
+  /// Returns the field change that removes the last-applied-configuration annotation; nil if the object has none.
   static func lastAppliedRemoval(from live: Mapping) -> FieldChange? {
     let annotation = live["metadata"]?.mapping?["annotations"]?.mapping?[LiveSecret.lastApplied]
     return annotation.map { _ in

@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Finds what was applied earlier and is no longer in any file.
+/// Finds the objects that were applied earlier and are no longer in any manifest.
 struct ObjectPruning: Resource {
   static let address = ResourceAddress(.cluster, kind: "pruning")
   let record: AppliedObjectsConfigMap

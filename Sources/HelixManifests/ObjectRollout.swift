@@ -51,16 +51,16 @@ package struct ObjectRollout {
   let check: Check
   /// The object that has the state: for a chart, the Job that installs it.
   let subject: ManifestObject
-  /// For a chart, the arguments of `helix_chart`.
+  /// The arguments of `helix_chart`; empty unless the object is a chart.
   var chartArguments: [String] = []
-  /// For a ready check, the resource type as the user wrote it.
+  /// The resource type of a ready check, as the user wrote it.
   var resourceType: String?
   /// The phase that a ready check belongs to.
   var phase: String?
 
-  /// Returns the wait, and a check that reports a failure as soon as it ends the wait.
+  /// Returns the wait for the rollout and, if a failure stops the wait early, a check that reports the failure.
   ///
-  /// With `again`, a failure was known before, and does not end the wait if the rollout can recover.
+  /// With `again`, the rollout is awaited a second time, and a failure does not stop the wait if it is recoverable.
   func instructions(
     _ title: String, within timeout: Int, again: Bool = false
   ) -> [Instruction] {

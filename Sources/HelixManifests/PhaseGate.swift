@@ -6,9 +6,9 @@ import HelixSpec
 
 /// An object of a phase.
 protocol PhaseMember: Resource {
-  /// The instructions that wait until it is ready.
+  /// The instructions that wait until the object is ready.
   var untilReady: [Instruction] { get }
-  /// Returns whether it was handed over to other managers, or was installed by them before its `once` phase.
+  /// Returns whether the object was handed over to other managers, or was installed by them before its `once` phase.
   func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool
 }
 
@@ -47,31 +47,33 @@ struct PhaseGate: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
-    case .unavailable(let why): return .deferred(why)
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .starting(let host): return .change(untilReady(objects, on: host))
     case .available(let host):
-      var own: [any PhaseMember] = []
-      for object in objects where try !object.isHandedOver(&facts, on: host) { own.append(object) }
+      var managed: [any PhaseMember] = []
+      for object in objects where try !object.isHandedOver(&facts, on: host) {
+        managed.append(object)
+      }
       // Objects that are added to a `once` phase later must be handed over too.
       guard try facts.read(PhaseRecord.fact, on: host).ready.contains(name),
-        !phase.isOnce || own.isEmpty
-      else { return .change(untilReady(own, on: host)) }
-      for object in own {
+        !phase.isOnce || managed.isEmpty
+      else { return .change(untilReady(managed, on: host)) }
+      for object in managed {
         if case .change = try object.compare(&facts) { return .change(inOrder(on: host)) }
       }
       return .unchanged(reason: "phase has already completed")
     }
   }
 
-  private func untilReady(_ own: [any PhaseMember], on host: HostName) -> ResourceChange {
-    let left = phase.isOnce ? "; its objects are then handed over to other managers" : ""
+  private func untilReady(_ managed: [any PhaseMember], on host: HostName) -> ResourceChange {
+    let handoverNote = phase.isOnce ? "; its objects are then handed over to other managers" : ""
     var change = ResourceChange(
-      .update, reason: "later phases wait until this phase is ready\(left)",
+      .update, reason: "later phases wait until this phase is ready\(handoverNote)",
       dependencies: api.writeDependencies + Dependency.on(objects.map(\.address)),
       steps: [
         Step(
           StepID(address, "ready"), title: "wait until phase \(name) is ready", host: host,
-          instructions: own.flatMap(\.untilReady) + phase.checks.flatMap(wait) + [
+          instructions: managed.flatMap(\.untilReady) + phase.checks.flatMap(wait) + [
             PhaseRecord.end(name, leaving: phase.isOnce ? phase.objects : [])
           ],
           timeout: phase.timeout + 120)

@@ -1,6 +1,6 @@
 import HelixModel
 
-/// What the deletion of a namespace or a volume claim also affects.
+/// The volumes and objects that are affected when a namespace or a volume claim is deleted.
 struct PruningLosses: Sendable, Hashable {
   /// A PersistentVolume and its claim.
   struct Volume: Sendable, Hashable {

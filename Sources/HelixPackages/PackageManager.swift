@@ -1,8 +1,8 @@
 package import HelixModel
 
-/// The limits that steps which call a package manager must allow for.
+/// Timeouts for steps that run a package manager.
 package enum PackageManager {
-  /// The seconds for which one script waits for other processes to release their locks.
+  /// The maximum time in seconds that a script waits for other processes to release the package manager's locks.
   package static let lockTimeout = 600
 }
 

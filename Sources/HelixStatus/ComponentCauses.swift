@@ -20,12 +20,12 @@ struct ComponentCauses {
   /// The summary of all components; nil if no controller installs anything.
   var report: StatusReport.Components? {
     guard !order.isEmpty else { return nil }
-    let open = order.filter { !isReady($0) }
-    let causes = open.compactMap { key -> StatusReport.Component? in
+    let notReady = order.filter { !isReady($0) }
+    let causes = notReady.compactMap { key -> StatusReport.Component? in
       guard let state = states[key], let phase = phase(state) else { return nil }
       return StatusReport.Component(
         kind: state.kind, namespace: state.namespace, name: state.name, state: phase,
-        message: message(state), holdsUp: open.count { $0 != key && leads(from: $0, to: key) },
+        message: message(state), holdsUp: notReady.count { $0 != key && leads(from: $0, to: key) },
         revision: state.revision,
         offered: state.kind != "Kustomization"
           ? nil
@@ -33,7 +33,7 @@ struct ComponentCauses {
             .revision, isK3sChart: state.isK3sChart, isRetried: state.restarts >= Self.manyRestarts)
     }
     return StatusReport.Components(
-      total: order.count, ready: order.count - open.count,
+      total: order.count, ready: order.count - notReady.count,
       causes: causes.sorted { ($0.state.rank, -$0.holdsUp) < ($1.state.rank, -$1.holdsUp) })
   }
 
@@ -45,9 +45,9 @@ struct ComponentCauses {
   /// Returns the component's own state; nil if it only waits for its dependencies.
   private func phase(_ state: ComponentState) -> StatusReport.Component.State? {
     if state.isSuspended { return .suspended }
-    let isHeldUp = state.needs.contains { $0 != state.key && !isReady($0) }
-    if state.isStalled { return isHeldUp ? nil : .failed }
-    guard !isHeldUp, !Self.waiting.contains(state.reason) else { return nil }
+    let isBlocked = state.needs.contains { $0 != state.key && !isReady($0) }
+    if state.isStalled { return isBlocked ? nil : .failed }
+    guard !isBlocked, !Self.waiting.contains(state.reason) else { return nil }
     // A HelmRelease is retried until it stalls; other objects are retried forever.
     let isRetried = state.isK3sChart || state.kind == "HelmRelease"
     return state.isReady == false && !isRetried && !Self.progress.contains(state.reason)

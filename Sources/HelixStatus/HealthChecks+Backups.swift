@@ -74,7 +74,7 @@ extension HealthChecks {
 extension BackupSchedule {
   fileprivate var title: String { "Velero Schedule \(namespace)/\(name)" }
 
-  /// The time from which the next completed backup is awaited.
+  /// The time from which the deadline of the next completed backup is measured.
   ///
   /// A completed backup can expire before the next one runs, so its absence alone does not make a schedule overdue.
   fileprivate var waitingSince: Int {

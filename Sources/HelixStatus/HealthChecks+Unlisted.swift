@@ -1,7 +1,7 @@
 import HelixModel
 
 extension HealthChecks {
-  /// Reports the lists that a ready API did not return, because the checks that need them would otherwise pass.
+  /// The errors and warnings for failed list requests; the checks that need those lists would otherwise pass silently.
   var unlisted: [Diagnostic] {
     let servers = reading.cluster.servers.compactMap { reading.hosts[$0.host] }
     guard report.status == .running, servers.contains(where: { $0.state?.apiIsReady == true })

@@ -4,7 +4,7 @@ import HelixPlan
 
 /// Finds the problems of a cluster and their fixes; errors make it unhealthy, and warnings do not.
 struct HealthChecks {
-  /// The number of restarts by systemd that a slow start no longer explains.
+  /// The number of restarts by systemd that causes a warning; fewer may result from a slow start.
   static let manyRestarts = 3
 
   let reading: StatusFacts
@@ -96,7 +96,7 @@ extension HealthChecks {
       .filter { reading.unreachable[$0.host]?.isAccessDenied == false }
       .map(\.nodeName)
     if etcd.spare < 0 {
-      // `status` has reported it, with the recovery.
+      // The cluster status check already reports the quorum loss and how to recover.
       guard reading.clusterState?.quorumLoss == nil else { return nil }
       // While a server serves the cluster, the others may only be unreachable over SSH.
       let isMajorityUnreachable = report.status != .running && unreachable.count * 2 >= etcd.voters

@@ -114,7 +114,7 @@ extension HostFacts {
 
   /// The facts to request as the login user if it cannot become root.
   ///
-  /// `K3sHostState` is left out: it reads root's files and runs kubectl.
+  /// `K3sHostState` is omitted, because it reads root's files and runs kubectl.
   package static let requestsWithoutRoot = [
     MachineFacts.fact.request, SystemFacts.fact.request, ClockReading.fact.request,
     InstalledBinary.fact.request, K3s.services.request,
@@ -175,7 +175,7 @@ extension HostFacts {
 }
 
 extension HostFacts.K3s {
-  /// The services as any user sees them; k3s's install script names them `k3s` or `k3s-NAME`.
+  /// The fact that reads the k3s services without root; k3s's install script names them `k3s` or `k3s-NAME`.
   fileprivate static let services = Fact<[String: Service]>(
     "k3s-services",
     command: """

@@ -34,8 +34,8 @@ struct StatusFacts: Sendable {
   init(_ query: StatusQuery, _ observation: Observation) {
     self.query = query
     var known = observation
-    let asked = query.requiredFacts
-    for member in cluster.servers + cluster.agents where asked[member.host] != nil {
+    let requested = query.requiredFacts
+    for member in cluster.servers + cluster.agents where requested[member.host] != nil {
       if let failure = observation.unreachableReason(of: member.host) {
         unreachable[member.host] = failure.placed(at: member)
         continue
@@ -67,7 +67,7 @@ struct StatusFacts: Sendable {
   private mutating func read(
     _ member: K3sCluster.Member, _ observation: Observation, isServer: Bool
   ) -> HostReading {
-    func take<Value>(_ fact: Fact<Value>) -> Value? {
+    func parseFact<Value>(_ fact: Fact<Value>) -> Value? {
       do throws(Diagnostic) {
         return try fact.value(in: observation, of: member.host)
       } catch {
@@ -75,19 +75,19 @@ struct StatusFacts: Sendable {
         return nil
       }
     }
-    func takeIfAsked<Value>(_ fact: Fact<Value>) -> Value? {
-      observation.answer(fact.request.id, on: member.host) == nil ? nil : take(fact)
+    func parseIfRequested<Value>(_ fact: Fact<Value>) -> Value? {
+      observation.answer(fact.request.id, on: member.host) == nil ? nil : parseFact(fact)
     }
     return HostReading(
-      clock: take(ClockReading.fact), state: take(K3sHostState.fact),
-      binary: take(InstalledBinary.fact) ?? nil, vitals: take(HostVitals.fact),
-      certificates: take(CertificateExpiries.fact),
-      metrics: isServer ? take(EtcdMetrics.fact) ?? nil : nil,
-      clusterMessages: takeIfAsked(ClusterMessages.fact),
-      lock: isServer ? take(LockQuery.fact) : nil,
-      copiedSnapshot: takeIfAsked(CopiedSnapshot.fact),
-      siteCheck: isServer && query.readsActiveSite ? take(InstalledSiteCheck.fact) : nil,
-      endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { takeIfAsked($0) },
+      clock: parseFact(ClockReading.fact), state: parseFact(K3sHostState.fact),
+      binary: parseFact(InstalledBinary.fact) ?? nil, vitals: parseFact(HostVitals.fact),
+      certificates: parseFact(CertificateExpiries.fact),
+      metrics: isServer ? parseFact(EtcdMetrics.fact) ?? nil : nil,
+      clusterMessages: parseIfRequested(ClusterMessages.fact),
+      lock: isServer ? parseFact(LockQuery.fact) : nil,
+      copiedSnapshot: parseIfRequested(CopiedSnapshot.fact),
+      siteCheck: isServer && query.readsActiveSite ? parseFact(InstalledSiteCheck.fact) : nil,
+      endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { parseIfRequested($0) },
       machine: observation.value(of: MachineFacts.fact, on: member.host))
   }
 

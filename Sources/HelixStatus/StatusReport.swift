@@ -33,7 +33,7 @@ package struct StatusReport: Sendable, Hashable {
   package var components: Components?
   /// The newest snapshot in S3, if aws.yaml has targets that start from it.
   package var snapshot: Snapshot?
-  /// The seconds by which the hosts' clocks are ahead of the local one; nil if it is correct or the hosts disagree.
+  /// The seconds by which most hosts' clocks are ahead of the local clock; nil if they have no common offset.
   package var clockReference: Int?
   /// Nil if no API listed the pods.
   package var pods: Pods?
@@ -52,7 +52,7 @@ package struct StatusReport: Sendable, Hashable {
   package static let clockWarning = 2
   /// The clock offset in seconds above which k3s rejects certificates as not yet valid.
   package static let clockTolerance = ClockReading.tolerance
-  /// The days before a certificate expires at which a warning asks for a restart of k3s, which renews certificates.
+  /// The number of days before a certificate expires at which a warning is reported; restarting k3s renews it.
   package static let certificateWarningDays = 30
 
   /// Whether there are no errors; warnings do not count.
@@ -65,7 +65,7 @@ extension StatusReport {
     package var voters: Int
     /// The number of voting members that report themselves healthy.
     package var well: Int
-    /// The number of them that can restart without losing quorum; negative if quorum is lost.
+    /// The number of healthy members that can restart without losing quorum; negative if quorum is lost.
     package var spare: Int
     package var leader: String?
     /// The largest of the members' databases.

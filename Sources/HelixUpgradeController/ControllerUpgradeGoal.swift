@@ -18,7 +18,7 @@ extension RemainingControllerUpgrades {
     switch rollout.next {
     case .refused: return nil
     case .hop(let hop): goal = hop.goal(resources: resources)
-    // A channel has no hops, and the check of the last node may be all that remains.
+    // Work may remain without a hop: a channel has no hops, and the last node may still need its health check.
     case .arrived: if !rollout.isPending, !hasUnverifiedNode(rollout, facts) { return nil }
     }
     // The UpgradePlans complete without the nodes that are excluded or unreachable.

@@ -9,7 +9,7 @@ import HelixPlan
 /// never start, and the agents' UpgradePlan is applied only after it.
 struct DrainTimeoutRepair {
   private let live: YAMLNode
-  /// Nil if the agents are no longer drained.
+  /// The desired timeout; nil if the agents are no longer drained.
   private let wanted: YAMLNode?
 
   /// Returns nil if the controller can decode the agents' UpgradePlan.

@@ -51,10 +51,10 @@ extension UpgradeLints {
   func processErrors(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
       guard !node.isUnreachable, let processes = processes[node.name],
-        var why = refusal(node.name, processes)
+        var diagnostic = refusal(node.name, processes)
       else { return nil }
-      why.place = .resource(UpgradePlanResource.address(role))
-      return why
+      diagnostic.place = .resource(UpgradePlanResource.address(role))
+      return diagnostic
     }
   }
 

@@ -70,25 +70,26 @@ struct NodeUpgrades {
     let canaryIndex = (unchecked + pending).firstIndex { $0.name == canary?.name } ?? 0
     let serial = max(unchecked.count, canaryIndex + 1)
     var steps: [Step] = []
-    var ends: [StepID] = []
+    var lastSteps: [StepID] = []
     let unblocked = pending.filter { !blocked.contains($0.name) }
-    for own in unchecked.map(repeatedChecks) + unblocked.map(upgrade) {
-      let earlier = ends.prefix(max(serial, ends.count - concurrency + 1)).suffix(concurrency)
-      steps += own.inSequence(after: ends.isEmpty ? preparation : Array(earlier))
-      if let last = own.last { ends.append(last.id) }
+    for nodeSteps in unchecked.map(repeatedChecks) + unblocked.map(upgrade) {
+      let earlier = lastSteps.prefix(max(serial, lastSteps.count - concurrency + 1)).suffix(
+        concurrency)
+      steps += nodeSteps.inSequence(after: lastSteps.isEmpty ? preparation : Array(earlier))
+      if let last = nodeSteps.last { lastSteps.append(last.id) }
     }
-    return steps + blockedSteps(after: ends.isEmpty ? preparation : ends)
+    return steps + blockedSteps(after: lastSteps.isEmpty ? preparation : lastSteps)
   }
 
   /// Returns the steps of the blocked nodes, which run one node at a time and continue after a deferral.
   private func blockedSteps(after others: [StepID]) -> [Step] {
     var steps: [Step] = []
-    var ends: [StepID] = []
+    var lastSteps: [StepID] = []
     for node in pending where blocked.contains(node.name) {
-      var own = upgrade(node).inSequence(after: others + ends)
-      if !ends.isEmpty { own[0].toleratesDeferralOf = ends }
-      steps += own
-      ends += own.suffix(1).map(\.id)
+      var nodeSteps = upgrade(node).inSequence(after: others + lastSteps)
+      if !lastSteps.isEmpty { nodeSteps[0].toleratesDeferralOf = lastSteps }
+      steps += nodeSteps
+      lastSteps += nodeSteps.suffix(1).map(\.id)
     }
     return steps
   }

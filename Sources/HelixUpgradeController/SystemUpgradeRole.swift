@@ -38,17 +38,18 @@ package enum SystemUpgradeRole: BuiltInRole {
     _ upgrade: UpgradeSpec
   ) throws(Diagnostics) -> ([ManifestObject], ControllerRelease?) {
     do throws(Diagnostic) {
-      let own = try upgrade.controller.objects.map { (objects) throws(Diagnostic) in
+      let customFiles = try upgrade.controller.objects.map { (objects) throws(Diagnostic) in
         try ControllerFiles(objects: objects, upgrade: upgrade)
       }
       let release =
-        try own == nil ? ControllerRelease.find(upgrade.controller.version) : own?.release
+        try customFiles == nil
+        ? ControllerRelease.find(upgrade.controller.version) : customFiles?.release
       if let window = upgrade.servers.window ?? upgrade.agents.window, let release,
         !release.hasWindow
       {
         throw noWindow(window, release)
       }
-      if let own { return (own.inOrder, release) }
+      if let customFiles { return (customFiles.inOrder, release) }
       let objects = release.map { release in
         ControllerObjects(
           release: release, registry: upgrade.controller.registry?.value,
@@ -92,10 +93,10 @@ struct RemainingControllerUpgrades: Resource {
         ? .unchanged(reason: "no upgrade remains for a later run") : .deferred(unreachable(absent))
     }
     guard !absent.isEmpty else { return .deferred(hop.later(at: api.cluster.version.location)) }
-    var why = unreachable(absent)
-    why.reason =
+    var diagnostic = unreachable(absent)
+    diagnostic.reason =
       "\(hop.description): every node must reach this version before the next hop starts"
-    return .deferred(why)
+    return .deferred(diagnostic)
   }
 
   private func unreachable(_ nodes: [UpgradeNode]) -> Diagnostic {

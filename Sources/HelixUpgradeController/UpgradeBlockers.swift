@@ -106,7 +106,7 @@ extension UpgradeBlockers.Pod {
     }
   }
 
-  /// The cause of a failure, such as `upgrade ended with 1: …`; nil unless the pod has failed.
+  /// The cause of a failure, such as `upgrade exited with status 1: …`; nil unless the pod has failed.
   var failure: String? {
     guard phase == "Failed" else { return nil }
     let failed = containers.first { ($0.exitCode ?? 0) != 0 }

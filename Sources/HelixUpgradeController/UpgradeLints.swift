@@ -48,10 +48,10 @@ struct UpgradeLints {
 
   /// The problems that do not block an upgrade.
   var warnings: [Diagnostic] {
-    let ofRoles = K3sNodeRole.allCases.flatMap { role in
+    let roleProblems = K3sNodeRole.allCases.flatMap { role in
       nameConflicts(role) + overlappingPlans(role) + processWarnings(role)
     }
-    return ofRoles.filter { $0.severity == .warning } + pairs + foreign.flatMap(mistakes)
+    return roleProblems.filter { $0.severity == .warning } + pairs + foreign.flatMap(mistakes)
       + skippedHooks
   }
 

@@ -16,7 +16,7 @@ struct UpgradeNode: Sendable, Hashable {
   var isCordoned: Bool
   var labels: [String: String]
   var taints: [NodeTaint]
-  /// The UpgradePlan that helix-infra currently withholds from the node.
+  /// The UpgradePlan for which helix-infra has put the node on hold; nil if there is no hold.
   var heldPlan: String?
   /// The node's scheduling state before the upgrade; nil if it was not recorded.
   var before: NodeLabels.Before?
@@ -44,7 +44,7 @@ struct LiveUpgradePlan: Sendable, Hashable {
   var applying: [String]
   /// The status conditions by type.
   var conditions: [String: Condition]
-  /// The target for which the cordons of its nodes were recorded.
+  /// The version or channel for which the cordon state of the nodes was recorded.
   var noted: String
   /// Whether the status still describes the target that preceded the current channel.
   var awaitsPoll: Bool

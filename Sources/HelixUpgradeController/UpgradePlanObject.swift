@@ -44,15 +44,16 @@ struct UpgradePlanObject: Sendable, Hashable {
       Self.apiVersion, "Plan", name, in: ControllerObjects.namespace, at: spec.location)
   }
 
-  /// Returns the object with annotations that name the target whose cordons are recorded, and request a channel poll.
+  /// Returns the object with annotations that mark the cordon state as recorded and optionally request a channel poll.
   ///
-  /// Both are applied atomically with the target, so an interruption cannot separate them from it, and a cordon that is
-  /// not recorded by then belongs to a Job.
-  func noted(unasked: Bool) -> ManifestObject {
+  /// The annotations are applied atomically with the target, so they stay consistent if a run is interrupted. A cordon
+  /// that is not recorded by then was set by a Job.
+  func noted(requestingPoll: Bool) -> ManifestObject {
     ManifestValue.fields([("spec", plan)]).object(
       Self.apiVersion, "Plan", name, in: ControllerObjects.namespace,
       annotations: [
-        NodeLabels.noted: .text(target.description), NodeLabels.unasked: unasked ? "true" : .absent,
+        NodeLabels.noted: .text(target.description),
+        NodeLabels.unasked: requestingPoll ? "true" : .absent,
       ], at: spec.location)
   }
 

@@ -53,14 +53,14 @@ struct UpgradePlanResource: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     switch try api.availability(&facts) {
-    case .unavailable(let why): return .deferred(why)
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
     case .starting(let host): return try creation(on: host, &facts)
     case .available(let host):
       guard let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts) else {
         return .deferred(Self.noAnswer)
       }
       let clusterState = try ClusterState.read(api.cluster, &facts)
-      if case .refused(let why) = rollout.next { return .refused(why) }
+      if case .refused(let diagnostic) = rollout.next { return .refused(diagnostic) }
       let lints = UpgradeLints(
         rollout, voters: clusterState.tracker.votes.voters.count,
         processes: processes(rollout, &facts))
@@ -105,22 +105,26 @@ struct UpgradePlanResource: Resource {
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome? {
     let pending = Set(rollout.pending(role).map(\.name))
-    var full: [(name: String, why: Diagnostic)] = []
+    var full: [(name: String, diagnostic: Diagnostic)] = []
     for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
     {
       let node = api.cluster.node(member, role, at: plan.location)
       let machine = try facts.read(MachineFacts.fact, on: member.host)
-      if let why = node.obstacle(to: .upgrade, on: machine) { full.append((node.name, why)) }
+      if let diagnostic = node.obstacle(to: .upgrade, on: machine) {
+        full.append((node.name, diagnostic))
+      }
     }
-    guard var why = full.first?.why else { return nil }
-    guard role == .agent else { return .refused(why) }
+    guard var diagnostic = full.first?.diagnostic else { return nil }
+    guard role == .agent else { return .refused(diagnostic) }
     let names = full.map(\.name).joined(separator: " ")
-    if full.count > 1 { why.summary += "; other agents with the same problem: \(full.count - 1)" }
+    if full.count > 1 {
+      diagnostic.summary += "; other agents with the same problem: \(full.count - 1)"
+    }
     let label = NodeLabels.plan(UpgradePlanObject.name(role))
     let exclusion = rollout.kubectl("label node \(names) \(label)=\(NodeLabels.disabled)")
-    why.remedy =
+    diagnostic.remedy =
       "provide writable disk space, or exclude the affected nodes from the upgrade: \(exclusion)"
-    return .deferred(why)
+    return .deferred(diagnostic)
   }
 
   /// Warns about the changes of the new version, except with a channel, whose version is not known yet.
@@ -216,10 +220,10 @@ extension UpgradePlanResource {
   private func agentObstacle(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
     let excluded = rollout.excludedByUser(.server)
     guard !rollout.pending(.agent).isEmpty, !excluded.isEmpty else { return nil }
-    var why = Self.excluded(excluded, .server, rollout)
-    why.reason =
+    var diagnostic = Self.excluded(excluded, .server, rollout)
+    diagnostic.reason =
       "agents must not be newer than the servers, so their upgrade Jobs would wait forever"
-    return .deferred(why)
+    return .deferred(diagnostic)
   }
 
   static func excluded(

@@ -17,7 +17,7 @@ struct UpgradePlanSteps {
 
   struct Host {
     let node: K3sNode
-    /// The version from which an earlier run began an upgrade that it did not verify.
+    /// The node's previous version, if an earlier run started its upgrade but did not verify it.
     let versionBeforeUpgrade: String?
   }
 
@@ -270,7 +270,7 @@ extension UpgradePlanSteps {
   private static func applying(
     _ wanted: UpgradePlanObject, over live: LiveUpgradePlan?
   ) -> [Instruction] {
-    let object = wanted.noted(unasked: live.map { wanted.needsPoll(over: $0) } ?? false)
+    let object = wanted.noted(requestingPoll: live.map { wanted.needsPoll(over: $0) } ?? false)
     let flags = "--server-side --field-manager=\(LiveObject.manager) --force-conflicts"
     var instructions: [Instruction] = [
       .feed(

@@ -60,11 +60,11 @@ struct UpgradeRollout: Sendable {
     }
     // A channel's version is known only after the controller has polled it.
     guard let release = release(of: channel.value, view).flatMap(K3sVersion.init(imageTag:)),
-      case .refused(let why) = UpgradePath.next(
+      case .refused(let diagnostic) = UpgradePath.next(
         servers: servers, agents: agents, wanted: Located(release, at: channel.location),
         by: .channel, usesSQLite: usesSQLite)
     else { return .arrived }
-    return .refused(why)
+    return .refused(diagnostic)
   }
 
   /// The version that this run upgrades nodes to.
@@ -133,10 +133,10 @@ extension UpgradeRollout {
 
   /// Returns the nodes that this run upgrades, starting with those whose upgrade is in progress.
   func pending(_ role: K3sNodeRole) -> [UpgradeNode] {
-    let mine = behind(role).filter {
+    let eligible = behind(role).filter {
       !isExcludedByUser($0) && !($0.isUnreachable && role == .agent)
     }
-    return mine.filter(isUnderWay) + mine.filter { !isUnderWay($0) }
+    return eligible.filter(isUnderWay) + eligible.filter { !isUnderWay($0) }
   }
 
   var isPending: Bool { K3sNodeRole.allCases.contains { !pending($0).isEmpty } }
@@ -207,9 +207,9 @@ extension UpgradeRollout {
     let isTouched =
       isUnderWay(node)
       || view.jobs(of: name).contains { $0.node == node.name && $0.state != .complete }
-    let isNoted =
+    let isRecorded =
       !node.isServer && node.heldPlan != name && view.plan(name)?.noted == target.description
-    return node.isCordoned && node.cordonedFor == nil && !isTouched && !isNoted
+    return node.isCordoned && node.cordonedFor == nil && !isTouched && !isRecorded
   }
 
   /// Returns the upgraded nodes that still have the annotation with their earlier scheduling state.

@@ -10,7 +10,7 @@ struct UpgradeScripts: Sendable {
 
   var name: String { plan.name }
 
-  /// The functions for the UpgradePlan.
+  /// The shell functions that operate on the UpgradePlan.
   var planLibrary: ScriptLibrary {
     let (tag, channel) =
       switch plan.target {

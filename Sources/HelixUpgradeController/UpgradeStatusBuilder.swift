@@ -134,7 +134,7 @@ package struct UpgradeStatusBuilder {
 extension UpgradeStatusBuilder {
   private var problems: [Diagnostic] {
     var problems: [Diagnostic] = []
-    if case .refused(let why) = rollout.next { problems.append(why) }
+    if case .refused(let diagnostic) = rollout.next { problems.append(diagnostic) }
     problems += skew
     if byController { problems += controller + jobs + drains + marks + unmanagedJobs }
     problems += cordons + absent
@@ -242,9 +242,9 @@ extension UpgradeStatusBuilder {
     let excluded = K3sNodeRole.allCases.compactMap { role -> Diagnostic? in
       let nodes = rollout.excludedByUser(role)
       guard !nodes.isEmpty else { return nil }
-      var why = UpgradePlanResource.excluded(nodes, role, rollout)
-      why.severity = .warning
-      return why
+      var diagnostic = UpgradePlanResource.excluded(nodes, role, rollout)
+      diagnostic.severity = .warning
+      return diagnostic
     }
     let left = K3sNodeRole.allCases.flatMap { rollout.withStaleHold($0) }.map(\.name)
     guard !left.isEmpty else { return excluded }

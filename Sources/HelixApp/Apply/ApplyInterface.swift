@@ -15,7 +15,7 @@ package protocol ApplyInterface: Sendable {
   func report(_ diagnostics: [Diagnostic])
   /// Returns after the user has typed `word`.
   ///
-  /// - Throws: a `Failure` for another answer, or with the advice `otherwise` if there is no terminal.
+  /// - Throws: a `Failure` if the answer differs or there is no terminal; `otherwise` is the remedy for the latter.
   func awaitApproval(of question: String, typing word: String, otherwise: String) async throws
 }
 

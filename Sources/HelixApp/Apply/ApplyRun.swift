@@ -79,15 +79,15 @@ package struct ApplyRun: Sendable {
     let (held, lockErrors) = try await unlessStopped(cancellation) {
       try await acquire(lock, for: project)
     }
-    let deciding = StopRequest()
-    signals.forward(to: deciding)
+    let approvalStop = StopRequest()
+    signals.forward(to: approvalStop)
     do {
       // A signal may have arrived while the handler was being swapped.
       if cancellation.isRequested { throw Failure(.interrupted) }
-      let (plan, overview, applied) = try await unlessStopped(deciding) {
+      let (plan, overview, applied) = try await unlessStopped(approvalStop) {
         try await approved(session, lockErrors: lockErrors)
       }
-      if deciding.isRequested { throw Failure(.interrupted) }
+      if approvalStop.isRequested { throw Failure(.interrupted) }
       await applied?.writeMissingRecords(session.connections.shells, fence: held?.fence)
       var summary: RunSummary?
       if !plan.pending.isEmpty {
@@ -123,7 +123,7 @@ package struct ApplyRun: Sendable {
 
   /// Acquires the cluster lock, if the project involves a cluster.
   ///
-  /// The lock needs root on the servers. A project that may need no root continues without it, and gets the errors.
+  /// The lock needs root on the servers. If the project may not need root, access errors are returned, not thrown.
   private func acquire(
     _ lock: ClusterLock?, for project: Project
   ) async throws -> (held: HeldLock?, errors: [Diagnostic]) {
@@ -146,28 +146,28 @@ package struct ApplyRun: Sendable {
     }
   }
 
-  /// Computes and shows the plan, and returns it once it is approved; without the lock, no state may be stored.
+  /// Computes and shows the plan, and returns it after approval; the applied state is nil if locking failed.
   private func approved(
     _ session: CommandContext, lockErrors: [Diagnostic]
   ) async throws -> (Plan, RunOverview?, AppliedState?) {
-    let (present, applied) = try await session.plan(
+    let (currentPlan, applied) = try await session.plan(
       isUnattended: settings.autoApprove && saved == nil)
     if let saved {
-      try saved.refuseApplied(now: present)
-      try saved.refuseChangedFacts(now: present, key: session.fingerprints)
+      try saved.refuseApplied(now: currentPlan)
+      try saved.refuseChangedFacts(now: currentPlan, key: session.fingerprints)
     }
-    var plan = saved?.plan ?? present
-    plan.notes = present.notes
+    var plan = saved?.plan ?? currentPlan
+    plan.notes = currentPlan.notes
     if !lockErrors.isEmpty, plan.requiresLock { throw Failure(.refused, lockErrors) }
     ui.report(plan.warnings)
-    // After the rounds of an operation, "No changes" would contradict its outcome.
+    // In a later round of an operation, printing "No changes" would contradict the earlier rounds.
     if approvedDigest == nil || plan.changes.contains(where: \.isDifference) {
       ui.show(plan, hostCount: session.project.hosts.count)
     }
     try refuseUnsafe(plan, isSaved: saved != nil)
     if let saved {
-      try refuseUnsafe(present, isSaved: true)
-      try saved.refuseDifferingChanges(now: present, key: session.fingerprints)
+      try refuseUnsafe(currentPlan, isSaved: true)
+      try saved.refuseDifferingChanges(now: currentPlan, key: session.fingerprints)
     }
     if let question = plan.graph.steps.lazy.compactMap(\.question).first, !TerminalPrompter().canAsk
     {
@@ -178,7 +178,7 @@ package struct ApplyRun: Sendable {
           reason: "a pause task without a duration waits for input",
           remedy: "run helix-infra apply in a terminal, or set seconds on the pause task"))
     }
-    // The user may check out another commit while the question is open.
+    // Read the Git revision first: the user may check out another commit while approval is pending.
     let overview = await session.overview(of: plan)
     let lost = (session.project.request.lost ?? []).joined(separator: ",")
     let name = asksForClusterName ? session.project.inventory.cluster?.name.value : nil
@@ -188,7 +188,7 @@ package struct ApplyRun: Sendable {
           ? "Apply this plan?" : "Apply this plan? \(lost) must never be started again.",
         typing: name ?? (lost.isEmpty ? "yes" : lost),
         otherwise: "apply a saved plan with --auto-approve")
-      // A failover may have begun while the question was open.
+      // A failover may have started while approval was pending.
       try await session.runPreflights()
     }
     return (plan, overview, lockErrors.isEmpty ? applied : nil)

@@ -3,9 +3,9 @@ import HelixModel
 import HelixRun
 
 extension RunOverview.Revision {
-  /// Returns the revision of the repository that contains an inventory; nil without git or a commit, or if git is slow.
+  /// Returns the revision of the inventory's repository; nil if git is missing or times out, or there is no commit.
   ///
-  /// Only untracked files among `sources` count, so that a saved plan or a report does not.
+  /// Untracked files outside `sources`, such as a saved plan or a report, do not make the revision dirty.
   static func read(inventory: String, sources: [String], shell: any Shell) async -> Self? {
     let path = URL(filePath: inventory, directoryHint: .checkFileSystem).absoluteURL
     let directory = (path.hasDirectoryPath ? path : path.deletingLastPathComponent()).path
@@ -15,8 +15,8 @@ extension RunOverview.Revision {
         "unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE; "
         + "git --no-optional-locks -C \(shellQuoted(directory)) \(arguments)"
       let command = Command(line, become: .never, effect: .query, timeout: .seconds(5))
-      guard let ran = try? await shell.run(command), ran.status == 0 else { return nil }
-      return ran.output.split(separator: "\0").map { String($0) }
+      guard let result = try? await shell.run(command), result.status == 0 else { return nil }
+      return result.output.split(separator: "\0").map { String($0) }
     }
     guard let head = await git("rev-parse --show-toplevel HEAD")?.first?.split(separator: "\n"),
       head.count == 2, let entries = await git("status --porcelain -z --untracked-files=all")

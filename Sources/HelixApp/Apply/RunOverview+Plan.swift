@@ -58,7 +58,7 @@ extension FieldChange {
 }
 
 extension Project {
-  /// The playbooks and options for the history; the values of extra variables may be secret.
+  /// The playbooks and options for the run history, without the values of extra variables, which may be secret.
   var recordedArguments: [String] {
     let options: [(name: String, values: [String])] = [
       ("--lost", request.lost ?? []), ("--limit", request.limit.map { [$0] } ?? []),

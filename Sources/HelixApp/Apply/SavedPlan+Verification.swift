@@ -10,7 +10,7 @@ extension SavedPlan {
   ) throws {
     let addresses = differingChanges(now: plan)
     guard addresses.isEmpty else {
-      if let why = keyMismatch(now: key) { throw Failure(.refused, why) }
+      if let diagnostic = keyMismatch(now: key) { throw Failure(.refused, diagnostic) }
       throw Failure(
         .refused,
         addresses.map { address in
@@ -38,9 +38,9 @@ extension SavedPlan {
   }
 
   func refuseApplied(now plan: Plan) throws {
-    let left = Set(plan.changes.filter(\.isDifference).map(\.address))
+    let remaining = Set(plan.changes.filter(\.isDifference).map(\.address))
     let wanted = self.plan.pending.map(\.address)
-    guard !wanted.isEmpty, left.isDisjoint(with: wanted) else { return }
+    guard !wanted.isEmpty, remaining.isDisjoint(with: wanted) else { return }
     throw Failure(
       .refused,
       Diagnostic(

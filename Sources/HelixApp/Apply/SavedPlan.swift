@@ -138,12 +138,12 @@ extension SavedPlan {
   func differingChanges(now: Plan) -> [ResourceAddress] {
     let present = Dictionary(
       now.changes.map { ($0.address, $0) }, uniquingKeysWith: { first, _ in first })
-    let stepsThen = plan.graph.stepWork
-    let stepsNow = now.graph.stepWork
+    let savedSteps = plan.graph.stepWork
+    let currentSteps = now.graph.stepWork
     return plan.pending.filter { change in
       guard let other = present[change.address] else { return true }
       return change.action != other.action || change.status != other.status
-        || change.steps.map { stepsThen[$0] } != other.steps.map { stepsNow[$0] }
+        || change.steps.map { savedSteps[$0] } != other.steps.map { currentSteps[$0] }
     }.map(\.address)
   }
 
@@ -177,7 +177,7 @@ extension StepGraph {
 struct ChangedFact: Equatable {
   var host: HostName
   var fact: FactID
-  /// The change that relied on it.
+  /// The resource whose change relied on the fact.
   var address: ResourceAddress
   var before: String
   /// The current summary; nil if no resource reads the fact any more.

@@ -17,7 +17,7 @@ package final class StopSignals {
   private static let removedHandlers = Mutex<[Int32: sigaction]>([:])
   private static let isInstalled: Mutex<Bool> = Mutex(false)
 
-  /// Whether the process currently survives these signals.
+  /// Whether the handlers are installed, so that these signals do not terminate the process.
   package static var areHandled: Bool { isInstalled.withLock { $0 } }
 
   /// The stop request that currently receives signals.
@@ -68,7 +68,7 @@ package final class StopSignals {
   }
 }
 
-/// Runs `work` and cancels it on a stop request; the caller must handle a result that arrives despite that.
+/// Runs `work` and cancels it on a stop request; `work` may still return a result, which the caller must handle.
 package func unlessStopped<Value: Sendable>(
   _ stop: StopRequest, _ work: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {

@@ -18,7 +18,7 @@ package struct CommandContext {
   let connections: HostConnections
   private let secretsContext: SecretsContext
   private let secrets: CombinedSecretStore
-  /// The age identities for the cluster, selected once so that a run writes those that its plan shows.
+  /// The age identities for the cluster, selected once so that the plan and the apply use the same identities.
   private let identities: ClusterAgeIdentities?
   private let artifacts: ReleaseArtifactStore
   /// The Linode API client; nil if the project does not use Linode.
@@ -76,9 +76,10 @@ package struct CommandContext {
     for artifact in needed.sorted(by: { ($0.release, $0.file) < ($1.release, $1.file) }) {
       do {
         observation.checksums[artifact] = try await artifacts.checksum(of: artifact)
-      } catch var why as Diagnostic {
-        why.place = why.place ?? project.inventory.cluster?.place(of: artifact.release)
-        throw why
+      } catch var diagnostic as Diagnostic {
+        diagnostic.place =
+          diagnostic.place ?? project.inventory.cluster?.place(of: artifact.release)
+        throw diagnostic
       }
     }
     if let identities {
@@ -87,7 +88,7 @@ package struct CommandContext {
     return observation
   }
 
-  /// Removes the content of files with secrets from the facts; it decrypts secrets only if a file loses a line.
+  /// Removes the content of files with secrets from the facts; secrets are decrypted only if a task removes a line.
   private func withholdSecretFiles(from observation: inout Observation) {
     var records = AppliedState(observation).known
     var cached: Redactor?
@@ -99,11 +100,13 @@ package struct CommandContext {
     SecretFiles.withhold(records, from: &observation)
   }
 
-  /// Unlike `KnownSecrets`, it ignores the environment, on which a saved plan must not depend.
+  /// Returns a redactor for the project's secrets.
+  ///
+  /// Unlike `KnownSecrets`, it ignores environment variables, because a saved plan must not depend on them.
   private func declaredSecretsRedactor() -> Redactor {
     var values: [(name: String, value: SecretValue)] = []
     for name in project.confidential {
-      // Encrypted files also contain switches.
+      // Encrypted files also contain Boolean settings; do not treat "false" as a secret.
       guard let value = try? secrets.value(of: name), value != SecretValue("false") else {
         continue
       }
@@ -152,7 +155,7 @@ package struct CommandContext {
     var known = KnownSecrets(project.inventory, in: secrets)
     known.add(passwordsOf: connections.shells)
     let json = String(decoding: try JSONEncoder().encode(observation), as: UTF8.self)
-    // An ID such as `secret:default/db` has the form of a credential.
+    // Exempt fact IDs such as `secret:default/db` from redaction, because they look like credentials.
     var ids: Set<String> = []
     for case .answered(let answers) in observation.hosts.values {
       ids.formUnion(answers.keys.map(\.rawValue).filter { $0.hasPrefix("secret:") })

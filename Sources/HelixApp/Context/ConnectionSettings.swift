@@ -8,13 +8,13 @@ package struct ConnectionSettings: Sendable {
   package var askPass = false
   package var askBecomePass = false
   package var logLevel = LogLevel.warning
-  /// How long connections stay open after the run; zero also closes those of earlier runs.
+  /// The time for which connections stay open after the run; zero also closes the connections of earlier runs.
   package var keepConnections: Duration?
   /// Shows a warning or an error about a connection, such as a new host key.
   package var warn: @Sendable (Diagnostic) -> Void = { _ in }
   /// Shows a notice and returns whether the user answers the question with yes; nil if prompts are not allowed.
   package var confirm: (@Sendable (_ notice: Diagnostic, _ question: String) async -> Bool)?
-  /// Shared by all copies of the settings, because a command such as a failover connects several times.
+  /// The sudo password state, shared by all copies because a command such as a failover connects several times.
   let sudoPasswords = SudoPasswords()
 
   package init() {}

@@ -15,7 +15,7 @@ package struct HostConnections {
   /// Resolves the secrets in the hosts' connection settings, and prompts for passwords if the options require it.
   ///
   /// A missing secret of a host that is not in `reached` is an error only when that host is contacted.
-  /// The unknown host keys of `contacted`, by default of `reached`, are listed first.
+  /// Before any login, it lists the unknown host keys of the hosts in `contacted`, which defaults to `reached`.
   ///
   /// - Throws: a `Diagnostic` when a secret is missing, or a prompt has no terminal.
   package init(

@@ -14,9 +14,9 @@ extension LinodeClient {
       try self.init(
         environment: ProcessInfo.processInfo.environment,
         token: try secrets.value(of: spec.token.value))
-    } catch var why as Diagnostic {
-      why.place = why.place ?? .source(spec.token.location)
-      throw why
+    } catch var diagnostic as Diagnostic {
+      diagnostic.place = diagnostic.place ?? .source(spec.token.location)
+      throw diagnostic
     }
   }
 
@@ -62,8 +62,11 @@ extension ProviderHandler {
 
 /// Returns the `helix-autoscaler` binary next to the running executable; nil if there is none.
 func autoscalerProgram() throws(Diagnostics) -> LocalProgram? {
-  let own = (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
-  let path = URL(filePath: own).deletingLastPathComponent().appending(path: "helix-autoscaler").path
+  let executable =
+    (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
+  let path = URL(filePath: executable).deletingLastPathComponent().appending(
+    path: "helix-autoscaler"
+  ).path
   guard FileManager.default.fileExists(atPath: path) else { return nil }
   guard let data = FileManager.default.contents(atPath: path) else {
     throw Diagnostics(

@@ -21,12 +21,13 @@ extension SecretsContext {
         "\(path) does not exist, and only YAML files can be created",
         remedy: "use a file name that ends in .sops.yaml")
     }
-    let sealed = try encrypting(yaml: yaml, as: path, options: options(for: path, recipients: []))
+    let ciphertext = try encrypting(
+      yaml: yaml, as: path, options: options(for: path, recipients: []))
     let directory = (path as NSString).deletingLastPathComponent
     if !directory.isEmpty {
       try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
     }
-    try NewFile.write(sealed, to: path, mode: 0o644)
+    try NewFile.write(ciphertext, to: path, mode: 0o644)
   }
 
   private func encrypting(

@@ -27,7 +27,7 @@ package struct SecretsContext {
     manifests = try InventoryReader.manifestPaths(folder: inventory, reader: DiskSourceReader())
   }
 
-  /// Unless `isInteractive`, it omits the keys that may wait for the user: locked keys, key commands and GnuPG.
+  /// Creates the context; unless `isInteractive`, it skips sources that may prompt: locked keys, key commands, GnuPG.
   package init(_ inventory: Inventory, isInteractive: Bool = true) {
     self.init(
       inventory.cluster?.secrets, vaultedValues: inventory.vaultedValues,
@@ -66,15 +66,15 @@ package struct SecretsContext {
     var environment = ProcessInfo.processInfo.environment
     if let recipient = program.recipient { environment["SOPS_AGE_RECIPIENT"] = recipient }
     guard !program.words.isEmpty,
-      let ran = try? Program(
+      let result = try? Program(
         program.words, environment: environment.map { "\($0.key)=\($0.value)" },
         outputLimit: 1 << 20
       ).run()
     else { throw Diagnostic("cannot start the command in \(program.variable)") }
-    guard ran.status == 0 else {
-      throw Diagnostic("the command in \(program.variable) exited with status \(ran.status)")
+    guard result.status == 0 else {
+      throw Diagnostic("the command in \(program.variable) exited with status \(result.status)")
     }
-    return ran.output
+    return result.output
   }
 }
 
@@ -101,7 +101,7 @@ extension SecretsContext {
         manifests: manifests))
   }
 
-  /// Selects the age identities that the cluster may get.
+  /// Selects the age identities that may be installed in the cluster.
   func clusterIdentities() throws(Diagnostics) -> ClusterAgeIdentities {
     let configured = ClusterAgeIdentities(findings)
     guard !configured.isConfigured else { return configured }
@@ -211,7 +211,7 @@ extension SecretsContext {
         ?? "add a rule whose path_regex matches the path, or move the file")
   }
 
-  /// Returns the directory of manifests that a file is in, if its name is safe in a pattern.
+  /// Returns the manifests directory that contains a file; nil if its name is not safe in a regular expression.
   private func manifestDirectory(of path: String) -> String? {
     let file = URL(fileURLWithPath: path).standardizedFileURL.path
     return ([ProjectRules.manifests] + manifests).lazy.compactMap { listed -> String? in

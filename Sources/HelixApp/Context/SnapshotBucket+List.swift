@@ -83,9 +83,9 @@ extension SnapshotBucket {
   }
 
   private func answer(_ arguments: [String], _ secrets: any SecretStore) throws -> String {
-    let ran = try ask(arguments, secrets)
-    guard ran.status == 0 else { throw listingFailure(ran.errors) }
-    return ran.output
+    let result = try ask(arguments, secrets)
+    guard result.status == 0 else { throw listingFailure(result.errors) }
+    return result.output
   }
 
   /// Runs `aws s3api` on the bucket, and returns its exit status and output.
@@ -94,20 +94,20 @@ extension SnapshotBucket {
   package func ask(
     _ arguments: [String], _ secrets: any SecretStore
   ) throws -> (status: Int, output: String, errors: String) {
-    let ran: Program.Result
+    let result: Program.Result
     let keys = try credentials(secrets)
     defer { withExtendedLifetime(keys) {} }
     do throws(Program.Failure) {
       // Ctrl-C must not reach the CLI: an interrupted run still has to release the cluster record.
-      ran = try Program(
+      result = try Program(
         ["aws", "s3api"] + arguments + options, environment: environment(keys), hasOwnSession: true
       ).run(until: .now + .seconds(60))
     } catch {
       throw listingFailure(Self.reason(error))
     }
-    let errors = String(decoding: ran.errors, as: UTF8.self)
+    let errors = String(decoding: result.errors, as: UTF8.self)
     return (
-      ran.status, String(decoding: ran.output, as: UTF8.self),
+      result.status, String(decoding: result.output, as: UTF8.self),
       errors.trimmingCharacters(in: .whitespacesAndNewlines)
     )
   }

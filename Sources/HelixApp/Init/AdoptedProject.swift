@@ -6,7 +6,7 @@ import HelixSSH
 package import HelixSecrets
 package import HelixSpec
 
-/// Decides where the description of a running cluster goes in the user's repository.
+/// The project files that `init` writes to adopt a running cluster.
 package struct AdoptedProject {
   package private(set) var notes: [Diagnostic]
   private(set) var files: [(path: String, text: String)] = []
@@ -43,7 +43,7 @@ package struct AdoptedProject {
     if let secrets = try? NewSecrets(description.secrets, recipient: key?.recipient) {
       self.secrets = secrets
     } else {
-      // The names may belong to another cluster in the same repository. Any other error recurs here.
+      // Retry with a prefix, because another cluster in the repository may use the names. Other errors throw again.
       description = ClusterDescription(cluster, secretPrefix: "\(name)-")
       secrets = try NewSecrets(description.secrets, recipient: key?.recipient)
     }
@@ -64,7 +64,7 @@ package struct AdoptedProject {
     if let key { files.append((ProjectRules.file, ProjectRules.text(for: key.recipient))) }
   }
 
-  /// Returns no key if the repository already uses SOPS; a key problem does not prevent the adoption.
+  /// Returns the key for a new `.sops.yaml`; nil if the repository already uses SOPS, or with a warning on a key error.
   private static func keyForNewRules() throws -> (UserAgeKey?, [Diagnostic]) {
     guard try !AtomicFile.exists(NewSecrets.sopsFile),
       try SecretsContext(SecretsSpec(), isInteractive: false).config().config == nil
@@ -109,7 +109,10 @@ package struct AdoptedProject {
       ignoring: [key?.file].compactMap(ProjectWriter.pattern))
   }
 
-  /// A play sees the variables in the working directory, with which `init` connected, only if its playbook is there.
+  /// Returns the path of the new playbook.
+  ///
+  /// If the working directory has group_vars or host_vars, the playbook must be there too, so that its play gets the
+  /// variables with which `init` connected.
   private func playbookPath(_ name: String) throws(Diagnostic) -> String {
     let file = "helix-\(name).yaml"
     for variables in ["group_vars", "host_vars"] where inventory.directory != "." {
@@ -118,7 +121,7 @@ package struct AdoptedProject {
     return "playbooks/\(file)"
   }
 
-  /// Returns the way to the working directory from the inventory's parent, where the paths in cluster.yaml start.
+  /// Returns the working directory relative to the inventory's parent, which is the base of paths in cluster.yaml.
   static func pathPrefix(from directory: String) -> String {
     guard directory != "." else { return "" }
     let working = URL(

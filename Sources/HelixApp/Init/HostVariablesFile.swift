@@ -9,7 +9,7 @@ enum HostVariablesFile: Equatable {
   case existing(path: String)
   case unwritable(path: String, reason: String)
 
-  /// Ansible reads only the first of these that exists, as a file or a directory (`DataLoader.find_vars_files`).
+  /// The extensions in search order; Ansible reads only the first match (`DataLoader.find_vars_files`).
   private static let extensions = ["", ".yml", ".yaml", ".json"]
 
   /// Finds the file for `addition`; `stem` is the path of a host's variables without an extension.

@@ -20,7 +20,7 @@ package struct NewSecrets {
 
   /// Returns the `secrets:` section of cluster.yaml with a leading blank line; empty without SOPS.
   ///
-  /// `pathPrefix` is the path to the working directory from where the paths in cluster.yaml start.
+  /// `pathPrefix` is the working directory, relative to the base directory of the paths in cluster.yaml.
   package func clusterSection(pathPrefix: String = "") -> String {
     usesSOPS ? "\nsecrets:\n  files: [\(yamlText(pathPrefix + Self.sopsFile))]\n" : ""
   }

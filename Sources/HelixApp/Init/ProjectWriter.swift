@@ -59,7 +59,9 @@ package enum ProjectWriter {
     }
   }
 
-  /// Returns the `.gitignore` pattern for a path; nil unless it is in the project, which may be the home directory.
+  /// Returns the `.gitignore` pattern for a path; nil if the path is outside the project.
+  ///
+  /// The project may be the home directory.
   static func pattern(for path: String?) -> String? {
     guard let path else { return nil }
     let root = LocalFile.workingFolder + "/"

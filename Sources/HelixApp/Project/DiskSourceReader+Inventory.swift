@@ -19,39 +19,41 @@ extension DiskSourceReader {
   /// The cached results by command line, so that each runs once however often the inventory is read.
   private static let answers = Mutex<[String: InventoryAnswer]>([:])
 
-  static func answer(from call: String) -> InventoryAnswer? { answers.withLock { $0[call] } }
+  static func answer(from commandLine: String) -> InventoryAnswer? {
+    answers.withLock { $0[commandLine] }
+  }
 
   package func inventory(of files: [String]) throws(Diagnostic) -> InventoryAnswer {
     let words =
       [InventoryAnswer.program, "--list", "--export"] + files.flatMap { ["-i", $0] }
-    let call = words.map(shellQuoted).joined(separator: " ")
-    let known = Self.answer(from: call)
-    let answer = if let known { known } else { try answer(to: words, call, files) }
-    Self.answers.withLock { $0[call] = answer }
+    let commandLine = words.map(shellQuoted).joined(separator: " ")
+    let known = Self.answer(from: commandLine)
+    let answer = if let known { known } else { try answer(to: words, commandLine, files) }
+    Self.answers.withLock { $0[commandLine] = answer }
     note(answer)
     return answer
   }
 
   private func answer(
-    to words: [String], _ call: String, _ files: [String]
+    to words: [String], _ commandLine: String, _ files: [String]
   ) throws(Diagnostic) -> InventoryAnswer {
     // Without --output, ansible-core 2.22 replaces secrets in the values with $REDACTED$ (cli/inventory.py).
-    let ran = try run(words + ["--output", "/dev/stdout"], call)
-    let lines = plainLines(String(decoding: ran.errors, as: UTF8.self))
-    guard ran.status == 0 else {
+    let result = try run(words + ["--output", "/dev/stdout"], commandLine)
+    let lines = plainLines(String(decoding: result.errors, as: UTF8.self))
+    guard result.status == 0 else {
       let culprit = files.first { file in lines.contains { $0.contains("/\(file)") } }
       throw Diagnostic(
         "ansible-inventory failed to list the hosts",
-        reason: Self.cause(in: lines) ?? "it exited with status \(ran.status)",
+        reason: Self.cause(in: lines) ?? "it exited with status \(result.status)",
         remedy:
-          "fix the inventory until this command succeeds: ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=1 \(call)"
+          "fix the inventory until this command succeeds: ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED=1 \(commandLine)"
           + (culprit.map { "; if \($0) is not an inventory source, move it out of the directory" }
             ?? ""),
         at: culprit.map { .source(SourceLocation(file: $0, line: 1, column: 1)) })
     }
     let warnings = lines.filter { $0.hasPrefix("[WARNING]: ") }.map { String($0.dropFirst(11)) }
     return InventoryAnswer(
-      source: call, text: String(decoding: ran.output, as: UTF8.self),
+      source: commandLine, text: String(decoding: result.output, as: UTF8.self),
       warnings: warnings.filter { !$0.hasPrefix("Deprecation warnings can be disabled") })
   }
 
@@ -65,10 +67,10 @@ extension DiskSourceReader {
     return ([lines[first]] + rest).joined(separator: " ").replacing("[WARNING]: ", with: "")
   }
 
-  private func run(_ words: [String], _ call: String) throws(Diagnostic) -> Program.Result {
-    let own = try vault?.environment() ?? ExtraEnvironment()
+  private func run(_ words: [String], _ commandLine: String) throws(Diagnostic) -> Program.Result {
+    let vaultEnvironment = try vault?.environment() ?? ExtraEnvironment()
     do {
-      let environment = try ProgramEnvironment(adding: own, Self.settings)
+      let environment = try ProgramEnvironment(adding: vaultEnvironment, Self.settings)
       defer { withExtendedLifetime(environment) {} }
       return try Program(words, environment: environment.variables)
         .run(until: .now + .seconds(Self.timeoutMinutes * 60))
@@ -76,7 +78,7 @@ extension DiskSourceReader {
       throw Diagnostic(
         "timed out after \(Self.timeoutMinutes) minutes waiting for ansible-inventory",
         reason: "the dynamic inventory did not return its hosts",
-        remedy: "run it manually to see where it hangs: \(call)")
+        remedy: "run it manually to see where it hangs: \(commandLine)")
     } catch {
       throw Diagnostic(
         "cannot run ansible-inventory", reason: "it is required to read a dynamic inventory",

@@ -9,7 +9,7 @@ internal import Synchronization
 package final class DiskSourceReader: SourceReader {
   private let read = Mutex<[String: String]>([:])
   let vault: AnsibleVault?
-  /// By the components of their resolved paths.
+  /// The contents of files that are not written yet, keyed by the components of their resolved paths.
   private let unsaved: [[String]: String]
 
   /// - Parameters:
@@ -64,10 +64,10 @@ package final class DiskSourceReader: SourceReader {
 
   package func kustomized(_ folder: String) throws(Diagnostic) -> String {
     let call = "kubectl kustomize \(folder)"
-    let ran: Program.Result
+    let result: Program.Result
     do throws(Program.Failure) {
       let environment = ProcessInfo.processInfo.environment.map { "\($0.key)=\($0.value)" }
-      ran = try Program(["kubectl", "kustomize", folder], environment: environment)
+      result = try Program(["kubectl", "kustomize", folder], environment: environment)
         .run(until: .now + .seconds(120))
     } catch {
       throw Diagnostic(
@@ -75,18 +75,18 @@ package final class DiskSourceReader: SourceReader {
         reason: "kubectl is required to build a directory with a kustomization.yaml",
         remedy: "install kubectl on this machine, or list the directory's files individually")
     }
-    let errors = String(decoding: ran.errors, as: UTF8.self)
+    let errors = String(decoding: result.errors, as: UTF8.self)
       .trimmingCharacters(in: .whitespacesAndNewlines)
-    guard ran.status == 0 else { throw Diagnostic("\(call) failed", reason: errors) }
-    let text = String(decoding: ran.output, as: UTF8.self)
+    guard result.status == 0 else { throw Diagnostic("\(call) failed", reason: errors) }
+    let text = String(decoding: result.output, as: UTF8.self)
     guard text.contains(where: { !$0.isWhitespace }) else {
       throw Diagnostic(
         "\(call) produced no objects",
         reason: "kubectl kustomize does not run external generator plugins",
         remedy: "save the generated manifests to a file, and list that file instead")
     }
-    // A remote base can change although no local file does.
-    let sum = sha256(of: ran.output)
+    // Record the output's checksum, because a remote base can change although no local file does.
+    let sum = sha256(of: result.output)
     read.withLock { $0[call] = sum }
     return text
   }

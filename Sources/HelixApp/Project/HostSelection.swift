@@ -8,7 +8,7 @@ package struct HostSelection {
   /// The selected hosts in Ansible's order; never empty.
   package let names: [HostName]
 
-  /// Selects the hosts that match a pattern; a command that connects `onlyToNodes` ignores the settings of the others.
+  /// Selects the hosts that match a pattern; with `onlyToNodes`, only cluster nodes have their settings checked.
   ///
   /// - Throws: the errors in the pattern or in the hosts' connection settings.
   package static func read(

@@ -4,7 +4,7 @@ import HelixPlaybooks
 /// The inputs of a plan, stored in a saved plan so that it can be computed again.
 package struct PlanRequest: Codable, Sendable, Equatable {
   package var inventory: String
-  /// Empty selects the default playbook, which `Project` fills in.
+  /// The playbook paths; if empty, `Project` uses the default playbook.
   package var playbooks: [String]
   package var limit: String?
   /// Address globs; empty means all.

@@ -50,7 +50,7 @@ struct PlayCompiler {
       let before = declared
       declared.beginPlay()
       var found: [Diagnostic] = []
-      var own: [Stage.Item] = []
+      var playItems: [Stage.Item] = []
       for var item in plays[number].items.flatMap(splitLoop) {
         if case .role(var call) = item {
           call.earlier = given
@@ -61,7 +61,7 @@ struct PlayCompiler {
           item = .role(call)
         }
         do throws(Diagnostics) {
-          own.append(
+          playItems.append(
             Stage.Item(resources: try resources(of: item, &declared)))
         } catch {
           found += error.all
@@ -70,14 +70,14 @@ struct PlayCompiler {
       if let reason = found.reasonForAnsible(), case .tasks = plays[number].items.first,
         let delegated = plays[number].delegated(because: reason)
       {
-        (plays[number], own, declared) = (delegated, [], before)
+        (plays[number], playItems, declared) = (delegated, [], before)
       } else {
         problems += found
       }
-      items.append(own)
+      items.append(playItems)
     }
-    let contradictions = problems.isEmpty ? declared.findContradictions() : []
-    for reason in contradictions {
+    let conflicts = problems.isEmpty ? declared.findContradictions() : []
+    for reason in conflicts {
       guard let number = plays.firstIndex(where: { $0.hasTask(at: reason.location) }),
         let delegated = plays[number].delegated(because: reason)
       else { continue }
@@ -85,7 +85,7 @@ struct PlayCompiler {
       // Conflicts involve all plays, so delegating this one may resolve others.
       return try desiredState(of: plays)
     }
-    problems += contradictions
+    problems += conflicts
     guard problems.isEmpty else { throw Diagnostics(problems) }
     let stages = try stages(of: plays, items)
     return (plays, DesiredState(stages: try declared.joining(stages)))
@@ -97,14 +97,15 @@ struct PlayCompiler {
   ) throws(Diagnostics) -> [Stage] {
     var stages: [Stage] = []
     for (number, play) in plays.enumerated() {
-      let row = plays[number...].prefix { $0.ansible != nil }
-      guard !row.isEmpty else {
+      let delegatedPlays = plays[number...].prefix { $0.ansible != nil }
+      guard !delegatedPlays.isEmpty else {
         stages.append(Stage(title: play.name, items: items[number]))
         continue
       }
       guard number == 0 || plays[number - 1].ansible == nil else { continue }
       let resource = try AnsiblePlays(
-        row.compactMap(\.ansible), on: row.flatMap(\.hosts), ansible, inventory: inventory)
+        delegatedPlays.compactMap(\.ansible), on: delegatedPlays.flatMap(\.hosts), ansible,
+        inventory: inventory)
       stages.append(Stage(title: play.name, items: [Stage.Item(resources: [resource])]))
     }
     return stages

@@ -15,7 +15,9 @@ extension Project {
     )
   }
 
-  /// Identifies a playbook in every checkout; with another inventory, it may write other files to the same host.
+  /// Returns an identifier of a playbook that is the same in every checkout.
+  ///
+  /// It includes the inventory, because with another inventory the playbook may write other files to the same host.
   private func identifier(ofPlaybook path: String) -> String {
     let paths = [request.inventory, path].map { path in
       path.split(separator: "/").filter { $0 != "." }.joined(separator: "/")

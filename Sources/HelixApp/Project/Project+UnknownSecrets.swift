@@ -9,14 +9,14 @@ extension Project {
   package func unknownSecrets() -> [Diagnostic] {
     guard let cluster = inventory.cluster else { return [] }
     let files = cluster.secrets?.files.map(\.value) ?? []
-    // A plan reports the files that cannot be read.
+    // Ignore unreadable files here, because `plan` reports them.
     guard let known = try? Self.secretNames(in: files) else { return [] }
-    // The names of encrypted variables are paths, which contain brackets.
+    // Skip encrypted variables, whose names are paths that contain brackets.
     let names = cluster.k3s.secrets.map(\.bare).filter { !$0.isVaulted }.map(\.rawValue)
       .filter { !$0.contains("[") && !known.contains($0) }
     return names.uniqued().sorted().compactMap { name in
       let guess = correction(of: name, among: known)
-      // A clone has no plaintext secrets, so without SOPS only a similar name indicates a mistake.
+      // Plaintext secrets are not committed, so without SOPS, warn only if a similar name suggests a typo.
       let remedy =
         guess ?? files.first.map { "store its value: helix-infra secrets edit \(shellQuoted($0))" }
       guard let remedy else { return nil }
@@ -35,7 +35,7 @@ extension Project {
       }
   }
 
-  /// The typed settings do not keep the location of every reference to a secret.
+  /// Searches a file's text for a reference to a secret, because the parsed settings do not keep every location.
   private static func location(of name: String, in file: String) -> SourceLocation {
     let text = (try? DiskSourceReader().text(of: file)) ?? ""
     for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated()

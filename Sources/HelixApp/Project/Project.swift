@@ -187,8 +187,8 @@ package struct Project {
 
   /// Checks connection settings before any host is contacted.
   ///
-  /// It reports unsupported options and unresolved settings of the hosts in `names`, and a machine that
-  /// `changed` has under two names. Both lists default to the cluster's hosts.
+  /// It reports unsupported options and unresolved settings of the hosts in `names`, and two hosts in `changed` that
+  /// are the same machine. Both lists default to the cluster's hosts.
   ///
   /// - Returns: Warnings.
   @discardableResult package static func checkConnections(

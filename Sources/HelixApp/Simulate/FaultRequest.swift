@@ -88,8 +88,8 @@ extension FaultRequest {
       return affected.map { SimulatedFault(kind, step: $0.id) }
     case .lost, .reboot, .voterDies:
       guard host != nil || step != nil else { throw missingHost }
-      let moment = step == nil ? nil : steps.first
-      return [SimulatedFault(kind, host: host ?? moment?.host, step: moment?.id)]
+      let triggerStep = step == nil ? nil : steps.first
+      return [SimulatedFault(kind, host: host ?? triggerStep?.host, step: triggerStep?.id)]
     case .ctrlC:
       return [SimulatedFault(kind, step: step == nil ? nil : steps.first?.id)]
     }

@@ -21,11 +21,12 @@ package struct SimulationBatch {
     self.runs = runs
   }
 
-  /// The report of all runs, which traces the first with a violation, or else the one with the most voting members
-  /// down.
+  /// The report of all runs.
+  ///
+  /// It includes the trace of the first run with a violation, or else of the run with the most voting members down.
   package var report: SimulationReport {
     var report = SimulationReport(runs: runs, seed: seed, steps: setup.graph.steps.count)
-    var storySeed = seed
+    var traceSeed = seed
     var fewest = 1
     for number in 0..<runs {
       let seed = seed &+ UInt64(number)
@@ -33,15 +34,15 @@ package struct SimulationBatch {
       if let voters = result.fewestVoters, voters.up - voters.of < fewest {
         fewest = voters.up - voters.of
         report.fewestVoters = .init(up: voters.up, of: voters.of)
-        if report.violations.isEmpty { storySeed = seed }
+        if report.violations.isEmpty { traceSeed = seed }
       }
       let verdict = RunSummary.Verdict(of: result.ends.map(\.outcome))
       report.outcomes[verdict.rawValue, default: 0] += 1
       guard !result.violations.isEmpty else { continue }
-      if report.violations.isEmpty { storySeed = seed }
+      if report.violations.isEmpty { traceSeed = seed }
       report.violations += result.violations.prefix(1).map { .init(seed: seed, text: $0) }
     }
-    report.setStory(play(storySeed, isTracing: true), seed: storySeed)
+    report.setStory(play(traceSeed, isTracing: true), seed: traceSeed)
     return report
   }
 
@@ -116,8 +117,8 @@ package struct SimulationReport: Codable {
 extension StepOutcome {
   fileprivate var failureReason: String? {
     switch self {
-    case .failed(let why): why.reason ?? why.summary
-    case .skipped(let blame): "\(blame) failed"
+    case .failed(let diagnostic): diagnostic.reason ?? diagnostic.summary
+    case .skipped(let failedStep): "\(failedStep) failed"
     case .done, .interrupted, .notBegun: nil
     }
   }

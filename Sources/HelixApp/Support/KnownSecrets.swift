@@ -35,7 +35,7 @@ package struct KnownSecrets {
   /// Adds values; `name` replaces them in redacted text.
   package mutating func add(_ secrets: [SecretValue], named name: String) {
     for value in secrets where seen.insert(value).inserted {
-      // Encrypted files also contain switches.
+      // Encrypted files also contain Boolean settings; do not treat "false" as a secret.
       guard String(decoding: value.reveal(), as: UTF8.self).lowercased() != "false" else {
         continue
       }
@@ -68,7 +68,7 @@ package struct KnownSecrets {
     for entry in Set(inventory.hosts.flatMap(\.variables.entries)) {
       found.add(entry.value, named: entry.key)
     }
-    // The file has the commands of hooks, the values of charts, and comments.
+    // Scan cluster.yaml too: hook commands, chart values and comments may contain credentials.
     if let path = inventory.cluster?.location.file,
       let text = try? String(contentsOfFile: path, encoding: .utf8)
     {

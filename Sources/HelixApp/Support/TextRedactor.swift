@@ -5,7 +5,7 @@ import HelixRun
 
 /// Removes known secrets, and text that has the form of a credential, from the output of other programs.
 package struct TextRedactor: Sendable {
-  /// Other programs truncate messages; a shorter prefix would match ordinary text.
+  /// The minimum length at which a truncated secret is redacted; a shorter prefix would match ordinary text.
   private static let prefixLength = 12
 
   private let redactor: Redactor

@@ -24,7 +24,7 @@ struct BackupSchedule: Sendable, Hashable {
   var isInvalid: Bool
   var validationErrors: String
   var expression: String
-  /// The oldest is first.
+  /// The schedule's Backups, oldest first.
   var backups: [Backup]
 
   /// The JSONPath template; free text is last, because it can contain tabs and line breaks.
@@ -61,8 +61,8 @@ struct BackupSchedule: Sendable, Hashable {
     }
     var backups: [String: [Backup]] = [:]
     for row in cells(of: "Backup") {
-      // A Backup that Velero synchronised from storage was created after it started. One that failed validation
-      // never started (pkg/controller/backup_controller.go, `Reconcile`).
+      // Prefer the start time, because a Backup synchronised from storage has a later creation time. A Backup that
+      // failed validation has no start time (pkg/controller/backup_controller.go, `Reconcile`).
       guard let started = UTCTimestamp.seconds(row[5].isEmpty ? row[4] : row[5]) else { continue }
       backups["\(row[1])/\(row[6])", default: []].append(
         Backup(

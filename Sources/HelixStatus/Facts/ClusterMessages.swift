@@ -6,7 +6,7 @@ struct ClusterMessages: Sendable, Hashable {
   /// The conditions by node name; nil if the API did not respond.
   var conditions: [String: NodeSummary]?
   var plans: [UpgradePlanState]
-  /// Nil if the API did not respond.
+  /// The pods that are not ready; nil if the API did not respond.
   var pods: PodsNotReady?
   var components: [ComponentState]
   /// kubectl's error if discovery or the list of a resource type failed, so that objects may be missing.

@@ -96,13 +96,14 @@ struct ComponentState: Sendable, Hashable {
     reason = cells[8]
     message = cells[19...].joined(separator: " ")
     revision = cells[13].isEmpty ? nil : cells[13]
-    let own = namespace
+    let defaultNamespace = namespace
     needs = cells[9].split(separator: " ").map { other in
       let parts = other.split(separator: "/", omittingEmptySubsequences: false)
-      return Self.key(cells[0], parts[0].isEmpty ? own[...] : parts[0], parts.last ?? "")
+      return Self.key(
+        cells[0], parts[0].isEmpty ? defaultNamespace[...] : parts[0], parts.last ?? "")
     }
     if !cells[12].isEmpty {
-      needs.append(Self.key(cells[10], cells[11].isEmpty ? own : cells[11], cells[12]))
+      needs.append(Self.key(cells[10], cells[11].isEmpty ? defaultNamespace : cells[11], cells[12]))
     }
     // The HelmChart that Flux creates for a HelmRelease, as `namespace/name`.
     if !cells[18].isEmpty { needs.append("HelmChart/\(cells[18])") }

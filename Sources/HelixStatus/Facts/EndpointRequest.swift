@@ -13,7 +13,7 @@ enum EndpointRequest: Sendable, Hashable {
 
   /// Returns whether the results show that the endpoint serves no requests.
   ///
-  /// One response is enough to rule that out, because some load balancers do not route a client to itself.
+  /// A single response rules out an outage, because some load balancers do not route a client to itself.
   static func showOutage(_ results: [EndpointRequest]) -> Bool {
     results.contains(.failed) && !results.contains(.served) && !results.contains(.rejected)
   }

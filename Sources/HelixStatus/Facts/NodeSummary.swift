@@ -5,7 +5,7 @@ import HelixSpec
 
 /// The conditions of a node, and why it is cordoned.
 struct NodeSummary: Sendable, Hashable {
-  /// Whether it is a server, by its label.
+  /// Whether the node is labelled as a server.
   var isServer: Bool
   var isCordoned: Bool
   /// The purpose for which helix-infra cordoned the node, such as `upgrade`; nil if helix-infra did not cordon it.
@@ -57,7 +57,7 @@ struct HostVitals: Sendable, Hashable {
   var totalBytes: Int?
   var freeBytes: Int?
   var mountPoint: String?
-  /// The number of automatic restarts by systemd since the service was last started explicitly, by its name.
+  /// The number of automatic restarts by systemd since the last explicit start, by service name.
   var restarts: [String: Int]
 
   static let fact = Fact<HostVitals>(

@@ -15,7 +15,9 @@ package struct JournalMerge {
   /// Whether all entries of a host have been removed.
   package func isEmpty(_ host: HostName) -> Bool { queues[host]?.isEmpty ?? true }
 
-  /// Removes entries, oldest first, until a host in `incomplete` has none left: its next page may have the next entry.
+  /// Removes and returns entries, oldest first.
+  ///
+  /// It stops when a host in `incomplete` runs out of entries, because that host's next page may have older ones.
   package mutating func removeOldest(
     incomplete: Set<HostName> = []
   ) -> [(host: HostName, entry: JournalEntry)] {

@@ -22,6 +22,8 @@ package struct JournalEntry: Hashable, Sendable {
     message = fields["MESSAGE"].map(Self.text) ?? ""
   }
 
+  /// Returns the text of a journal field.
+  ///
   /// A field is a list of bytes if it is not printable UTF-8, and a list of values if it occurs more than once.
   private static func text(of field: YAMLNode) -> String {
     guard let list = field.list else { return field.text ?? "" }
@@ -55,7 +57,7 @@ package struct JournalPage: Sendable {
       } else if line.hasPrefix("now ") {
         hostTime = Int(line.dropFirst(4))
       } else if let entry = JournalEntry(json: line), entry.cursor != query.cursor {
-        // A page starts at the cursor, not after it, so that no entry is skipped if that one has been rotated away.
+        // Pages start at the cursor, not after it, so nothing is skipped if rotation removed the cursor's entry.
         entries.append(entry)
       }
     }

@@ -36,7 +36,7 @@ package struct JournalQuery: Hashable, Sendable {
       ], using: [.k3sUnits])
   }
 
-  /// The command that runs `script`, which is its input because sudo logs the arguments of every poll.
+  /// The command that runs `script` through stdin, because sudo would log it as an argument on every poll.
   package var command: Command {
     Command("sh -s", input: .text(script), effect: .query, timeout: .seconds(120))
   }
