@@ -4,11 +4,11 @@ package import HelixSpec
 
 /// The work of one command, such as `etcd restore`: an action that no playbook can declare.
 package protocol ClusterOperation: Sendable {
-  /// Whether it connects to the hosts of the inventory, and so takes the cluster's lock.
+  /// Whether the operation connects to inventory hosts, and therefore acquires the cluster lock.
   var involvesHosts: Bool { get }
   /// Whether hosts may differ from the inventory afterwards.
   var leavesDrift: Bool { get }
-  /// Returns its resources, each after its dependencies.
+  /// Returns the operation's resources in dependency order.
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
     -> [any Resource]
 }

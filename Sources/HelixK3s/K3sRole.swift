@@ -31,7 +31,7 @@ struct K3sPhases {
           rollout,  // servers one at a time, then agents in batches; see below
         ]),
       labelsAndTaints,  // a new NoExecute or startup taint is set before the rollout instead
-      // After a restore, `K3sContainers` restarts the containers that are older than it.
+      // `K3sContainers` then restarts any containers that predate a snapshot restore.
       remainingVersions,  // an upgrade across several minor versions continues in the next run
       kubeconfig,
     ]

@@ -7,7 +7,7 @@ package enum NodeLabels {
   package static let hostname = "kubernetes.io/hostname"
   /// The node annotation that records its state before the upgrade job; see `Before`.
   package static let before = "helix.infra/before-upgrade"
-  /// The UpgradePlan annotation that names the target for which the cordons of its nodes were recorded.
+  /// The UpgradePlan annotation with the upgrade target for which the nodes' cordon states were recorded.
   package static let noted = "helix.infra/cordons-noted"
   /// The UpgradePlan annotation that marks the version in its status as not yet resolved from the channel.
   package static let unasked = "helix.infra/channel-unasked"

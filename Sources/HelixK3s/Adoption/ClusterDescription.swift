@@ -9,12 +9,12 @@ package struct ClusterDescription {
     package let keys: [String]
     /// The variable as lines of a YAML file.
     package let text: String
-    /// The same on one line, for messages.
+    /// The variable on one line, for messages.
     package let line: String
   }
 
   package let secrets: [SecretName: SecretValue]
-  /// What was skipped or changed on the way, and what other tools keep managing.
+  /// Diagnostics about skipped or changed settings, and about files and workloads that other tools manage.
   package let notes: [Diagnostic]
 
   private let cluster: RunningCluster
@@ -62,7 +62,7 @@ package struct ClusterDescription {
     """
   }
 
-  /// The settings of single nodes, in inventory order.
+  /// The per-node settings, in inventory order.
   package var hostVariables: [HostVariable] {
     cluster.nodes.compactMap { node in
       guard let own = settings.hosts[node.host.name] else { return nil }
@@ -82,7 +82,7 @@ package struct ClusterDescription {
   private func pattern(_ sets: [[RunningNode]]) -> String {
     let inventory = cluster.inventory
     let groups = inventory.groups.filter { $0.name != "all" && $0.name != "ungrouped" }
-    // A parent group has the same hosts only until its other children get some.
+    // Prefer leaf groups: a parent group stops matching once another of its children gets a host.
     let names = (groups.filter(\.children.isEmpty) + groups).map(\.name)
     let terms = sets.flatMap { nodes in
       let members = nodes.map(\.host.name)

@@ -6,7 +6,7 @@ struct ImportedSettings {
   private(set) var all = K3sSettings()
   private(set) var servers = K3sSettings()
   private(set) var agents = K3sSettings()
-  /// The settings of single nodes, for those that have any.
+  /// The per-node settings; nodes without any have no entry.
   private(set) var hosts: [HostName: K3sSettings] = [:]
   /// The credentials that the settings refer to.
   private(set) var secrets: [SecretName: SecretValue] = [:]
@@ -49,7 +49,7 @@ struct ImportedSettings {
         settings[key] = nil
       } else if let reason = reasonToOmit(key, on: node) {
         settings[key] = nil
-        // Any other text may be part of a credential that lacks its quotes.
+        // A malformed key is not printed, because it may be part of an unquoted credential.
         let subject = Self.isFlagName(key) ? "the setting \"\(key)\"" : "a malformed setting"
         notes.append(
           Diagnostic(
@@ -58,7 +58,7 @@ struct ImportedSettings {
             severity: .warning))
       }
     }
-    // `RunningCluster` accepts such a path only if it is also mounted at the default one.
+    // `RunningCluster` accepts an unsupported data-dir only if it is also mounted at the default path.
     if node.state.dataDirectory.problem != nil { settings[K3sDataDirectory.key] = nil }
     correctKubeconfigMode(in: &settings, of: node)
     if settings["node-ip"]?.items == [node.host.connection.address] { settings["node-ip"] = nil }
@@ -152,7 +152,7 @@ struct ImportedSettings {
 
   // MARK: - Dividing
 
-  /// Returns what the nodes of a role share, and stores the rest for each host.
+  /// Returns the settings that all nodes of a role share, and stores the rest per host.
   private mutating func divide(_ settings: [K3sSettings], among nodes: [RunningNode]) -> K3sSettings
   {
     let shared = Self.common(settings).without(nodes.count > 1 ? [] : Self.machineKeys)

@@ -20,7 +20,7 @@ struct NodeFiles: Sendable {
 
   /// Returns the fact for a node.
   ///
-  /// Its answer contains secrets, so only `init` may ask for it.
+  /// The output contains secrets, so only the `init` command may request this fact.
   static func fact(_ role: K3sNodeRole, _ directory: K3sDataDirectory) -> Fact<NodeFiles> {
     Fact<NodeFiles>(
       "k3s-node-files",

@@ -2,7 +2,7 @@ import HelixModel
 import HelixSpec
 
 extension RunningCluster {
-  /// The shared address through which nodes join, and notes about those that cannot be the endpoint.
+  /// The common join address of the nodes, and notes about join addresses that cannot be the endpoint.
   var endpoint: (address: String?, notes: [Diagnostic]) {
     var usable: [String] = []
     var notes: [Diagnostic] = []

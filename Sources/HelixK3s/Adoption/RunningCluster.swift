@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// An existing cluster, as two rounds of facts about the inventory's hosts show it.
+/// An existing cluster, discovered by reading two rounds of facts from the inventory's hosts.
 package struct RunningCluster {
   /// The reasons why helix-infra cannot manage a cluster.
   package struct Refusal: Error {
@@ -10,12 +10,12 @@ package struct RunningCluster {
   }
 
   let inventory: Inventory
-  /// In inventory order; at least one is a server.
+  /// The nodes in inventory order; at least one is a server.
   let nodes: [RunningNode]
   /// The newest version that a node runs.
   let version: K3sVersion
   let token: SecretValue
-  /// The hosts that are not nodes of the cluster.
+  /// Diagnostics for the hosts that are not imported as nodes.
   private let skipped: [Diagnostic]
 
   var servers: [RunningNode] { nodes.filter { $0.role == .server } }
@@ -24,7 +24,7 @@ package struct RunningCluster {
   /// The first round of facts, which identifies servers and agents.
   package static let requests = [K3sHostState.fact.request]
 
-  /// Returns the second round for the nodes that lack it; its answers contain credentials and must not be recorded.
+  /// Returns the outstanding second-round requests, whose output contains credentials and must not be recorded.
   package static func followUp(_ observation: Observation) -> [HostName: [FactRequest]] {
     var requests: [HostName: [FactRequest]] = [:]
     for host in observation.hosts.keys
@@ -127,7 +127,7 @@ package struct RunningCluster {
 // MARK: - Notes
 
 extension RunningCluster {
-  /// What the user should know about the hosts: what is skipped, inconsistent or managed by other tools.
+  /// Diagnostics about skipped hosts, inconsistent nodes, and files and workloads that other tools manage.
   var notes: [Diagnostic] {
     skipped + nodes.compactMap(\.outdatedProcess) + [mixedVersions].compactMap(\.self) + unmanaged
   }

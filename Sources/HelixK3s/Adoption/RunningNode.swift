@@ -54,7 +54,7 @@ struct RunningNode {
     name = (settings.all["node-name"]?.texts.first ?? machine.hostname).lowercased()
   }
 
-  /// Finds its Node object: the only one with its machine ID, or else the one that its settings name.
+  /// Finds the host's Node object by machine ID if the match is unique, and otherwise by the configured node name.
   ///
   /// Cloned machines share an ID, so the names that other hosts use are excluded.
   mutating func identify(among nodes: [String: LiveNode], namesInUse: Set<String>) {

@@ -11,7 +11,7 @@ package struct ClusterAPI: Sendable {
     self.cluster = cluster
   }
 
-  /// How the cluster can be reached in this plan.
+  /// The availability of the Kubernetes API during this plan.
   package enum Availability: Sendable {
     /// The API of this server is available now.
     case available(HostName)
@@ -27,8 +27,9 @@ package struct ClusterAPI: Sendable {
     cluster.managedServers.map { ClusterState.service($0.host) }
   }
 
-  /// The dependencies of a change to objects: `waits`, and the restart of containers after a restore, before which
-  /// webhooks, operators and DNS may use stale data.
+  /// The dependencies of a change to Kubernetes objects: server restarts, and container restarts after a restore.
+  ///
+  /// Until their containers restart, webhooks, operators and DNS may use stale data.
   package var writeDependencies: [Dependency] {
     let containers = cluster.members.map {
       ResourceAddress(host: $0.host, kind: K3sResourceType.containers)

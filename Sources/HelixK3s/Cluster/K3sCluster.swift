@@ -28,7 +28,7 @@ package struct K3sCluster: Sendable {
   /// Whether the endpoint is a virtual IP that the servers hold.
   var holdsEndpoint = false
   package var apiPort: Int
-  /// In inventory order.
+  /// The servers, in inventory order.
   package var servers: [Member]
   package var agents: [Member]
   /// The hosts whose addresses must not appear in messages.
@@ -73,7 +73,7 @@ package struct K3sCluster: Sendable {
     var ports: [K3sNodeRole: Fact<[TakenPort]>]
     /// The queries on all servers from which `ClusterState` is computed.
     package var clusterState: [FactQuery]
-    /// Those among them that read the custom data directories.
+    /// The subset of `clusterState` that reads the custom data directories.
     package var directories: [FactQuery] = []
     var settings: SettingsFacts = .standard
   }

@@ -7,7 +7,7 @@ struct CertificateName {
   private let node: K3sNode
   private let address: String
 
-  /// Nil where no client depends on the address: for an only server with an endpoint, and for agents.
+  /// Returns nil if no client depends on the address: for agents, and for a single server with an endpoint.
   init?(_ node: K3sNode) {
     guard let address = node.certifiedAddress,
       node.cluster.servers.count > 1 || node.cluster.endpoint == nil

@@ -1,14 +1,14 @@
 package import HelixModel
 import HelixSpec
 
-/// Writes the YAML of config.yaml and registries.yaml; each file chooses only how it spells text that is not secret.
+/// Writes the YAML of config.yaml and registries.yaml; callers choose how non-secret scalars are quoted.
 enum ConfigEncoder {
   typealias Entry = (key: String, value: Node)
 
   enum Node {
     /// A scalar in YAML's syntax.
     case spelled(String)
-    /// Text that is escaped when the file is written, and what follows it on its line.
+    /// Secret text that is escaped when the file is written, with an optional trailing comment.
     case secret(TemplateText, comment: String = "")
     case list([Node])
     case mapping([Entry])
@@ -22,7 +22,7 @@ enum ConfigEncoder {
     entries.flatMap { [.literal("\(indent)\($0.key):")] + value($0.value, indent: indent + "  ") }
   }
 
-  /// Returns what follows a key or a dash, including its final newline.
+  /// Renders the value after a key or a list dash, including the final newline.
   private static func value(_ node: Node, indent: String) -> [TemplateText.Part] {
     switch node {
     case .spelled(let text): return [.literal(" \(text)\n")]
@@ -43,8 +43,8 @@ enum ConfigEncoder {
 extension K3sSettings {
   /// The content of config.yaml: keys sorted, and every word quoted that could be misread.
   ///
-  /// redact.awk recognizes a secret by its comment, also when the inventory no longer declares it. It also distrusts
-  /// single quotes, which earlier versions used for secrets, so keys that may have a secret avoid them.
+  /// redact.awk recognizes a secret by its comment, even if the inventory no longer declares it. It also hides
+  /// single-quoted values, which earlier versions used for secrets, so keys that may be secret use double quotes.
   package var rendered: TemplateText {
     encoded { key, word in
       switch word {
@@ -56,7 +56,7 @@ extension K3sSettings {
     }
   }
 
-  /// The settings with secrets by name; the digests of pools depend on this spelling.
+  /// The settings as YAML with secret names in place of values; pool digests depend on this exact format.
   package var shown: String { encoded { .spelled(Self.shown($1)) }.shown }
 
   private static func shown(_ word: K3sConfigValue.Word) -> String {

@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Compares what k3s runs with to the declared settings, wherever on the host each value is set.
+/// Compares a node's effective settings with the declared ones, regardless of where each value is set.
 extension EffectiveSettings {
   /// Reads the settings of a node; nil if its files cannot be parsed.
   static func read(
@@ -24,7 +24,7 @@ extension EffectiveSettings {
   /// Returns the keys that a running member does not read again, or whose change is refused by another check.
   func uncomparedKeys(for wanted: K3sSettings) -> Set<String> {
     let keys = Self.joinKeys.union(["config", "data-dir", "node-label", "node-name", "node-taint"])
-      // `init` replaces the first with the node's full name, and omits the others.
+      // `init` replaces `with-node-id` with the node's full name, and omits flags that have no effect.
       .union(["with-node-id"] + K3sFlags.all.map(\.name).filter { reasonWithoutEffect($0) != nil })
     // `ImmutableKeys` compares the declared secret with the token that the server has read from the file.
     let replacesFile = wanted["agent-token"] != nil && all["agent-token-file"] != nil
@@ -56,7 +56,7 @@ extension EffectiveSettings {
   func overriddenChange(
     to wanted: K3sSettings, on node: K3sNode, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> Diagnostic? {
-    // helix-infra applies labels and taints through the API, and a member ignores the other two.
+    // Labels and taints are applied through the API, and a member ignores `cluster-init` and `server`.
     let ignored: Set<String> = ["cluster-init", "node-label", "node-taint", "server", "token-file"]
     for key in wanted.without(ignored).values.keys.sorted() {
       guard let path = dropIn(replacing: key) else { continue }

@@ -16,7 +16,7 @@ package struct EffectiveSettings: Sendable {
 
   /// Creates the settings of a host without config files.
   init(_ unit: InstalledUnit, _ role: K3sNodeRole) {
-    // The unit of helix-infra has flags only in a drop-in of the user, which is never migrated.
+    // A helix-infra unit has flags only if a user's drop-in adds them, and those flags are never migrated.
     command = K3sCommandLine(command: unit.isAdopted ? unit.arguments : [])
     flags = command.flags
     self.role = role
@@ -28,7 +28,7 @@ package struct EffectiveSettings: Sendable {
     }
   }
 
-  /// Returns nil if config.yaml cannot be parsed, or a file of config.yaml.d on a host that is not migrated yet.
+  /// Returns nil if config.yaml is unparsable, or if an unmigrated host has an unparsable file in config.yaml.d.
   package init?(_ config: InstalledConfig, _ unit: InstalledUnit, _ role: K3sNodeRole) {
     guard let file = config.settings else { return nil }
     self.init(unit, role)
@@ -48,7 +48,7 @@ package struct EffectiveSettings: Sendable {
 
   /// The settings that cluster.yaml must declare for this node.
   ///
-  /// It omits what helix-infra derives, and what config.yaml.d appends, since k3s would append that again.
+  /// Values that helix-infra derives are omitted, as are items that config.yaml.d appends and k3s would duplicate.
   package var declarable: K3sSettings {
     let replacing = dropIns.map { K3sSettings($0.entries.values.filter { !$0.key.hasSuffix("+") }) }
     let files = replacing.reduce(file) { $0.overlaid(by: $1) }
@@ -65,7 +65,7 @@ package struct EffectiveSettings: Sendable {
   /// Whether k3s reads the token file of helix-infra and has no flags.
   var isMigrated: Bool { usesTokenFile && flags.values.isEmpty }
 
-  /// Whether k3s has what it needs to find its cluster after a restart; a server finds it in its data.
+  /// Whether k3s can rejoin after a restart: an agent needs a server URL and a token, and a server uses its datastore.
   func canRejoin(as role: K3sNodeRole) -> Bool {
     let all = all
     return role == .server || all["server"] != nil && (all["token"] ?? all["token-file"]) != nil
@@ -146,7 +146,7 @@ extension K3sSettings {
     return settings
   }
 
-  /// The settings in the form of their types: all values of a list, and the last value of any other flag.
+  /// The settings normalized by flag type: a list keeps all values, and any other flag keeps the last.
   fileprivate var normalized: K3sSettings {
     var settings = K3sSettings()
     for (key, value) in values {
@@ -177,7 +177,7 @@ extension K3sSettings {
       })
   }
 
-  /// Returns the words of a key in a form that is equal if k3s treats them in the same way.
+  /// Returns a key's values in canonical form, so that equivalent settings compare equal.
   func comparable(_ key: String) -> [K3sConfigValue.Word] {
     guard let value = K3sSettings(values.filter { $0.key == key }).normalized[key] else {
       return []

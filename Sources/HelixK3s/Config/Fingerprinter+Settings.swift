@@ -2,7 +2,7 @@ import HelixModel
 
 /// Compares the settings on a host, some of which are only fingerprints, with the declared ones.
 extension Fingerprinter {
-  /// Returns whether the words on a host are the wanted ones.
+  /// Returns whether the installed values equal the desired values, comparing secrets by fingerprint.
   func areSame(_ installed: [K3sConfigValue.Word], _ wanted: [K3sConfigValue.Word])
     throws(Diagnostic) -> Bool
   {
@@ -13,7 +13,7 @@ extension Fingerprinter {
     return true
   }
 
-  /// Returns the settings of a host with the declared word in place of each one that has the same value.
+  /// Returns the installed settings with each value replaced by its declared form if their fingerprints match.
   func resolve(_ installed: K3sSettings, against wanted: K3sSettings) throws(Diagnostic)
     -> K3sSettings
   {

@@ -7,7 +7,7 @@ struct ImmutableKeys {
   private let node: K3sNode
   private let machine: MachineFacts
 
-  /// The cluster's node of this name, if it has one.
+  /// The node's Node object; nil if the node is not registered.
   private let known: LiveNode?
 
   private let state: K3sHostState

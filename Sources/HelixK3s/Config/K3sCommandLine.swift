@@ -66,14 +66,14 @@ struct K3sCommandLine: Sendable {
     return nil
   }
 
-  /// Returns whether a flag consumes the next word; for a flag that is not in the table, the word decides.
+  /// Returns whether a flag consumes the next word; an unknown flag does unless that word starts with a dash.
   private static func takesValue(_ key: String, _ next: String?) -> Bool {
     K3sFlags.type(of: key).map { $0 != .flag } ?? (next?.hasPrefix("-") == false)
   }
 
   private mutating func add(_ value: String, to key: String) {
-    // Before the subcommand, it only selects where k3s extracts its binaries (cmd/k3s/main.go, `findDataDir`): the
-    // subcommand's own flag resets the value (urfave/cli, `StringFlag.Apply`).
+    // Before the subcommand, `--data-dir` only selects where k3s extracts its binaries (cmd/k3s/main.go,
+    // `findDataDir`): the subcommand's own flag resets the value (urfave/cli, `StringFlag.Apply`).
     guard role != nil || key != K3sDataDirectory.key else { return }
     flags.values[key, default: .list([])].words.append(.init(reported: value))
   }

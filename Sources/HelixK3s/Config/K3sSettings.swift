@@ -9,7 +9,7 @@ package struct K3sConfigValue: Sendable, Hashable {
     /// The keyed fingerprint of a secret that stays on the host.
     case hidden(String, argument: HiddenArgument? = nil)
 
-    /// Creates the word that a fact reports, which is a fingerprint for a secret.
+    /// Parses a value from a fact's output, in which secrets appear as fingerprints.
     init(reported text: String) {
       let mark = CredentialPatterns.hiddenMark
       guard text.hasPrefix(mark) else {

@@ -7,7 +7,7 @@ struct NodeSettings {
   private let node: K3sNode
   private let joinConfig: NodeMembership.JoinConfig
   private let declared: K3sSettings
-  /// What the host's config file and unit set now.
+  /// The current settings in the host's config file and unit.
   private let installed: K3sSettings
   private let state: K3sHostState
   private let clusterState: ClusterState
@@ -57,7 +57,7 @@ struct NodeSettings {
 // MARK: - Modes
 
 extension NodeSettings {
-  /// The keys whose declared octal numbers the host has in decimal, as earlier versions wrote those of variables.
+  /// The keys that are declared in octal but installed in decimal, as earlier versions wrote values from variables.
   private var keysWithDecimalModes: [String] {
     declared.values.compactMap { key, value in
       let decimal = value.texts.map { text in
@@ -187,10 +187,10 @@ func isLoopback(_ address: String) -> Bool {
   address.hasPrefix("127.") || address == "::1" || address == "localhost"
 }
 
-/// How a comparison treats values that helix-infra derives itself, and files that an adopted node lacks.
+/// Whether a comparison includes corrections: values that helix-infra derives, and files that an adopted node lacks.
 ///
-/// Neither adoption nor a new version of helix-infra may restart a cluster, so these wait for a restart that has
-/// another reason.
+/// Neither adoption nor a new version of helix-infra may restart a cluster, so corrections are postponed until k3s
+/// restarts for another reason.
 package enum Corrections {
   case written, postponed
 }

@@ -129,7 +129,7 @@ extension ProxyBypass {
       ? name.hasSuffix(domain) : name == domain || name.hasSuffix(".\(domain)")
   }
 
-  /// Returns a warning if the derived list replaces one in the user's environment file, which has these variables.
+  /// Returns a warning if the derived NO_PROXY overrides the user's environment file, which defines `variables`.
   func overrideWarning(_ variables: [String]) -> Diagnostic? {
     guard Self.names.contains(where: variables.contains),
       Self.names.allSatisfy({ declared.variables[$0] == nil })

@@ -6,7 +6,7 @@ import HelixSpec
 package struct CertificateExpiry: Sendable, Hashable {
   /// The path relative to k3s's data directory, such as `server/tls/client-admin.crt`.
   package var file: String
-  /// Seconds since 1970.
+  /// The expiry time, in seconds since 1970.
   package var ends: Int
 
   /// The expiry date, such as `2027-01-31`.
@@ -26,7 +26,7 @@ package struct CertificateExpiries: Sendable, Hashable {
   /// The host's clock, in seconds since 1970.
   var now: Int?
 
-  /// The one that expires first.
+  /// The certificate that expires first.
   package var first: CertificateExpiry? { ends.min { ($0.ends, $0.file) < ($1.ends, $1.file) } }
 
   package static let fact = Fact<CertificateExpiries>(

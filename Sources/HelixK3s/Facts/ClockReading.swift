@@ -4,10 +4,10 @@ package import HelixPlan
 /// A host's clock, and the local times between which it was read, in seconds since 1970.
 ///
 /// A login, sudo or another fact can take any part of that interval. A reading therefore gives a range of possible
-/// offsets, and only the distance from that range is proof of a wrong clock.
+/// offsets, and skew is measured as the distance from that range.
 package struct ClockReading: Sendable, Hashable {
   package var host: Int
-  /// From sending the query to receiving its answer; nil if unknown.
+  /// The local time interval from sending the query to receiving the response; nil if unknown.
   package var local: ClosedRange<Int>?
 
   /// The clock skew, in seconds, that k3s tolerates before certificates appear not yet valid.
@@ -27,7 +27,7 @@ package struct ClockReading: Sendable, Hashable {
 
   /// Returns the offset with the least total distance from all readings, which for exact readings is their median.
   ///
-  /// If several offsets qualify, the local clock decides.
+  /// If several offsets qualify, the one closest to the local clock is returned.
   package static func medianOffset(of readings: [ClockReading]) -> Int? {
     guard !readings.isEmpty else { return nil }
     let bounds = readings.flatMap { [$0.offsets.lowerBound, $0.offsets.upperBound] }.sorted()

@@ -12,7 +12,7 @@ package struct InstalledConfig: Sendable, Hashable {
   package private(set) var settings: K3sSettings? = K3sSettings()
   /// The files of config.yaml.d in the order in which k3s reads them; the entries are nil if they cannot be parsed.
   private(set) var dropIns: [DropIn] = []
-  /// Nil if there is no config.yaml.
+  /// The mode and owner of config.yaml; nil if the file does not exist.
   private(set) var access: InstalledConfigAccess?
   /// The first line that cannot be parsed, as `PATH:LINE`.
   private var invalidLine: String?
@@ -59,7 +59,7 @@ extension InstalledConfig {
   /// Parses the answer to the request in `K3sNode.settingsQueries`.
   package static let fact: Fact<InstalledConfig> = fact(.standard)
 
-  /// The same fact with the values of secrets, which only `init` reads, to import them.
+  /// The unredacted variant of `fact`, which only the `init` command reads to import secrets.
   package static let withSecrets = Fact<InstalledConfig>(
     "k3s-config-with-secrets", command: command(.disabled), parse: parse, summary: { _ in "read" })
 
@@ -107,7 +107,7 @@ extension InstalledConfig {
     return config
   }
 
-  /// It keeps the fingerprints, so that a changed secret makes a saved plan stale.
+  /// The summary includes fingerprints, so that a changed secret makes a saved plan stale.
   private var summary: String {
     guard let text, let access else { return "absent" }
     let overlaid = overlays.isEmpty ? "" : "; with \(overlays.joined(separator: ", "))"

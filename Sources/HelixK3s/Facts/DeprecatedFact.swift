@@ -26,9 +26,10 @@ package struct DeprecatedAPIs: Sendable, Hashable {
     apis.filter { api in api.minor.map { $0 <= version.minor } ?? false }
   }
 
-  /// Returns a fact that queries the API only if the server has another version.
+  /// Returns a fact that queries the API only if the server's version differs from `wanted`.
   ///
-  /// With a channel the version usually differs, and a plan has no warnings about it.
+  /// With a release channel the Gateway API and Traefik checks are skipped: the version usually differs, and the
+  /// plan shows no upgrade warnings.
   static func fact(_ wanted: K3sVersion, followsChannel: Bool = false) -> Fact<DeprecatedAPIs> {
     let readsGateway = !followsChannel && ReleaseFeature.gatewayAPI.isIn(wanted)
     let readsTraefik = !followsChannel && ReleaseFeature.traefikChart40.isIn(wanted)

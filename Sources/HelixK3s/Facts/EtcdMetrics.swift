@@ -8,7 +8,7 @@ package struct EtcdMetrics: Sendable, Hashable {
   package var hasLeader: Bool?
   package var isLeader: Bool
   package var isLearner: Bool
-  /// The number of leader changes since the process started, which is the period of all counters here.
+  /// The number of leader changes; like all counters here, it resets when the process starts.
   package var leaderChanges: Int?
   package var databaseBytes: Int?
   package var usedBytes: Int?
@@ -27,7 +27,7 @@ package struct EtcdMetrics: Sendable, Hashable {
       """,
     parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
-  // The whole page has several thousand lines.
+  // Filters the metrics on the host, because the full output has several thousand lines.
   private static let wanted =
     "^etcd_(server_(has_leader|is_leader|is_learner|leader_changes_seen_total"
     + "|quota_backend_bytes)|mvcc_db_total_size_in_(use_in_)?bytes"

@@ -4,7 +4,7 @@ import HelixSpec
 
 /// The mode and owner of config.yaml on a host.
 struct InstalledConfigAccess: Sendable, Hashable, CustomStringConvertible {
-  /// The first line of a file that keeps its mode; without it, mode 0600 is the one that earlier versions chose.
+  /// The header of a config.yaml whose mode is preserved; without it, mode 0600 was set by an earlier version.
   static let adoptedLine = "# helix-infra keeps the mode and owner of this file."
 
   let mode: String

@@ -11,7 +11,7 @@ package struct InstalledSiteCheck: Sendable, Hashable {
   package var canSign: Bool
   /// The highest generation of the cluster record that the server has seen.
   package var generation: Int?
-  /// Whether its script still obeys a missing or older record.
+  /// Whether the installed script is an old version that acts on a missing or outdated cluster record.
   package var isOutdated: Bool
 
   // Before 7.87 curl does not sign the headers that S3 requires (curl's CHANGES, aws_sigv4).

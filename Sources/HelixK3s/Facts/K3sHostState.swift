@@ -40,7 +40,7 @@ package struct K3sHostState: Sendable, Hashable {
   package var apiIsReady: Bool
   /// Whether the running k3s reports that the cluster has a different password for its node.
   var passwordIsRejected: Bool
-  /// When the running process started, in seconds since 1970.
+  /// The start time of the running process, in seconds since 1970.
   package var started: Int?
   /// Files that changed after the running process started.
   var newerFiles: [String]
@@ -67,17 +67,17 @@ package struct K3sHostState: Sendable, Hashable {
   var secondServices: [String] = []
   /// The patterns of the environment files and drop-ins of the running k3s.
   var watchedFiles: [String] = []
-  /// The running unit, if the record of those files is missing or outdated.
+  /// The name of the running unit, if the recorded checksums of `watchedFiles` are missing or outdated.
   var unrecordedUnit: String?
   /// The files of `K3sEnvironment` that exist.
   var environmentFiles: [String] = []
   /// Whether k3s has moved the data from SQLite to etcd (k3s pkg/etcd/etcd.go, `migrateFromSQLite`).
   var hadSQLite: Bool = false
-  /// When a snapshot last replaced the datastore, in seconds since 1970; see Scripts/restore-record.sh.
+  /// The time of the last snapshot restore, in seconds since 1970; see Scripts/restore-record.sh.
   var restoreTime: Int?
-  /// The latest of the boot, the first start of k3s and the last restore that restarted the containers.
+  /// The earliest time at which a running container can have started; nil if k3s has never run on the host.
   ///
-  /// It is nil if k3s has never run on the host.
+  /// This is the latest of the boot, the first start of k3s, and the last restore that restarted the containers.
   var containersSince: Int?
 
   /// Whether etcd reports on its local listener that it is healthy; nil on a host without etcd.
@@ -155,7 +155,7 @@ extension K3sHostState {
 
   private var summary: String {
     var parts: [String] = []
-    // What changes with each restart in a crash loop would make a saved plan stale.
+    // Omit values that change with each restart in a crash loop, because they would make a saved plan stale.
     let isSteady = units.values.allSatisfy { $0.crashLoop == nil }
     for role in [K3sNodeRole.server, .agent] {
       guard let unit = units[role], unit.isEnabled || unit.activity != "inactive" else { continue }

@@ -10,7 +10,7 @@ struct LabelsAndTaints: Sendable, Hashable {
     var effect: String
 
     var description: String { "\(key):\(effect)" }
-    /// Its name in the node's annotation.
+    /// The taint's name in the node's annotation.
     var name: String { "taint/\(self)" }
     var evicts: Bool { effect == "NoExecute" }
 
@@ -79,7 +79,7 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
   /// The annotation that lists the labels and taints that helix-infra has set.
   static let annotation = "helix.infra/marks"
 
-  /// Those that are declared or were set by an earlier run; all others are unmanaged.
+  /// The labels and taints that are declared or were set by an earlier run; all others are unmanaged.
   var marks: LabelsAndTaints
   var remembered: Set<String>
 

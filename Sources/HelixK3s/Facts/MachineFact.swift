@@ -40,7 +40,7 @@ package struct MachineFacts: Sendable, Hashable {
   /// A directory that k3s writes to.
   struct DiskSpace: Sendable, Hashable {
     var path: String
-    /// In KiB.
+    /// The free space, in KiB.
     var free: Int?
     /// The capacity of the file system, in KiB.
     var size: Int?
@@ -64,11 +64,11 @@ package struct MachineFacts: Sendable, Hashable {
 
   /// An operation that needs disk space for data and binaries, measured in KiB.
   package enum Purpose {
-    /// Unpacked binaries, images and the datastore; the binary, the previous one and the upload.
+    /// Needs space for unpacked binaries, images and the datastore, and for the current, previous and uploaded binary.
     case install
-    /// Binaries unpacked next to the running ones; the upload.
+    /// Needs space for a second set of unpacked binaries, and for the uploaded binary.
     case upgrade
-    /// The datastore, logs and containers of a running node.
+    /// Needs space for the datastore, logs and containers.
     case run
 
     fileprivate var needed: (verb: String, data: Int, binary: Int?) {

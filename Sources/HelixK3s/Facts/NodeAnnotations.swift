@@ -11,9 +11,9 @@ package enum CordonMark {
 
 /// The annotations that record a pending hook on nodes.
 package enum HookMark: String {
-  /// On a node between its before and after hooks; the value is the type of its change.
+  /// Set on a node between its before and after hooks; the value is the type of change.
   case node = "helix.infra/turn"
-  /// On servers, between the before-all and after-all hooks.
+  /// Set on servers between the before-all and after-all hooks.
   case all = "helix.infra/after-all"
 
   /// The annotation key, escaped for JSONPath.

@@ -25,7 +25,7 @@ package struct LiveNode: Sendable, Hashable {
   package var hasPendingAfterAll = false
   /// A server's stage in the rotation of the Secrets encryption key, and a hash of its keys: `rotate-2c26b4…`.
   package var secretsKeys: String?
-  /// Its InternalIP addresses.
+  /// The node's InternalIP addresses.
   var addresses: [String] = []
   /// The arguments that k3s last started with, including those from its config files, as a JSON list.
   package var arguments: String?
@@ -33,18 +33,18 @@ package struct LiveNode: Sendable, Hashable {
 
 /// The cluster's nodes as a server's API lists them; the fact is nil if the API does not respond.
 package struct NodeList: Sendable, Hashable {
-  /// By name.
+  /// The nodes by name.
   package var nodes: [String: LiveNode]
 
   package static let fact = Fact<NodeList?>(
     "k3s-nodes", command: template, together: NodeQuery.program,
     parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
-  /// The same request with the secrets in the nodes' arguments, which `init` compares with those that it imports.
+  /// The request with unredacted node arguments, which the `init` command compares with the imported settings.
   static let requestWithSecrets = FactRequest(
     id: fact.request.id, command: template, together: NodeQuery.program(redacts: false))
 
-  // The whole objects of a large cluster would be hundreds of megabytes.
+  // Selects only the needed fields, because the full Node objects of a large cluster are hundreds of megabytes.
   private static let template =
     #"{range .items[*]}node{"\t"}{.metadata.name}{"\t"}{.status.nodeInfo.machineID}{"\t"}"#
     + #"{.status.nodeInfo.kubeletVersion}{"\t"}"#

@@ -5,11 +5,11 @@ import HelixSpec
 /// The token file that the config points to; its value stays on the host.
 struct TokenFile: Sendable, Hashable {
   var mode: String
-  /// The hash of the full form; nil in the short form.
+  /// The CA hash of a token in the secure format; nil for the short format.
   var caHash: String?
   /// The keyed fingerprint of the password part.
   var password: String
-  /// Whether it has the form that agents get with `agent-token`.
+  /// Whether the token has the format that agents use when `agent-token` is set.
   var isAgentToken = false
 
   static let fact = Fact<TokenFile?>(

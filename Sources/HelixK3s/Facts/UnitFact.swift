@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The systemd unit of k3s and what belongs to it on a host.
+/// The k3s systemd unit on a host, with its environment file, scripts and command symlinks.
 package struct InstalledUnit: Sendable, Hashable {
   enum Link: String, Sendable { case k3s, other, none }
 
@@ -18,11 +18,11 @@ package struct InstalledUnit: Sendable, Hashable {
   var text: String?
   /// The mode and owner of the environment file; nil when there is none.
   var environmentMode: String?
-  /// The names of the variables in it.
+  /// The names of the variables in the environment file.
   var variables: [String]
   /// Checksums of the scripts that helix-infra generated; `other` for scripts of other tools.
   var scripts: [String: String]
-  /// What is installed at the path of each of `commands`.
+  /// The state of the symlink for each of `commands`.
   var links: [String: Link]
 
   static let commands = ["kubectl", "crictl", "ctr"]
@@ -43,7 +43,7 @@ package struct InstalledUnit: Sendable, Hashable {
       summary: \.summary)
   }
 
-  /// Returns the same fact with the values of secrets, which only `init` reads, to import them.
+  /// Returns the unredacted variant of `fact`, which only the `init` command reads to import secrets.
   package static func withSecrets(_ role: K3sNodeRole) -> Fact<InstalledUnit> {
     Fact(
       "k3s-unit-with-secrets", command: command(role, .disabled), parse: parse,

@@ -7,7 +7,7 @@ struct FirewallCheck {
   /// Traffic that is not known to be accepted.
   struct Gap {
     var required: RequiredPort
-    /// The node that sends it; nil for pods.
+    /// The sending node; nil for pods.
     var sender: HostName?
     /// The address or network that a new rule has to accept.
     var source: String
@@ -96,7 +96,7 @@ struct FirewallCheck {
     }
   }
 
-  /// These are never proven, because the CNI plugin and the network policy controller add rules of their own.
+  /// Returns the pod traffic that may be blocked; the CNI plugin or the network policy controller may still allow it.
   private func podGaps(in filter: PacketFilter) -> [Gap] {
     node.cluster.podNetworks.flatMap { network in
       node.cluster.requiredPorts(of: node.role, family: network.base.family).compactMap {

@@ -7,7 +7,7 @@ struct NFTable {
   /// The objects of the table; nil if the output is incomplete.
   private let objects: [Mapping]?
 
-  /// `sets` has the listings of single sets and maps, which take precedence over the table's, as they have elements.
+  /// Parses a table; `sets` has separate listings of sets and maps, which take precedence because they have elements.
   init(family: String, name: String, json: String, sets: [String]) {
     self.family = family
     self.name = name

@@ -4,7 +4,7 @@ import HelixModel
 struct Packet: Sendable {
   var family: IPFamily
   var source: IPAddress?
-  /// The addresses that it may be sent to, the expected one first.
+  /// The possible destination addresses, with the expected one first.
   var destinations: [IPAddress]
   var interface: String?
   var port: NetworkPort
@@ -56,7 +56,7 @@ struct PacketFilter: Sendable {
     case accept, drop, `return`
     case jump(String)
     case goto(String)
-    /// It may accept or drop the packet.
+    /// An action that may either accept or drop the packet.
     case unknown
   }
 
@@ -65,7 +65,7 @@ struct PacketFilter: Sendable {
     var action: Action
   }
 
-  /// What may happen to a packet, given that some conditions cannot be evaluated.
+  /// The possible verdicts for a packet, given that some conditions cannot be evaluated.
   struct Trace {
     var mayAccept = false
     var mayDrop = false
@@ -74,7 +74,7 @@ struct PacketFilter: Sendable {
   }
 
   var manager: Manager
-  /// The only family that it filters; nil for both.
+  /// The IP family that the filter applies to; nil for both.
   var family: IPFamily?
   var chains: [String: [Rule]]
   var baseChain: String
@@ -96,7 +96,9 @@ struct PacketFilter: Sendable {
     return trace
   }
 
-  /// Follows a packet through a chain, and returns whether it may come back; the kernel rejects loops.
+  /// Evaluates a chain, and returns whether the packet may return to the calling chain.
+  ///
+  /// The recursion terminates because the kernel rejects loops.
   private func run(_ chain: String, _ packet: Packet, _ trace: inout Trace) -> Bool {
     trace.chains.append(chain)
     var mayReturn = false

@@ -7,9 +7,9 @@ struct TrafficSource: Sendable {
   var host: HostName
   var role: K3sNodeRole
   var family: IPFamily
-  /// The addresses that it is expected to use; empty if none is known.
+  /// The expected source addresses; empty if none is known.
   var expected: [String]
-  /// Its further addresses, which it may use depending on its routes.
+  /// Other addresses that the node may use, depending on its routes.
   var others: [String]
 
   /// Returns all nodes.

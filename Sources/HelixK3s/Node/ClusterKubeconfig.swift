@@ -116,7 +116,7 @@ struct ClusterKubeconfig: Resource {
     return false
   }
 
-  /// Merging also preserves a namespace that the user set in a file with this cluster alone.
+  /// Returns whether to merge instead of overwrite: if configured, or to preserve a namespace that the user has set.
   private func merges(into local: KubeconfigContent?) -> Bool {
     spec.merge || local?.hasNamespace == true
   }

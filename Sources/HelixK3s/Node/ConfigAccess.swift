@@ -11,11 +11,11 @@ struct ConfigAccess: CustomStringConvertible {
   private var mode: String = "600"
   /// The group of the kubeconfig, if only that group may read it.
   private var group: String?
-  /// Set if the file keeps its access.
+  /// The installed mode and owner, if they are preserved.
   private var kept: InstalledConfigAccess?
   private(set) var warning: Diagnostic?
 
-  /// Decides on the access to a file with the `wanted` settings.
+  /// Chooses the mode and owner for a config.yaml with the `wanted` settings.
   init(_ node: K3sNode, _ config: InstalledConfig, _ unit: InstalledUnit, wanted: K3sSettings) {
     let effective = EffectiveSettings(config, unit, node.role) ?? EffectiveSettings(unit, node.role)
     self.init(like: effective.migrated(to: wanted).all)
@@ -39,7 +39,7 @@ struct ConfigAccess: CustomStringConvertible {
       at: node.location, severity: .warning)
   }
 
-  /// Creates the access that lets the readers of the kubeconfig read the file (k3s pkg/server/server.go, `writeKubeConfig`).
+  /// Grants read access to the same users as the kubeconfig does (k3s pkg/server/server.go, `writeKubeConfig`).
   private init(like settings: K3sSettings) {
     let text = settings["write-kubeconfig-mode"]?.plain ?? ""
     // A mode that YAML has converted to decimal is not the user's choice.

@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixPlan
 
-/// A file of a node that may need corrections.
+/// A k3s file whose `Corrections` can be postponed until the node restarts for another reason.
 package protocol CorrectableResource: ServicePart {
   func outcome(
     _ corrections: Corrections, _ facts: inout FactReader

@@ -6,7 +6,7 @@ import HelixPlan
 /// It refuses a node that is being installed, or defers it if the plan may fix the cause first; the next plan checks
 /// again. A running node gets a warning, so that a new check never blocks an existing cluster.
 struct HostProblem: Sendable {
-  /// The nodes that a problem keeps from being changed; all others get a warning.
+  /// The nodes whose changes the problem blocks; all other nodes get a warning.
   enum Scope: Sendable {
     /// The problem is not certain, or k3s works in part.
     case noNode
@@ -20,7 +20,7 @@ struct HostProblem: Sendable {
   var diagnostic: Diagnostic
   /// The host on which the cause is fixed.
   var host: HostName
-  /// Lowercase parts of the paths, packages and services whose change by a native task may fix the cause.
+  /// Lowercase substrings of path, package and service names; a native task that changes a match may fix the cause.
   var fixedBy: [String]
   var blocks = Scope.newNode
 
@@ -47,7 +47,7 @@ struct HostProblem: Sendable {
   }
 }
 
-/// The result of one preflight check; as a resource, it reports a further problem of a node in the same plan.
+/// The result of one preflight check, as a resource so that a plan can report several problems per node.
 struct PreflightResult: Resource {
   let address: ResourceAddress
   let outcome: ComparisonOutcome

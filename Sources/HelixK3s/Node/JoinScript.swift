@@ -6,7 +6,7 @@ import HelixSpec
 ///
 /// It writes the same files and starts the same service as `helix.infra.k3s` does on an agent over SSH.
 package struct JoinScript {
-  /// What all machines of a group share.
+  /// The configuration that all machines of a group share.
   package struct Group {
     let name: Located<String>
     let labels: [String: String]
@@ -60,7 +60,7 @@ package struct JoinScript {
       } ?? [])
   }
 
-  /// Returns where those files are installed, or throws if a checksum is unknown.
+  /// Returns the install path and checksum of each artifact, or throws if a checksum is unknown.
   package static func installs(
     of artifacts: [ArtifactReference], in cluster: K3sCluster, group: String, _ facts: FactReader
   ) throws(Diagnostic) -> [ArtifactInstall] {
@@ -96,7 +96,7 @@ package struct JoinScript {
   /// The settings that all machines of the group share, without the node name and provider ID.
   package var settings: K3sSettings { unsplitSettings.withSplitLabelsAndTaints }
 
-  /// The same settings with their items as declared, which is the form that the digest of a pool covers.
+  /// The shared settings before labels and taints are split at commas; the pool digest is computed from this form.
   package var unsplitSettings: K3sSettings {
     var settings = cluster.agentSettings
     settings["token-file"] = .text(K3sPaths.token)
@@ -119,7 +119,7 @@ package struct JoinScript {
     let registries = cluster.registries.map {
       FileWrite(path: K3sPaths.registries, content: $0.content, mode: "0600")
     }
-    // Such a machine is deleted, never uninstalled.
+    // Omit the uninstall script, because cloud machines are deleted instead.
     let own = setup.files.filter { $0.path != K3sPaths.uninstallScript(.agent) }
     let files =
       [registries].compactMap(\.self)
@@ -148,7 +148,7 @@ package struct JoinScript {
       """
   }
 
-  /// The part that is the same for every group, apart from its inputs.
+  /// The main part of the script, which differs between groups only in its inputs.
   var program: String {
     renderScript(
       PackageResources.join_machine_sh,

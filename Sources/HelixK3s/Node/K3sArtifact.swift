@@ -48,7 +48,7 @@ struct K3sArtifact: ServicePart {
       let hasSELinux = try facts.read(MachineFacts.fact, on: self.node.host).selinux != nil
       return self.replace([.artifact(install)], context) { placement in
         var placed = install
-        // For a staged binary, the restart keeps the previous one.
+        // If the binary is staged, the restart script backs up the previous binary instead.
         if changesVersion, placement == .inPlace {
           placed.keepingPreviousAt = "\(K3sPaths.binary).prev"
         }

@@ -26,7 +26,7 @@ struct K3sConfig: CorrectableResource {
     let settings: NodeSettings
     /// The settings to write.
     let wanted: K3sSettings
-    /// The same without corrections, which the user has not asked for.
+    /// The settings without corrections, which the user has not requested.
     let declared: K3sSettings
     let misimported: MisimportedSettings
     let access: ConfigAccess
@@ -270,7 +270,9 @@ struct K3sConfig: CorrectableResource {
     return warnings.compactMap(\.self)
   }
 
-  /// A file that becomes more readable is written again instead, because its comments may have a credential.
+  /// Returns whether the change only restricts the file to root.
+  ///
+  /// A file that becomes more readable is rewritten instead, because its comments may contain a credential.
   private func onlyRestricts(_ inputs: Inputs, _ difference: Difference) -> Bool {
     difference == .mode && inputs.access.isPrivate
   }

@@ -19,7 +19,7 @@ struct K3sContainers: Resource {
     node.cluster.facts.clusterState + [FactQuery(K3sHostState.fact, on: node.host)]
   }
 
-  /// Returns the resource of a node that needs it.
+  /// Returns the resource for a node, or nil if its containers need no restart.
   static func find(on node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> Self? {
     guard node.cluster.rotation == nil, facts.isReachable(node.host) else { return nil }
     let clusterState = try ClusterState.read(node.cluster, &facts)

@@ -78,7 +78,7 @@ struct K3sUncordon: K3sResource {
   static let kind = K3sResourceType.uncordon
   let node: K3sNode
 
-  /// Every plan that changes something restarts the service first.
+  /// The dependencies include the service, because a plan that changes anything restarts k3s before the uncordon.
   var dependencies: [Dependency] {
     dependencies(on: [node.address(K3sDrain.kind)])
       + Dependency.on([ClusterState.service(node.host)], .selected)

@@ -85,7 +85,7 @@ struct K3sLabelsAndTaints: Resource {
       guard clusterState.keepsNode(of: node, state, machine) else { return nil }
     }
     let declared = wanted(node)
-    // Settings that cannot be read may have any of the taints.
+    // If the host's settings cannot be read, assume that they contain all declared taints.
     var configured = declared
     if !declared.taints.isEmpty, let settings = try EffectiveSettings.read(node, &facts) {
       configured = LabelsAndTaints(settings.all)
@@ -97,9 +97,9 @@ struct K3sLabelsAndTaints: Resource {
 // MARK: - Order
 
 extension K3sLabelsAndTaints {
-  /// Returns the dependencies of a node's other changes on the updates that precede config.yaml.
+  /// Returns dependencies on the taint updates that must be applied before a node's config.yaml changes.
   ///
-  /// A server waits for those of all nodes, because they need its API.
+  /// A server waits for the updates of all nodes, because the updates need its API.
   static func earlyUpdates(before node: K3sNode, _ facts: inout FactReader) -> [Dependency] {
     let nodes = node.role == .server ? node.cluster.nodes(at: node.location) : [node]
     let early = nodes.filter { earlyUpdate(of: $0, &facts) != nil }.map { $0.address(kind) }
@@ -110,7 +110,7 @@ extension K3sLabelsAndTaints {
   private static func earlyUpdate(
     of node: K3sNode, _ facts: inout FactReader
   ) -> LabelsAndTaintsUpdate? {
-    // A run without the node's resource lacks its facts. In any other, that resource reports the error.
+    // Errors are ignored: either the node is outside this run and has no facts, or its own resource reports them.
     guard !wanted(node).taints.keys.allSatisfy(\.isRestorable), facts.isReachable(node.host),
       let update = try? update(of: node, &facts), update.precedesConfig
     else { return nil }
@@ -149,7 +149,7 @@ extension K3sLabelsAndTaints {
     change.dependencies =
       Dependency.on([service], .planned)
       + Dependency.on([BeforeAllHook.address], .succeededIfChanged)
-    // A healthy position would wait for resumed hooks, which follow the node's config.
+    // With `isHealthy: true`, this change would wait for resumed hooks, which run only after the node's config.
     change.rollout = RolloutPosition(
       group: "taints", index: index, concurrency: 1, isHealthy: false)
     return change

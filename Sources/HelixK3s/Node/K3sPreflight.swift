@@ -6,7 +6,7 @@ import HelixSpec
 package struct K3sPreflight: NodeResource {
   package static let kind = "k3s-host"
   package let node: K3sNode
-  /// The undeclared resources to look for, which all read the same facts; one node of a plan has them.
+  /// The undeclared resources to look for; they all read the same facts, and are set on only one node per plan.
   var leftovers: [any LeftoverResource] = []
 
   package init(node: K3sNode) {
@@ -33,7 +33,7 @@ package struct K3sPreflight: NodeResource {
       reason: "\(machine.machine), \(machine.system), clock in sync, ports available")
   }
 
-  /// Returns the node's further problems, and on the first server the undeclared nodes, which are the same for all.
+  /// Returns the node's additional problems and leftover resources, and on the first server the undeclared nodes.
   package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     var further: [any Resource] = Array(((try? results(&facts)) ?? []).dropFirst())
     for leftover in leftovers where leftover.exists(in: facts.observation) {

@@ -33,7 +33,7 @@ extension ComparisonOutcome: NodeOutcome {
   var comparison: ComparisonOutcome { self }
 }
 
-/// What a resource of a node compares against.
+/// The cluster and host state against which a node's resources are compared.
 struct NodeContext {
   let clusterState: ClusterState
   let state: K3sHostState
@@ -72,7 +72,7 @@ extension K3sNode {
       release: round.changes[host].map { ReleaseChange(from: $0, to: round.target) })
     let outcome = try difference(&facts, context)
     guard case .change = outcome.comparison else { return outcome }
-    // A rotation may need all servers running to continue.
+    // Stopped servers are exempt, because the rotation may need all servers running to continue.
     if cluster.rotation?.subject != .authorities, !clusterState.isStopped(host),
       let unfinished = clusterState.unfinishedRotation
     {
@@ -88,7 +88,7 @@ extension K3sNode {
 extension K3sNode {
   /// The resources that must be applied before any file of k3s is changed.
   var prerequisites: [ResourceAddress] {
-    // The others apply to members, and a cluster that starts from a snapshot has none yet.
+    // The other prerequisites apply only to members, and a cluster that starts from a snapshot has none yet.
     guard !cluster.startsFromSnapshot else { return [address(K3sPreflight.kind)] }
     var prerequisites = [address(K3sPreflight.kind)]
     // Only the token file waits for a token rotation.

@@ -225,7 +225,7 @@ package struct K3sService: K3sResource {
     return change
   }
 
-  /// A restart for files that this run changes; a k3s that is stopped or unhealthy is a difference of its own.
+  /// Returns whether the change is a restart caused by file changes in this run, not by a stopped or unhealthy k3s.
   package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
     // Only restarts have canary steps.
     guard change.canarySteps != nil else { return false }

@@ -105,7 +105,7 @@ package struct K3sToken: CorrectableResource {
     }
   }
 
-  /// The differences of the file; without credentials, its password is not compared.
+  /// Returns the changed fields of the token file; the password is not compared if `wanted` is nil.
   private func fields(
     _ installed: TokenFile, _ wanted: Credentials?, _ context: NodeContext, isNewCA: Bool
   ) -> [FieldChange] {

@@ -90,7 +90,7 @@ package struct K3sUnit: CorrectableResource {
       at: node.place)
   }
 
-  /// Returns the change for some pieces; `startup` is the one that takes effect with a restart.
+  /// Returns the outcome for a set of fixes, of which only `startup` requires a restart.
   private func outcome(
     _ startup: Piece?, _ others: [Piece], _ installed: InstalledUnit, _ context: NodeContext
   ) -> PartOutcome {

@@ -7,14 +7,14 @@ struct LabelsAndTaintsUpdate {
   typealias TaintKey = LabelsAndTaints.TaintKey
 
   private let live: LiveLabelsAndTaints
-  /// What the node has after the update.
+  /// The node's labels and taints after the update.
   private var wanted: LabelsAndTaints
-  /// The names that its annotation has after the update.
+  /// The names that the node's annotation lists after the update.
   private var names: Set<String>
   /// The declared taints that the node lacks and that are not restored.
   private(set) var lost: [TaintKey] = []
 
-  /// Compares a registered node; `configured` is what k3s starts with on its host.
+  /// Creates the update for a registered node; `configured` has the labels and taints in the host's k3s settings.
   init(from live: LiveLabelsAndTaints, to declared: LabelsAndTaints, configured: LabelsAndTaints) {
     self.live = live
     wanted = declared
@@ -22,7 +22,7 @@ struct LabelsAndTaintsUpdate {
     for taint in declared.taints.keys.sorted() where !taint.isRestorable {
       let isRecorded = live.remembered.contains(taint.name)
       if let value = live.marks.taints[taint] {
-        // Its controller may remove it before the apply, and a new value would restore it.
+        // Keep a startup taint's live value: setting a new one would re-add the taint if its controller removes it first.
         if taint.isStartup { wanted.taints[taint] = value }
       } else if isRecorded || configured.taints[taint] != nil {
         lost.append(taint)
@@ -37,7 +37,7 @@ struct LabelsAndTaintsUpdate {
     live = LiveLabelsAndTaints(marks: LabelsAndTaints(), remembered: [])
     wanted = declared
     names = declared.names
-    // The kubelet sets the others, and a controller may have removed them by the time of the update.
+    // The kubelet sets NoExecute and startup taints at registration, and a controller may since have removed them.
     wanted.taints = declared.taints.filter(\.key.isRestorable)
   }
 
@@ -50,7 +50,7 @@ struct LabelsAndTaintsUpdate {
 
   var evicts: Bool { changedTaints.contains(where: \.evicts) }
 
-  /// Whether it sets a taint that would count as lost if config.yaml had it before the node.
+  /// Whether the update must precede the config.yaml change, after which a new taint would be treated as lost.
   var precedesConfig: Bool { changedTaints.contains { !$0.isRestorable } }
 
   /// The lost taints that the node may never have had.

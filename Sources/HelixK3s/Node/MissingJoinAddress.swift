@@ -12,7 +12,7 @@ struct MissingJoinAddress {
   private let node: K3sNode
   private var entries = K3sSettings()
 
-  /// Returns nil unless such a server has peers, and neither `server` nor `cluster-init`.
+  /// Returns nil unless the server has moved from SQLite, has peers, and sets neither `server` nor `cluster-init`.
   init?(_ node: K3sNode, _ state: K3sHostState, _ effective: EffectiveSettings, wanted: K3sSettings)
   {
     let installed = effective.all

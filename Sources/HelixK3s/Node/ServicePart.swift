@@ -57,7 +57,7 @@ enum StartupFile: Sendable {
 
   enum Placement {
     case inPlace
-    /// Next to the current file, until the restart.
+    /// Written next to the current file, and activated by the restart.
     case staged
 
     func path(_ path: String) -> String { self == .staged ? K3sPaths.next(path) : path }
@@ -75,7 +75,7 @@ enum StartupFile: Sendable {
     }
   }
 
-  /// Returns its entry in the list of the restart.
+  /// Returns the path and fingerprint that the restart needs to activate this file.
   func staged(_ fingerprints: any Fingerprinter) throws(Diagnostic) -> StagedFile {
     switch self {
     case .text(let file):
@@ -89,9 +89,9 @@ enum StartupFile: Sendable {
 
 /// A file that a restart activates or removes.
 struct StagedFile {
-  /// The path at which k3s reads it.
+  /// The path at which k3s reads the file.
   let path: String
-  /// Identifies its content: a keyed fingerprint or a checksum.
+  /// A keyed fingerprint or a checksum of the content.
   let fingerprint: String
   var isRemoval = false
 

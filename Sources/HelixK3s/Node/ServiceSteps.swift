@@ -11,7 +11,7 @@ package struct ServiceSteps {
   let files: [StagedFile]
   /// The new config of the server that initialized the cluster, if this node is its first peer.
   var firstConfig: K3sSettings?
-  /// Whether the node could keep running with its old token file, which is only corrected.
+  /// Whether the old token file still works, because its change is only a correction.
   var oldTokenSuffices = false
   /// Seconds for which a canary must stay healthy after its restart.
   var watch = 0
@@ -73,7 +73,7 @@ package struct ServiceSteps {
       snapshot: sqliteSnapshot, etcdSnapshot: etcdSnapshot)
   }
 
-  /// A resumed upgrade saves another snapshot, but only the first has the data of the previous version.
+  /// The name of the pre-upgrade snapshot; the snapshot of a resumed upgrade lacks the previous version's data.
   private var etcdSnapshot: String? {
     guard role == .server, !usesSQLite, let release = context.release else { return nil }
     return ClusterSnapshot.name(for: release.to, hasBegun: false)

@@ -62,7 +62,7 @@ struct UndeclaredVirtualIP: LeftoverResource {
 }
 
 extension UndeclaredVirtualIP {
-  /// Why the address may still be needed, and how to end that.
+  /// The reason the virtual IP may still be in use, and the remedy.
   private typealias Use = (reason: String, remedy: String)
 
   private var disabling: String {
@@ -146,7 +146,7 @@ extension UndeclaredVirtualIP {
   }
 }
 
-/// What Scripts/vip-use-fact.sh reports of one node.
+/// One node's use of the virtual IP, as Scripts/vip-use-fact.sh reports it.
 struct VirtualIPUse: Sendable, Hashable {
   /// The virtual IP in a keepalived configuration that helix-infra wrote.
   var address: String?

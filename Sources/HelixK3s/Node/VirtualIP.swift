@@ -213,7 +213,7 @@ extension VirtualIP {
 
 /// The state of the virtual IP as seen from one server.
 struct VirtualIPState: Sendable, Hashable {
-  /// The server's own address and interface in that network.
+  /// The server's own address in the network of the virtual IP.
   var source = ""
   var interface = ""
   /// Whether the virtual IP is behind a router.
@@ -221,7 +221,7 @@ struct VirtualIPState: Sendable, Hashable {
   var holds = false
   /// Whether another machine responds for the virtual IP.
   var isAnswered = false
-  /// Whether keepalived is running, and its configuration.
+  /// Whether keepalived is running.
   var isActive = false
   var config = ""
   var check = ""

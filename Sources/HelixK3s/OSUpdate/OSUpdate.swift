@@ -150,7 +150,7 @@ extension OSUpdate {
     var agentWatch: Instruction?
     if watch > 0 {
       let canary = ChangeVerification(node: node, watch: watch).aroundOSUpdate(service: service)
-      // It is a step of its own, so that the user's checks do not delay a reboot that the quorum check has allowed.
+      // The baseline is a separate step, so that user checks do not run between the quorum check and the reboot.
       sequence.append(
         step(
           "baseline", "record the workloads on \(node.host)", on: node.host,
@@ -246,7 +246,7 @@ extension OSUpdate {
       at: place)
   }
 
-  /// It names no host, so that a plan shows it once.
+  /// The warning for unverified package lists, which omits the host name so that a plan shows it only once.
   private var mayInstallMore: Diagnostic {
     Diagnostic(
       "the update may install more packages than the plan shows",

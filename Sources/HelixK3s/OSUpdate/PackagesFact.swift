@@ -12,13 +12,13 @@ struct PendingPackages: Sendable, Hashable {
     var after: String
   }
 
-  /// What is known about the package lists.
+  /// The freshness of the package lists.
   enum Lists: String, Sendable {
-    /// helix-infra refreshed them less than a day ago, and no source failed.
+    /// helix-infra refreshed the lists less than a day ago, and no source failed.
     case current
-    /// They changed less than a day ago, but some sources may be outdated: apt does not record which ones failed.
+    /// The lists changed less than a day ago, but some may be outdated: apt does not record which sources failed.
     case unverified
-    /// They are older than a day, or missing.
+    /// The lists are missing or older than a day.
     case stale
   }
 
@@ -74,7 +74,7 @@ extension PendingPackages {
         name: cells.first ?? "", before: cells.count > 2 ? cells[2] : nil,
         after: cells.count > 1 ? cells[1] : "")
     }
-    // A time in the future proves nothing; a minute allows for a corrected clock.
+    // A future timestamp does not count as recent, except for one minute of tolerance for clock corrections.
     func isRecent(_ word: String) -> Bool {
       lines.all(word).contains { Int($0).map((-60..<freshness).contains) == true }
     }

@@ -2,9 +2,9 @@ package import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The inputs with which redact.awk decides on a host which of k3s's settings it reports.
+/// The inputs of redact.awk, which redacts k3s settings before they leave a host.
 struct HostRedaction: Sendable {
-  /// Hides what a host recognizes without the inventory, and the arguments that another tool has installed.
+  /// Hides the secrets that are recognizable without the inventory, and the arguments that another tool has installed.
   static let standard = HostRedaction(form: "settings", declared: [])
   /// Hides nothing; only `init` uses it, to import the credentials.
   static let disabled = HostRedaction(form: "everything", declared: [])
@@ -23,7 +23,7 @@ struct HostRedaction: Sendable {
 }
 
 extension HostRedaction {
-  /// Also hides the keys that have a secret in the inventory, and shows the arguments that it has in plain text.
+  /// Extends `standard` to hide keys that are secret in the inventory, and to show arguments declared in plain text.
   init(servers: K3sSettings, agents: K3sSettings, hosts: [K3sSettings], registries: RegistriesFile?)
   {
     var declared = Set(registries?.keysWithSecrets ?? [])

@@ -21,7 +21,7 @@ struct RedactedText: Sendable, Hashable, CustomStringConvertible {
     if let mark = line.firstRange(of: CredentialPatterns.hiddenMark) {
       return line[..<mark.lowerBound] + placeholder
     }
-    // `key: value` is not searched, because the host has decided on each key.
+    // Plain `key: value` lines are not scanned, because the host has already redacted them by key.
     guard line.contains("@") || line.contains("=") else { return String(line) }
     let bytes = Array(line.utf8)
     let ranges = CredentialPatterns.ranges(in: bytes).filter { !bytes[$0].elementsEqual("…".utf8) }

@@ -26,7 +26,7 @@ struct ChangeVerification {
       using: [Self.workloads, checks.library])
   }
 
-  /// The most seconds that both functions take, with the waits for the lease and the pods (twice with checks).
+  /// The timeout in seconds for both shell functions, including the lease and pod waits (twice with user checks).
   var timeout: Int { watch + 900 + (checks.isEmpty ? 0 : checks.timeout + 400) }
 
   /// Returns the instructions that run before and after the OS update of a canary.

@@ -44,7 +44,7 @@ struct ComponentBaseline: K3sResource {
 
 /// Checks the packaged components after a server's upgrade over SSH, and in later runs until the check passes.
 ///
-/// Only upgrades wait for a repeated check. It follows other changes where it can, because they may be the repair.
+/// A repeated check blocks only upgrades, and runs after other changes where possible, because they may fix the failure.
 struct ComponentCheck: K3sResource {
   static let kind = "k3s-components"
   let node: K3sNode

@@ -63,7 +63,7 @@ extension ScriptLibrary {
 // MARK: - The other nodes
 
 extension HealthGate {
-  /// Returns the check that nodes that were ready before this run still are; otherwise the rollout stops.
+  /// Returns the check that previously ready nodes are still ready; a failure stops the rollout.
   ///
   /// A server checks only the nodes that already have the change. A failure of a node that the rollout has not reached
   /// is no evidence against the change, and the quorum is checked separately.
@@ -127,7 +127,7 @@ extension HealthGate {
     return ready
   }
 
-  /// The check on an agent that its node is ready, which its kubelet may read.
+  /// The readiness check that runs on an agent, using the kubelet's credentials.
   private var kubeletReady: Wait {
     wait(
       "\(node.name) is \(readyWord)\(versionSuffix), according to its own kubelet",

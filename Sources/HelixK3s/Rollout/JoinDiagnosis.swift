@@ -11,8 +11,9 @@ package enum JoinDiagnosis {
     knownErrors: knownErrors + crashLoop(CrashLoop.marker, fatal: false),
     urgentPrefix: CrashLoop.marker)
 
-  /// A k3s in a crash loop recovers if it only waits for another server, but not after a restart in
-  /// which only its files changed.
+  /// The diagnosis after a restart, which treats a crash loop as fatal.
+  ///
+  /// A crash loop can recover if k3s is waiting for another server, but not if only its files have changed.
   package static let afterRestart = TimeoutDiagnosis(
     name: "k3s-upgraded", script: script,
     knownErrors: knownErrors
@@ -101,7 +102,7 @@ package enum JoinDiagnosis {
         "move the files named in the log aside and start k3s, which recreates them; the"
         + " cluster's data is intact, so do not uninstall k3s",
       fatal: true),
-    // The words before these differ between versions (k3s commit cc1c20fdc).
+    // The start of this message differs between versions (k3s commit cc1c20fdc).
     known(
       "not a member of the etcd cluster. Found",
       cause: "this server's current address differs from the one registered in etcd",
@@ -159,7 +160,7 @@ package enum JoinDiagnosis {
       remedy: "correct the key in k3s.config, k3s.server-config or \(K3sPaths.configDirectory)"),
   ]
 
-  // What the kubelet logs before k3s exits with it (kubernetes cmd/kubelet/app/server.go).
+  // Kubelet errors that make k3s exit (kubernetes cmd/kubelet/app/server.go).
   private static let kubelet: [[TimeoutDiagnosis.KnownError]] = [
     known(
       "arse kubelet flag", cause: "the kubelet rejected a flag in kubelet-arg",

@@ -18,7 +18,7 @@ package protocol KeyRotation: ClusterOperation {
     -> Bool
 }
 
-/// What a rotation replaces.
+/// The type of credential that a rotation replaces.
 package enum RotationSubject: Sendable {
   case token, secretsKey, certificates, authorities
 }

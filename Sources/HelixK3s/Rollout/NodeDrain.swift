@@ -45,7 +45,7 @@ package struct NodeDrain: Sendable {
   /// The instruction that uncordons the node before its health check, if no other node can run its pods.
   ///
   /// Drained pods would stay pending, and so would CoreDNS, whose only pod an upgrade replaces (k3s
-  /// manifests/coredns.yaml). It decides on the server, because other nodes are cordoned during the run.
+  /// manifests/coredns.yaml). The condition is evaluated at run time, because the run cordons other nodes.
   var uncordonIfOnlyNode: Instruction {
     .run(
       titled: "uncordon \(node.name), if it is the only schedulable node",
@@ -119,7 +119,7 @@ extension NodeDrain {
     return copy
   }
 
-  /// Returns the same drain for the budgets that a server reports, which it reads only if they apply.
+  /// Returns a drain that waits for the blocking budgets on a server, which are read only if the drain respects them.
   func awaitingBudgets(on server: HostName, _ facts: inout FactReader) throws(Diagnostic)
     -> NodeDrain
   {

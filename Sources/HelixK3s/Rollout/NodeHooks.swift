@@ -163,7 +163,7 @@ package struct AfterHook: K3sResource {
   private var nodeInService: Wait {
     var wait = HealthGate(node: node).nodeReady
     wait.timeout = 120
-    // Its script defines `helix_kubectl`.
+    // The readiness script already defines `helix_kubectl`.
     wait.script = """
       \(wait.script) || exit 1
       helix_cordon=$(helix_kubectl get node \(shellQuoted(node.name)) \\

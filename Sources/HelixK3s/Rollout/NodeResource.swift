@@ -7,7 +7,7 @@ package protocol NodeResource: Resource {
   /// The name of the resource type in addresses.
   static var kind: String { get }
   var node: K3sNode { get }
-  /// The facts that it reads in addition to the state of its host and of the servers.
+  /// The facts that the resource reads in addition to the host state and the cluster state.
   var ownFacts: [FactQuery] { get }
 }
 
@@ -33,7 +33,7 @@ extension NodeResource {
     try ClusterState.read(node.cluster, &facts).quorum
   }
 
-  /// An unreachable server may hold the cluster's data; an unreachable agent only misses a change.
+  /// Refuses an unreachable server, which may hold the cluster's data, and defers an unreachable agent.
   package func outcome(
     whenUnreachable failure: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {

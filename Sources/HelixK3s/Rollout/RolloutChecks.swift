@@ -16,7 +16,7 @@ struct RolloutChecks: Sendable {
       arguments: commands.flatMap { ["\($0.timeout)", $0.script] })
   }
 
-  /// The most seconds that the baseline and the last poll add to a script.
+  /// The maximum time in seconds that the baseline and the last poll add to a script.
   ///
   /// Each check runs up to four times, with 3 seconds to stop it each time and two pauses of 5 seconds.
   var timeout: Int { commands.map { 4 * ($0.timeout + 3) + 10 }.reduce(0, +) }

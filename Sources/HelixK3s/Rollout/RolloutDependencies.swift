@@ -4,7 +4,7 @@ import HelixPlan
 /// The dependencies of a node's change, and its position in the rollout.
 struct RolloutDependencies {
   var dependencies: [Dependency] = []
-  /// Its position among the nodes of its role.
+  /// The node's position among the nodes of its role.
   var position: RolloutPosition?
 }
 
@@ -71,7 +71,7 @@ extension ClusterState {
         dependencies: Dependency.on(waits, isRunning ? .succeededIfChanged : .succeeded),
         position: rolloutDependencies(of: node, atOnce: .max).position)
     case (.server, .member):
-      // A stopped member waits for no other: starting it only adds a vote, and none recovers without quorum.
+      // Stopped members start in parallel: starting one only adds a vote, and none becomes healthy without quorum.
       return rolloutDependencies(of: node, atOnce: isStopped(node.host) ? .max : nil)
     }
   }
@@ -95,8 +95,8 @@ extension ClusterState {
   /// Returns servers in the order of the rollout.
   ///
   /// Unhealthy servers come first, since repairing them costs no vote and allows the others to restart: first those
-  /// whose etcd does not vote, then those that only vote. Servers that an interrupted run left unfinished are next, and
-  /// etcd's leader is last, so that leadership moves once. Ties are in inventory order.
+  /// whose etcd does not vote, then those whose etcd still votes. Servers that an interrupted run left unfinished are
+  /// next, and etcd's leader is last, so that leadership moves once. Ties are in inventory order.
   package func inRolloutOrder(_ servers: [K3sCluster.Member]) -> [K3sCluster.Member] {
     guard isRunning else { return servers }
     return Health.allCases.flatMap { health in servers.filter { self.health($0) == health } }

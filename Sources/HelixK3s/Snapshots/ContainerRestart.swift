@@ -19,7 +19,7 @@ package struct ContainerRestart: Sendable {
     self.mayDefer = mayDefer
   }
 
-  /// Why containers must restart after a restore.
+  /// The reason containers must restart after a restore.
   package static let reason = "programs that watch the API can miss changes after a restore"
 
   private static let record = LearnedName("restore time")

@@ -12,12 +12,12 @@ package struct EtcdSnapshot: Sendable, Hashable {
   package enum Token: String, Sendable { case matches, other, unknown }
 
   package var name: String
-  /// The server that stores it; nil for a snapshot in S3.
+  /// The server that stores the snapshot; nil for a snapshot in S3.
   package var server: HostName?
   /// A path, or a URL that begins with `s3://`.
   package var location: String
   package var size: Int
-  /// In seconds since 1970.
+  /// The creation time, in seconds since 1970.
   package var saved: Int
   package var token: Token
 
@@ -40,7 +40,7 @@ package struct SnapshotList: Sendable, Hashable {
   package var snapshots: [EtcdSnapshot]
   /// Whether the list includes the snapshots in S3, which k3s reports only while it runs.
   package var includesS3: Bool
-  /// When the server's CA or the Secrets encryption key last changed, in seconds since 1970.
+  /// The time of the last change to the server's CA or the Secrets encryption key, in seconds since 1970.
   package var keysChanged: Int?
 
   package static func fact(of cluster: K3sCluster, on host: HostName) -> Fact<SnapshotList> {
@@ -89,7 +89,7 @@ package struct SnapshotList: Sendable, Hashable {
     return "\(ScriptLibrary.newestSnapshot)\nhelix_newest_snapshot \(shellQuoted(prefix))"
   }
 
-  /// The start of the paths of snapshots with a name; k3s adds the node's name and the time.
+  /// Returns the path prefix of the snapshots with a given name; k3s appends the node name and the time to that name.
   package static func pathPrefix(_ name: String, of cluster: K3sCluster, on host: HostName)
     -> String
   {

@@ -20,12 +20,12 @@ package enum S3Snapshots {
 /// The newest snapshot in S3 that the current token decrypts, and the newest failed upload, as k3s records them.
 package struct CopiedSnapshot: Sendable, Hashable {
   package struct Failure: Sendable, Hashable {
-    /// In seconds since 1970.
+    /// The time of the failure, in seconds since 1970.
     package var time: Int
     package var message: String
   }
 
-  /// In seconds since 1970; nil if there is no snapshot.
+  /// The snapshot's creation time, in seconds since 1970; nil if there is no snapshot.
   package var saved: Int?
   package var failure: Failure?
   /// False if the API did not return the list.

@@ -7,7 +7,7 @@ package struct SQLiteServer: Sendable {
   package let node: K3sNode
   let isRunning: Bool
 
-  /// The end of the name of a SQLite snapshot.
+  /// The file name suffix of a SQLite snapshot.
   package static let snapshotSuffix = ".sqlite.tar"
   /// The page that describes SQLite snapshots and the migration to etcd.
   package static let guide = "docs/guides/sqlite.md"

@@ -10,7 +10,7 @@ package struct SnapshotBucket: Sendable, Hashable {
   package var region: String?
   package var isInsecure: Bool
   package var skipsVerification: Bool
-  /// The access key; empty if k3s, too, takes its credentials from elsewhere.
+  /// The access key; empty if k3s gets its credentials from another source.
   package var accessKey: TemplateText
   package var secretKey: TemplateText
 

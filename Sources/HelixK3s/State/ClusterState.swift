@@ -86,9 +86,9 @@ package struct ClusterState: Sendable {
       remedy: "resume the rotation: helix-infra certificate rotate-ca")
   }
 
-  /// The refusal for other rotations during one of the Secrets encryption key.
+  /// The error that blocks other rotations while the Secrets encryption key is being rotated.
   ///
-  /// k3s would store the encryption keys again as a single server has them.
+  /// Another rotation would make k3s overwrite the stored encryption keys with a single server's copy.
   package var unfinishedSecretsKey: Diagnostic? {
     let stages = Set(nodes.values.compactMap { $0.secretsKeys?.split(separator: "-").first })
     guard stages.count > 1 || !stages.isSubset(of: ["start", "reencrypt_finished"]) else {

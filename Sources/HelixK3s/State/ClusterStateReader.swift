@@ -12,7 +12,7 @@ struct ClusterStateReader {
   private var lists: [HostName: NodeList] = [:]
   private var versions: [HostName: K3sVersion] = [:]
   private var declaredDirectories: [HostName: DeclaredDirectory] = [:]
-  /// What is served at each `address:port`, merged from the probes of all servers.
+  /// The probe result for each `address:port`, merged across all servers.
   private var served: [String: EndpointProbe] = [:]
 
   init(_ cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic) {

@@ -20,7 +20,7 @@ extension CrashLoop {
       at: member.place)
   }
 
-  /// The host removes whole values, but a component may quote a part of an argument.
+  /// Returns the fatal log line, unless it may quote part of a secret argument; the host redacts only whole values.
   private func lastExit(with settings: K3sSettings) -> String {
     let keys = settings.keysWithSecrets.filter { K3sFlags[$0]?.secrecy != .always }
     guard keys.isEmpty else {

@@ -3,7 +3,7 @@ import HelixPlan
 import HelixSpec
 
 extension K3sCluster {
-  /// Returns the inventory hosts that are registered under another name than the declared one, by that name.
+  /// Returns the inventory hosts whose registered node name differs from the declared one, keyed by registered name.
   ///
   /// It uses whichever facts the run has read, because most runs do not query every host.
   func misnamedNodes(among nodes: [String: LiveNode], _ observation: Observation) -> [String:
@@ -17,13 +17,13 @@ extension K3sCluster {
     let undeclared = nodes.filter { !declared.contains($0.key) && $0.value.pool == nil }
     guard !undeclared.isEmpty else { return [:] }
     var misnamed: [String: Member] = [:]
-    // A host that has its own node, or no k3s data, has left any other node behind.
+    // Skip hosts that have a correctly named node or no k3s data: any other node of such a host is stale.
     for member in hosts where nodes[member.nodeName] == nil {
       let state = observation.value(of: K3sHostState.fact, on: member.host)
       if let state, state.agentCA == nil, state.serverCA == nil { continue }
       let machineID = observation.value(of: MachineFacts.fact, on: member.host)?.machineID ?? ""
       for (name, node) in undeclared where misnamed[name] == nil {
-        // The machine ID decides if it is known, because a replacement may reuse an address.
+        // Prefer the machine ID to the address, because a replacement machine may reuse an address.
         let isSame =
           machineID.isEmpty || node.machineID.isEmpty
           ? node.addresses.contains(member.address) : node.machineID == machineID

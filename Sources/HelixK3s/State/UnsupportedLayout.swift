@@ -4,7 +4,7 @@ package import HelixSpec
 extension HostSettings {
   private static let layoutFlags: [K3sFlag] = K3sFlags.all.filter(\.changesLayout)
 
-  /// The settings with which a node's data is not where helix-infra looks for it, or a server lacks a component.
+  /// Returns the settings that move a node's data to an unsupported location, or disable a server component.
   ///
   /// Such a node would be mistaken for an empty host.
   func unsupported(_ role: K3sNodeRole) -> [(key: String, setting: Setting)] {

@@ -38,7 +38,7 @@ package struct LiteralCredentials: Sendable {
     add(text: text)
   }
 
-  /// Adds what `CredentialPatterns` finds, except for references to variables.
+  /// Adds the credentials that `CredentialPatterns` finds in a text, except for variable references.
   mutating func add(text: String) {
     let bytes = Array(text.utf8)
     for range in CredentialPatterns.ranges(in: bytes) {

@@ -16,7 +16,7 @@ enum LoggedArguments {
     let last = line.last == UInt8(ascii: "\"") ? line.endIndex - 1 : line.endIndex
     return zip(starts, starts.dropFirst() + [last]).compactMap { start, end in
       // k3s gives every argument a value, so it logs the item `name value` as `--name value=true` (`GetArgs`).
-      // Text without one is the rest of the previous value.
+      // Text without a separator is a continuation of the previous value.
       guard let sign = line[start + 1..<end].firstIndex(where: { " =".utf8.contains($0) }) else {
         return start..<end
       }

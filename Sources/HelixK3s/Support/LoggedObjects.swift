@@ -4,10 +4,10 @@
 /// and kine logs the arguments of slow statements, which include Secrets (kine `ObserveSQL`). Go does not quote these
 /// values, so they can contain any delimiter and span lines. journald also splits lines after 48 KiB.
 package struct LoggedObjects {
-  /// A field whose value ends where a fixed text follows.
+  /// A logged field whose value is enclosed in fixed delimiters.
   private struct Field {
     let opening: [UInt8]
-    /// The text between the name that follows the opening, if any, and the value.
+    /// The delimiter between the name and the value; empty if the field has no name.
     let separator: [UInt8]
     let closings: [[UInt8]]
     /// Whether only this field has these closings, so that they also identify a value that began on another line.
@@ -48,7 +48,7 @@ package struct LoggedObjects {
 
   /// Linux limits a variable or an argument to this length.
   package static let longestValue: Int = 128 * 1024
-  /// A list of this many numbers is taken for Go's form of a byte slice.
+  /// The minimum length of a list of numbers that is treated as a Go byte slice.
   private static let shortestByteList = 8
 
   /// The first bytes of log records, with 0 for any digit.
@@ -147,7 +147,7 @@ package struct LoggedObjects {
     return has(field.separator, at: position) ? position + field.separator.count : nil
   }
 
-  /// The lists of decimal bytes, including the short rest of one that was split.
+  /// The ranges of decimal byte lists, including the short tail of a list that was split across lines.
   private var byteLists: [Range<Int>] {
     var lists: [Range<Int>] = []
     var position = 0

@@ -93,7 +93,7 @@ extension KnownReleases {
     }
   }
 
-  /// Returns whether servers that run one version allow one of them to start the etcd of another.
+  /// Returns whether the etcd version of `release` can be upgraded directly to that of `next`.
   static func isReady(_ release: K3sVersion, for next: K3sVersion) -> Bool {
     let (running, etcd) = (etcd(of: release), etcd(of: next))
     return running.minor >= etcd.minor || running >= Self.etcd(neededBefore: etcd.minor)

@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 
 extension UpgradePath.Hop {
-  /// Returns the goal of the hop, which the changes of some resources reach.
+  /// Returns the goal of the hop, which is reached once the given resources are applied.
   package func goal(resources: [ResourceAddress]) -> Goal {
     let position = isLast ? "" : " (\(description))"
     return Goal(

@@ -188,8 +188,9 @@ extension UpgradePath {
       at: wanted.location)
   }
 
-  /// Returns an error for the first hop that starts an etcd version for which the other servers are too old, unless a
-  /// server already runs that version and the check can prevent nothing.
+  /// Returns an error for the first hop whose etcd version requires a newer etcd on the other servers.
+  ///
+  /// A hop is not checked if a server already runs its etcd version, because a refusal would come too late.
   private static func etcdUnready(
     _ servers: [NodeRelease], over stops: [K3sVersion], _ wanted: Located<K3sVersion>,
     by source: Source

@@ -52,6 +52,8 @@ struct K3sServerURL: Resource {
     }
   }
 
+  /// Returns the warning for a join address that is set outside config.yaml.
+  ///
   /// A refusal would prevent the removal of a lost server, because the migration requires all servers to run.
   private func stale(_ removed: K3sCluster.Member) -> Diagnostic {
     Diagnostic(

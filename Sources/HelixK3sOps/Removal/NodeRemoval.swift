@@ -12,7 +12,7 @@ struct NodeRemoval: Resource {
   let removedEarlier: [String]
   /// All nodes that this run removes.
   let allRemoved: [String]
-  /// Whether its machine is gone permanently.
+  /// Whether the node's machine is permanently lost.
   let isLost: Bool
   /// The resources that point the remaining nodes at another server.
   let serverURLs: [ResourceAddress]

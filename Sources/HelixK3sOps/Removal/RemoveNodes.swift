@@ -9,7 +9,7 @@ package import HelixSpec
 package struct RemoveNodes: ClusterOperation {
   /// Host names or node names.
   let names: [String]
-  /// Whether their machines are gone and must never start again.
+  /// Whether the machines are permanently lost and must never start again.
   let isLost: Bool
 
   package init(names: [String], isLost: Bool) {

@@ -2,7 +2,7 @@ import HelixK3s
 package import HelixModel
 package import HelixPlan
 
-// The last lines of `etcd restore` and `apply --lost`.
+// The final status messages of `etcd restore` and `apply --lost`.
 
 extension SnapshotRestore {
   package func goal(

@@ -20,7 +20,7 @@ package struct SnapshotCheck: Resource {
   package var address: ResourceAddress { ResourceAddress(.cluster, kind: "snapshot-check") }
   package var requiredFacts: [FactQuery] { [] }
 
-  /// The installation of k3s, as for the restore itself.
+  /// The resources that install k3s, which the restore also depends on.
   package var dependencies: [Dependency] {
     SnapshotRestore(cluster: cluster, name: name, location: location).dependencies
   }

@@ -4,7 +4,7 @@ import HelixPlan
 
 /// The restore of a single server with SQLite.
 extension SnapshotRestore {
-  /// Whether the snapshot is one of SQLite; the check on the host verifies that its contents agree.
+  /// Whether the file name indicates a SQLite snapshot; the check on the host verifies the contents.
   var isSQLite: Bool { name.hasSuffix(SQLiteServer.snapshotSuffix) }
 
   /// Stops k3s, saves the current data as another snapshot, and replaces it.

@@ -8,7 +8,7 @@ extension SnapshotRestore {
   /// The server that is reset, and the data that it is reset to.
   struct Source {
     var server: K3sCluster.Member
-    /// Nil for the server's own data.
+    /// The snapshot's path; nil to reset to the server's own data.
     var path: String?
     /// Whether k3s downloads the snapshot from S3.
     var isRemote = false
@@ -16,7 +16,7 @@ extension SnapshotRestore {
     var hasOldKeys = false
   }
 
-  /// Names the snapshot that a run has restored and not yet started from, so that the next run resumes there.
+  /// The file that records a restored snapshot until k3s starts from it, so that an interrupted restore can resume.
   ///
   /// It is in the restored data directory, so that it is moved or deleted with that data.
   static let markerFile = "\(K3sDataDirectory.onHost.etcd)/helix-restored"

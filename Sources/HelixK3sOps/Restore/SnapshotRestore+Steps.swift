@@ -32,7 +32,7 @@ extension SnapshotRestore {
   /// An adopted server without a join address is also disabled, or a reboot before the next apply would start a new
   /// cluster there.
   func stopServers(keepingDataOf host: HostName) -> [Step] {
-    // A running k3s has started from the data that an earlier run restored.
+    // If k3s is running, it has already started from any earlier restore, so the marker is obsolete.
     let stop = Instruction.run(
       script: """
         # stop k3s

@@ -2,7 +2,7 @@ import HelixK3s
 import HelixModel
 import HelixPlan
 
-/// The preflight checks of a rotation, after which a server that missed it could no longer start.
+/// The preflight checks of a rotation, which ensure that no server misses it and then fails to start.
 struct RotationChecks {
   let cluster: K3sCluster
   /// The rotated item as messages name it, for example `the token`.
@@ -79,9 +79,9 @@ struct RotationChecks {
 }
 
 extension Fact where Value == Bool {
-  /// Whether a file was written within the last hour, during which the same command resumes instead of starting again.
+  /// Returns a fact for whether a file was written in the last hour, the period in which a repeated rotation resumes.
   ///
-  /// With `notAfter`, that other file must have been written since.
+  /// With `notAfter`, the file must also not be newer than the file at that path.
   static func recentlyWritten(
     _ path: String, id: String, notAfter other: String? = nil, using libraries: [ScriptLibrary] = []
   ) -> Self {

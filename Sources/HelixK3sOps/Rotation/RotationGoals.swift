@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-// The last line of each rotation. A rotation is complete only when every node has restarted.
+// The final status message of each rotation. A rotation is complete only when every node has restarted.
 
 extension TokenRotation {
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
@@ -14,7 +14,7 @@ extension TokenRotation {
         notStarted: .init("The token was not rotated.") { $0 == Self.rotateStep })
     }
     if try cluster.hasNodesWithFormerToken(&facts) {
-      // An edited token file looks like an interrupted rotation, so this claims no rotation.
+      // An edited token file looks like an interrupted rotation, so the message does not report a rotation.
       return Goal(
         reached: "All nodes now use the token in the secret \(cluster.token.rawValue), which the"
           + " cluster already had before this run.",

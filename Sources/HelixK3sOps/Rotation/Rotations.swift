@@ -44,7 +44,7 @@ extension TokenRotation {
 package struct RotateSecretsKey: KeyRotation {
   package let subject = RotationSubject.secretsKey
   package var address: ResourceAddress { SecretsKeyRotation.address }
-  /// Whether it starts a rotation if none is in progress.
+  /// Whether to start a rotation if none is in progress.
   let isNew: Bool
 
   package init(isNew: Bool) { self.isNew = isNew }
@@ -68,7 +68,7 @@ package struct RotateSecretsKey: KeyRotation {
 
   /// Returns the operation of the next round.
   ///
-  /// A round that only repaired servers started nothing.
+  /// A round that only repaired servers has not started the rotation, so the next round keeps `isNew`.
   package func next(after plan: Plan) -> RotateSecretsKey {
     let commands = SecretsKeyRotation.Command.allCases.map { StepID(address, $0.rawValue) }
     let isRepair = plan.changes.contains {
