@@ -26,10 +26,10 @@ package struct DisruptionBudgets: Sendable, Hashable {
 
   /// Returns the budgets that block evictions from a node, each with the affected pods, sorted by name.
   package func obstacles(on node: String) -> [(budget: String, pods: [String])] {
-    let here = pods.filter { $0.node == node }
+    let nodePods = pods.filter { $0.node == node }
     return budgets.compactMap { budget in
       let selector = LabelSelector(budget.selector.mapping)
-      let covered = here.filter {
+      let covered = nodePods.filter {
         $0.namespace == budget.namespace && selector.selects($0.labels)
           && ($0.isReady || !budget.allowsUnready)
       }
@@ -63,26 +63,26 @@ extension DisruptionBudgets {
       throw Diagnostic(
         "cannot read the PodDisruptionBudgets", reason: "the host's output is incomplete")
     }
-    var view = DisruptionBudgets(budgets: [], pods: [])
+    var result = DisruptionBudgets(budgets: [], pods: [])
     for line in lines {
       let cells = line.split(separator: "\t", omittingEmptySubsequences: false).map(String.init)
       switch (cells[0], cells.count) {
       case ("budget", 4...):
-        view.budgets.append(
+        result.budgets.append(
           Budget(
             namespace: cells[1], name: cells[2], selector: try object(cells[3]),
             allowsUnready: cells.last == "allows-unready"))
       case ("pod", 7...) where cells[4] == "Running" && !["DaemonSet", "Node"].contains(cells[5]):
         let isTerminating = cells.count > 8 && !cells[8].isEmpty
         if isTerminating { continue }
-        view.pods.append(
+        result.pods.append(
           Pod(
             namespace: cells[1], name: cells[2], node: cells[3],
             labels: texts(try object(cells[6])), isReady: cells.count > 7 && cells[7] == "True"))
       default: break
       }
     }
-    return view
+    return result
   }
 
   private static func object(_ text: String) throws(Diagnostic) -> YAMLNode {

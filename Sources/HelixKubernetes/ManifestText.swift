@@ -45,10 +45,10 @@ package enum ManifestText {
     var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
     guard lines.count > 1, let first = lines[0].first, first != " ", lines.allSatisfy(isPrintable)
     else { return nil }
-    let isEnded = lines.last == ""
-    if isEnded { lines.removeLast() }
+    let hasFinalNewline = lines.last == ""
+    if hasFinalNewline { lines.removeLast() }
     guard lines.last != "" else { return nil }
-    return [isEnded ? "|" : "|-"] + lines
+    return [hasFinalNewline ? "|" : "|-"] + lines
   }
 
   private static func indented(_ line: String) -> String { line.isEmpty ? "" : "  \(line)" }

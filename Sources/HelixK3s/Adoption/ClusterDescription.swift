@@ -65,15 +65,15 @@ package struct ClusterDescription {
   /// The per-node settings, in inventory order.
   package var hostVariables: [HostVariable] {
     cluster.nodes.compactMap { node in
-      guard let own = settings.hosts[node.host.name] else { return nil }
-      let entries = own.values.sorted { $0.key < $1.key }
+      guard let hostSettings = settings.hosts[node.host.name] else { return nil }
+      let entries = hostSettings.values.sorted { $0.key < $1.key }
       let inline = entries.map { key, value in
         let words = value.words.map(Self.text).joined(separator: ", ")
         return "\(yamlText(key)): \(value.isList ? "[\(words)]" : words)"
       }
       return HostVariable(
         host: node.host.name, keys: entries.map(\.key),
-        text: "k3s_config:\n" + Self.lines(of: own).map { "  \($0)\n" }.joined(),
+        text: "k3s_config:\n" + Self.lines(of: hostSettings).map { "  \($0)\n" }.joined(),
         line: "k3s_config: { \(inline.joined(separator: ", ")) }")
     }
   }

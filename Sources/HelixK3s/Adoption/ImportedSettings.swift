@@ -24,15 +24,15 @@ struct ImportedSettings {
   init(_ cluster: RunningCluster, secretPrefix: String) {
     self.cluster = cluster
     self.secretPrefix = secretPrefix
-    var ofServers = cluster.servers.map { declarable(of: $0) }
-    importAgentToken(into: &ofServers)
-    unify(&ofServers)
-    let ofAgents = cluster.agents.map { declarable(of: $0) }
-    var server = divide(ofServers, among: cluster.servers)
+    var serverSettings = cluster.servers.map { declarable(of: $0) }
+    importAgentToken(into: &serverSettings)
+    unify(&serverSettings)
+    let agentSettings = cluster.agents.map { declarable(of: $0) }
+    var server = divide(serverSettings, among: cluster.servers)
     // A new server must not install a component that another server disables.
-    let disabled = ofServers.flatMap { $0["disable"]?.items ?? [] }.uniqued()
+    let disabled = serverSettings.flatMap { $0["disable"]?.items ?? [] }.uniqued()
     if server["disable"] == nil, !disabled.isEmpty { server["disable"] = .list(disabled) }
-    let agent = divide(ofAgents, among: cluster.agents)
+    let agent = divide(agentSettings, among: cluster.agents)
     let both = Self.common([server, agent])
     let keys = Set(both.values.keys)
     all = hidingSecrets(both)
@@ -157,9 +157,9 @@ struct ImportedSettings {
   {
     let shared = Self.common(settings).without(nodes.count > 1 ? [] : Self.machineKeys)
     for (node, settings) in zip(nodes, settings) {
-      let own = settings.without(Set(shared.values.keys))
-      guard !own.values.isEmpty else { continue }
-      let hidden = hidingSecrets(own, suffix: "-\(node.name)")
+      let hostSettings = settings.without(Set(shared.values.keys))
+      guard !hostSettings.values.isEmpty else { continue }
+      let hidden = hidingSecrets(hostSettings, suffix: "-\(node.name)")
       hosts[node.host.name] = hidden
     }
     return shared

@@ -50,8 +50,8 @@ extension RunningNode {
   fileprivate func isNamed(_ other: String) -> Bool {
     let configured = ["node-ip", "node-external-ip"].flatMap { settings.all[$0]?.items ?? [] }
     let names = [host.name.rawValue, host.connection.address, name, machine.hostname]
-    let own = (names + configured + (live?.addresses ?? [])).map { $0.lowercased() }
+    let identifiers = (names + configured + (live?.addresses ?? [])).map { $0.lowercased() }
     // k3s.example.org may be a load balancer although a node is named k3s, so only mDNS names are derived.
-    return own.contains(other) || other == "\(machine.hostname.lowercased()).local"
+    return identifiers.contains(other) || other == "\(machine.hostname.lowercased()).local"
   }
 }

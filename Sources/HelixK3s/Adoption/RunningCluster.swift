@@ -83,7 +83,7 @@ package struct RunningCluster {
   ) throws -> [RunningNode] {
     var nodes: [RunningNode] = []
     var refusals: [Diagnostic] = []
-    var idle: [String] = []
+    var hostsWithoutK3s: [String] = []
     for host in inventory.hosts where host.connectionProblems.isEmpty {
       if let failure = observation.unreachableReason(of: host.name) {
         skipped.append(skipping(host, "which is unreachable", failure))
@@ -98,7 +98,7 @@ package struct RunningCluster {
         continue
       }
       guard let role = RunningNode.role(in: state) else {
-        idle.append(host.name.rawValue)
+        hostsWithoutK3s.append(host.name.rawValue)
         continue
       }
       let member = K3sCluster.Member(host: host.name, address: host.connection.address)
@@ -114,10 +114,11 @@ package struct RunningCluster {
       nodes.append(node)
     }
     guard refusals.isEmpty else { throw Refusal(diagnostics: refusals) }
-    if !idle.isEmpty {
+    if !hostsWithoutK3s.isEmpty {
       skipped.append(
         Diagnostic(
-          "skipped the hosts that do not run k3s: \(idle.joined(separator: ", "))", severity: .note)
+          "skipped the hosts that do not run k3s: \(hostsWithoutK3s.joined(separator: ", "))",
+          severity: .note)
       )
     }
     return nodes

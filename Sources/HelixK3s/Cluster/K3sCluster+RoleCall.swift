@@ -12,11 +12,11 @@ extension K3sCluster {
   /// Refuses hosts that are not nodes: skipping them would hide a mistake in the play or the cluster.
   func refuseNonMembers(_ call: RoleCall) throws(Diagnostics) {
     let members = Set(members.map(\.host))
-    let strangers = call.hosts.filter { !members.contains($0) }
-    guard !strangers.isEmpty else { return }
+    let nonMembers = call.hosts.filter { !members.contains($0) }
+    guard !nonMembers.isEmpty else { return }
     throw Diagnostics(
       Diagnostic(
-        "\(shortList(strangers.map(\.rawValue))): not a server or agent of cluster \(name)",
+        "\(shortList(nonMembers.map(\.rawValue))): not a server or agent of cluster \(name)",
         reason:
           "the play applies \(call.role) to hosts that neither k3s.servers nor k3s.agents selects",
         remedy:

@@ -34,11 +34,11 @@ extension K3sCluster {
           at: spec.location))
     }
     let secret = Set(inventory.hosts.filter { $0.connection.secrets[.address] != nil }.map(\.name))
-    let hidden = spec.k3s.servers.first(where: secret.contains)
-    if spec.k3s.endpoint == nil, let hidden {
+    let serverWithSecretAddress = spec.k3s.servers.first(where: secret.contains)
+    if spec.k3s.endpoint == nil, let serverWithSecretAddress {
       problems.append(
         Diagnostic(
-          "the address of \(hidden) is a secret, but nodes need it to join the cluster",
+          "the address of \(serverWithSecretAddress) is a secret, but nodes need it to join the cluster",
           remedy: "set k3s.endpoint to a DNS name or an address that is not secret",
           at: spec.location)
       )
@@ -78,11 +78,11 @@ extension K3sCluster {
   }
 
   private static func facts(of cluster: K3sCluster) -> Facts {
-    let served = EndpointProbe.fact(cluster.targets)
+    let probes = EndpointProbe.fact(cluster.targets)
     let clusterState = cluster.servers.flatMap { server in
       [
         FactQuery(K3sHostState.fact, on: server.host), FactQuery(NodeList.fact, on: server.host),
-        FactQuery(served, on: server.host), FactQuery(InstalledBinary.fact, on: server.host),
+        FactQuery(probes, on: server.host), FactQuery(InstalledBinary.fact, on: server.host),
       ]
     }
     let directories = cluster.servers.compactMap { server in
@@ -90,7 +90,7 @@ extension K3sCluster {
         .map { FactQuery($0, on: server.host) }
     }
     return Facts(
-      served: served,
+      served: probes,
       ports: [
         .server: TakenPort.fact([cluster.apiPort, 2379, 2380, 10250]),
         .agent: TakenPort.fact([10250]),
@@ -131,9 +131,10 @@ extension K3sCluster {
   ) -> [HostName: K3sSettings] {
     var settings: [HostName: K3sSettings] = [:]
     for host in spec.servers + spec.agents {
-      guard let own = spec.hostConfig[host] else { continue }
+      guard let hostConfig = spec.hostConfig[host] else { continue }
       var found: [Diagnostic] = []
-      settings[host] = Self.settings(Mapping(own.entries.filter { $0.key != "node-name" }), &found)
+      settings[host] = Self.settings(
+        Mapping(hostConfig.entries.filter { $0.key != "node-name" }), &found)
       // An error in a group variable is reported once, not once per host.
       problems += found.filter { !problems.contains($0) }
     }

@@ -18,9 +18,9 @@ enum ComponentArgument {
   /// Splits `--name=value` into its name and value.
   static func halves(_ word: String) -> (name: String, value: String) {
     let word = word.drop { $0 == "-" }
-    let halves = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+    let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
     // `name+=value` appends to the value that k3s sets.
-    let name = halves[0].hasSuffix("+") ? halves[0].dropLast() : halves[0]
-    return (String(name), halves.count > 1 ? String(halves[1]) : "")
+    let name = parts[0].hasSuffix("+") ? parts[0].dropLast() : parts[0]
+    return (String(name), parts.count > 1 ? String(parts[1]) : "")
   }
 }

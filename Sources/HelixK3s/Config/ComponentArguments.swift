@@ -64,14 +64,15 @@ extension ComponentArguments {
   func warning(_ unknown: [String: String]) -> Diagnostic? {
     guard !unknown.isEmpty else { return nil }
     let names = unknown.keys.sorted()
-    let near = names.compactMap { unknown[$0] }.filter { !$0.isEmpty }
+    let suggestions = names.compactMap { unknown[$0] }.filter { !$0.isEmpty }
     return Diagnostic(
       "k3s on \(node.host) may not support \(names.joined(separator: " and "))",
       reason: "the flag was not found in the k3s binary; k3s exits on an unknown component flag,"
         + " and the change is then rolled back",
-      remedy: near.isEmpty
+      remedy: suggestions.isEmpty
         ? "check the spelling in config, server-config, agent-config or the host's k3s_config"
-        : "did you mean \(near.joined(separator: " and "))?", at: node.location, severity: .warning)
+        : "did you mean \(suggestions.joined(separator: " and "))?", at: node.location,
+      severity: .warning)
   }
 }
 

@@ -35,7 +35,7 @@ extension EffectiveSettings {
   func changedKeys(
     for wanted: K3sSettings, in version: K3sVersion, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> [String] {
-    let (own, before) = (replaceable, all.withoutDefaults)
+    let (current, before) = (replaceable, all.withoutDefaults)
     let after = migrated(to: wanted).all.withoutDefaults
     var changed: [String] = []
     let keys = Set(before.values.keys).union(after.values.keys)
@@ -44,7 +44,7 @@ extension EffectiveSettings {
       let isTooNew =
         K3sFlags.firstRelease(with: key, after: version, onAgents: role == .agent) != nil
       if wanted[key] == nil, K3sFlags[key]?.isHidden != false || isTooNew { continue }
-      if try fingerprints.areSame(own.comparable(key), wanted.comparable(key)) { continue }
+      if try fingerprints.areSame(current.comparable(key), wanted.comparable(key)) { continue }
       if try fingerprints.areSame(before.comparable(key), after.comparable(key)) { continue }
       if try fingerprints.areSame(before.comparable(key), wanted.comparable(key)) { continue }
       changed.append(key)

@@ -33,9 +33,9 @@ struct EvictionThreshold {
     var signals = ["imagefs.available"]
     if ["/", "/var", "/var/lib"].contains(data.mountPoint) { signals.append("nodefs.available") }
     let amounts = rules.compactMap { rule -> Int? in
-      let halves = rule.split(separator: "<").map { String($0).trimmingBlanks }
-      guard halves.count == 2, signals.contains(halves[0]) else { return nil }
-      return Self.kibibytes(halves[1], of: Double(size))
+      let parts = rule.split(separator: "<").map { String($0).trimmingBlanks }
+      guard parts.count == 2, signals.contains(parts[0]) else { return nil }
+      return Self.kibibytes(parts[1], of: Double(size))
     }
     return amounts.max() ?? 0
   }

@@ -59,9 +59,9 @@ struct K3sCommandLine: Sendable {
         }
         continue
       }
-      let halves = word.drop { $0 == "-" }
+      let parts = word.drop { $0 == "-" }
         .split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-      return (K3sFlags.aliases[halves[0]] ?? halves[0], halves.dropFirst().first)
+      return (K3sFlags.aliases[parts[0]] ?? parts[0], parts.dropFirst().first)
     }
     return nil
   }

@@ -28,20 +28,20 @@ struct ProxyBypass {
     var environment = declared
     for prefix in ["", Self.containerd] {
       let names = Self.names.map { prefix + $0 }
-      let given = names.filter { declared.variables[$0] != nil }
+      let declaredNames = names.filter { declared.variables[$0] != nil }
       // containerd inherits NO_PROXY unless it has its own.
-      guard prefix.isEmpty || !given.isEmpty else { continue }
-      let list = list(after: given.compactMap { declared.variables[$0] })
-      for name in [names[0]] + given { environment.variables[name] = list }
+      guard prefix.isEmpty || !declaredNames.isEmpty else { continue }
+      let list = list(after: declaredNames.compactMap { declared.variables[$0] })
+      for name in [names[0]] + declaredNames { environment.variables[name] = list }
     }
     return environment
   }
 
-  private func list(after own: [TemplateText]) -> TemplateText {
-    let plain = own.compactMap(\.plain).flatMap(Self.entries)
+  private func list(after userLists: [TemplateText]) -> TemplateText {
+    let plain = userLists.compactMap(\.plain).flatMap(Self.entries)
     // curl accepts the wildcard only as the whole value.
     guard !plain.contains("*") else { return "*" }
-    let secret = own.filter { $0.plain == nil }.flatMap { $0.parts + [.literal(",")] }
+    let secret = userLists.filter { $0.plain == nil }.flatMap { $0.parts + [.literal(",")] }
     return TemplateText(
       joining: secret + [.literal((plain + derived).uniqued().joined(separator: ","))])
   }

@@ -78,8 +78,10 @@ extension RegistriesFile {
   /// Text that begins with a letter is plain or single-quoted, and other text is double-quoted. Changing this spelling
   /// would needlessly restart k3s on every node.
   private static func scalar(_ text: String) -> String {
-    let reads = text.first.map { $0.isLetter || $0 == "/" } ?? false
-    if !isPrintable(text) || reads && !["true", "false"].contains(text) { return yamlText(text) }
+    let hasPlainStart = text.first.map { $0.isLetter || $0 == "/" } ?? false
+    if !isPrintable(text) || hasPlainStart && !["true", "false"].contains(text) {
+      return yamlText(text)
+    }
     return JSONText.write(.text(text))
   }
 }

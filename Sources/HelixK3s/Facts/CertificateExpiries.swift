@@ -61,19 +61,19 @@ package struct CertificateExpiries: Sendable, Hashable {
       throw Diagnostic(
         "cannot read the certificate expiry dates", reason: "the host's output is incomplete")
     }
-    var read = CertificateExpiries(ends: [], unreadable: [])
+    var expiries = CertificateExpiries(ends: [], unreadable: [])
     for line in lines.all("certificate") {
       let cells = words(of: line)
       guard let file = cells.first else { continue }
       if cells.count > 1, let ends = Base64.decode(cells[1]).flatMap(X509.notAfter) {
-        read.ends.append(CertificateExpiry(file: file, ends: ends))
+        expiries.ends.append(CertificateExpiry(file: file, ends: ends))
       } else {
-        read.unreadable.append(file)
+        expiries.unreadable.append(file)
       }
     }
-    read.dropLeftovers()
-    read.now = lines.number("now")
-    return read
+    expiries.dropLeftovers()
+    expiries.now = lines.number("now")
+    return expiries
   }
 
   /// Removes obsolete certificate files, which k3s neither renews nor reads.

@@ -64,9 +64,9 @@ package struct DeprecatedAPIs: Sendable, Hashable {
   /// Parses labels such as `group="policy",version="v1beta1"`; their values contain no quotation marks.
   private static func labels(_ text: String) -> [String: String] {
     let pairs = text.split(separator: "\",").compactMap { pair -> (String, String)? in
-      let halves = pair.split(separator: "=", maxSplits: 1)
-      guard halves.count == 2 else { return nil }
-      return (String(halves[0]), halves[1].filter { $0 != "\"" })
+      let parts = pair.split(separator: "=", maxSplits: 1)
+      guard parts.count == 2 else { return nil }
+      return (String(parts[0]), parts[1].filter { $0 != "\"" })
     }
     return Dictionary(pairs, uniquingKeysWith: { first, _ in first })
   }

@@ -28,18 +28,18 @@ package enum EndpointProbe: Sendable, Hashable {
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> [String: EndpointProbe] {
-    var served: [String: EndpointProbe] = [:]
+    var probes: [String: EndpointProbe] = [:]
     for line in answer.output.split(separator: "\n") {
       let parts = words(of: line)
       guard parts.count == 2 else { continue }
-      served[parts[0]] =
+      probes[parts[0]] =
         switch parts[1] {
         case "nothing": .nothing
         case "unknown": .unknown
         default: .cluster(ca: parts[1])
         }
     }
-    return served
+    return probes
   }
 
   package var isCluster: Bool { if case .cluster = self { true } else { false } }

@@ -84,10 +84,10 @@ private struct MetricsPage {
   /// Values are interpolated linearly within a bucket. Those above the highest finite bound count as that bound.
   func quantile(_ part: Double, of name: String) -> Double? {
     // Buckets are cumulative.
-    let beginning = "\(name)_bucket{le=\""
+    let bucketPrefix = "\(name)_bucket{le=\""
     let buckets = samples.compactMap { series, count -> (bound: Double, count: Double)? in
-      guard series.hasPrefix(beginning), count >= 0,
-        let bound = Double(series.dropFirst(beginning.count).prefix { $0 != "\"" })
+      guard series.hasPrefix(bucketPrefix), count >= 0,
+        let bound = Double(series.dropFirst(bucketPrefix.count).prefix { $0 != "\"" })
       else { return nil }
       return (bound, count)
     }.sorted { $0.bound < $1.bound }
@@ -97,8 +97,8 @@ private struct MetricsPage {
     for bucket in buckets {
       if bucket.count >= rank {
         guard bucket.bound.isFinite else { return below.bound }
-        let share = (rank - below.count) / max(bucket.count - below.count, 1)
-        return below.bound + (bucket.bound - below.bound) * share
+        let fraction = (rank - below.count) / max(bucket.count - below.count, 1)
+        return below.bound + (bucket.bound - below.bound) * fraction
       }
       below = bucket
     }

@@ -99,11 +99,11 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
     _ answer: FactAnswer, _ wanted: [String: LabelsAndTaints]
   ) throws(Diagnostic) -> [String: LiveLabelsAndTaints]? {
     var nodes: [String: LiveLabelsAndTaints] = [:]
-    var ending: Substring?
+    var statusLine: Substring?
     for line in answer.output.split(separator: "\n") {
       let cells = line.split(separator: "\t", omittingEmptySubsequences: false)
       guard cells.count == 5, cells[0] == "node" else {
-        ending = line
+        statusLine = line
         continue
       }
       let name = String(cells[1])
@@ -113,7 +113,7 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
         marks: try marks(labels: cells[3], taints: cells[4], of: wanted.names.union(remembered)),
         remembered: remembered)
     }
-    switch ending {
+    switch statusLine {
     case "answered": return nodes
     case "silent": return nil
     default:
@@ -188,10 +188,10 @@ extension NodeTaint {
   /// Parses `key=value:effect`, the format of k3s's `node-taint`.
   package init?(flag: String) {
     guard let colon = flag.lastIndex(of: ":") else { return nil }
-    let front = flag[..<colon].split(separator: "=", maxSplits: 1).map(String.init)
-    guard let key = front.first, !key.isEmpty else { return nil }
+    let keyAndValue = flag[..<colon].split(separator: "=", maxSplits: 1).map(String.init)
+    guard let key = keyAndValue.first, !key.isEmpty else { return nil }
     self.init(
-      key: key, value: front.count > 1 ? front[1] : "",
+      key: key, value: keyAndValue.count > 1 ? keyAndValue[1] : "",
       effect: String(flag[flag.index(after: colon)...]))
   }
 

@@ -61,11 +61,11 @@ package struct NodeList: Sendable, Hashable {
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> NodeList? {
     var nodes: [String: LiveNode] = [:]
-    var ending: Substring?
+    var statusLine: Substring?
     for line in answer.output.split(separator: "\n") {
       let cells = line.split(separator: "\t", omittingEmptySubsequences: false)
       guard cells.count >= 6, cells[0] == "node" else {
-        ending = line
+        statusLine = line
         continue
       }
       nodes[String(cells[1])] = LiveNode(
@@ -77,7 +77,7 @@ package struct NodeList: Sendable, Hashable {
         hasPendingAfterAll: text(cells, 11) != nil, secretsKeys: text(cells, 12),
         addresses: words(of: text(cells, 13) ?? ""), arguments: text(cells, 14))
     }
-    switch ending {
+    switch statusLine {
     case "answered": return NodeList(nodes: nodes)
     case "silent": return nil
     default:
@@ -97,13 +97,13 @@ package struct NodeList: Sendable, Hashable {
       "\(name) \(node.isVoter == true ? "voting member" : "learner") \(node.isReady ? "ready" : "not ready")"
         + (node.version.map { " \($0)" } ?? "")
     }
-    let ours = nodes.sorted { $0.key < $1.key }.flatMap { name, node in
+    let pending = nodes.sorted { $0.key < $1.key }.flatMap { name, node in
       [
         node.cordonedFor.map { _ in "\(name) cordoned" },
         node.pendingHooks.map { "\(name) has pending \($0) hooks" },
         node.hasPendingAfterAll ? "\(name) has pending after-all hooks" : nil,
       ].compactMap(\.self)
     }
-    return (["API responding"] + descriptions + ours).joined(separator: ", ")
+    return (["API responding"] + descriptions + pending).joined(separator: ", ")
   }
 }

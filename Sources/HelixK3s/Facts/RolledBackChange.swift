@@ -9,9 +9,9 @@ struct RolledBackChange: Sendable, Hashable {
   let error: String
 
   init?(_ line: String) {
-    let halves = line.split(separator: " ", maxSplits: 1).map(String.init)
-    guard let digest = halves.first else { return nil }
+    let parts = line.split(separator: " ", maxSplits: 1).map(String.init)
+    guard let digest = parts.first else { return nil }
     self.digest = digest
-    error = halves.count > 1 ? halves[1] : ""
+    error = parts.count > 1 ? parts[1] : ""
   }
 }

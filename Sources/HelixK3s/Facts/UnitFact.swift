@@ -88,8 +88,8 @@ package struct InstalledUnit: Sendable, Hashable {
   var isAdopted: Bool { !isOurs && !arguments.isEmpty }
 
   private static func pairs(_ lines: [[String]]) -> [String: String] {
-    let halves = lines.filter { $0.count == 2 }
-    return Dictionary(halves.map { ($0[0], $0[1]) }, uniquingKeysWith: { first, _ in first })
+    let parts = lines.filter { $0.count == 2 }
+    return Dictionary(parts.map { ($0[0], $0[1]) }, uniquingKeysWith: { first, _ in first })
   }
 
   private var summary: String {
@@ -173,9 +173,9 @@ struct TakenPort: Sendable, Hashable {
         "cannot list the ports in use on the host", reason: "the host's output is incomplete")
     }
     return lines.compactMap { line in
-      let halves = line.split(separator: " ", maxSplits: 1)
-      guard let number = halves.first, let port = Int(number) else { return nil }
-      return TakenPort(port: port, process: halves.count > 1 ? String(halves[1]) : nil)
+      let parts = line.split(separator: " ", maxSplits: 1)
+      guard let number = parts.first, let port = Int(number) else { return nil }
+      return TakenPort(port: port, process: parts.count > 1 ? String(parts[1]) : nil)
     }
   }
 }

@@ -39,10 +39,10 @@ struct FirewallFix {
     }
     var groups: [Group] = []
     for source in order {
-      let own = bySource[source] ?? []
+      let traffic = bySource[source] ?? []
       let group = Group(
-        sources: [source], ports: own.map(\.required.port).uniqued(),
-        zone: own.first.flatMap { zone(in: $0.chains) }, isIPv6: source.contains(":"))
+        sources: [source], ports: traffic.map(\.required.port).uniqued(),
+        zone: traffic.first.flatMap { zone(in: $0.chains) }, isIPv6: source.contains(":"))
       let index = groups.firstIndex {
         $0.ports == group.ports && $0.zone == group.zone && $0.isIPv6 == group.isIPv6
       }

@@ -20,8 +20,8 @@ struct NFTable {
   }
 
   var filters: [PacketFilter] {
-    let only: IPFamily? = ["ip": .ipv4, "ip6": .ipv6][family]
-    guard objects != nil else { return [.unreadable(manager(of: "input"), family: only)] }
+    let ipFamily: IPFamily? = ["ip": .ipv4, "ip6": .ipv6][family]
+    guard objects != nil else { return [.unreadable(manager(of: "input"), family: ipFamily)] }
     let flags = all("table").first?["flags"].flatMap(patterns) ?? []
     guard !flags.contains(where: { $0.first == "dormant" }) else { return [] }
     var chains: [String: [PacketFilter.Rule]] = [:]
@@ -33,7 +33,7 @@ struct NFTable {
         let base = chain["name"]?.text
       else { return nil }
       return PacketFilter(
-        manager: manager(of: base), family: only, chains: chains, baseChain: base,
+        manager: manager(of: base), family: ipFamily, chains: chains, baseChain: base,
         dropsByDefault: chain["policy"]?.text == "drop")
     }
   }
@@ -142,8 +142,8 @@ struct NFTable {
     {
       return [.init(first: "\(address)/\(length)")]
     }
-    if let ends = node.mapping?["range"]?.list?.compactMap(Self.scalar), ends.count == 2 {
-      return [.init(first: ends[0], last: ends[1])]
+    if let bounds = node.mapping?["range"]?.list?.compactMap(Self.scalar), bounds.count == 2 {
+      return [.init(first: bounds[0], last: bounds[1])]
     }
     return Self.scalar(node).flatMap { $0.hasPrefix("@") ? nil : [.init(first: $0)] }
   }

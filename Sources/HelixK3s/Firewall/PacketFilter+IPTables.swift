@@ -58,8 +58,8 @@ extension PacketFilter {
       if let field = field(option), let value = words.popFirst() {
         let patterns = value.split(separator: ",").map { item -> PacketCondition.Pattern in
           guard case .port = field else { return .init(first: String(item)) }
-          let ends = item.split(separator: ":").map(String.init)
-          return .init(first: ends.first ?? "", last: ends.last)
+          let bounds = item.split(separator: ":").map(String.init)
+          return .init(first: bounds.first ?? "", last: bounds.last)
         }
         conditions.append(PacketCondition(field, patterns, isNegated: isNegated))
       } else if option == "-j" || option == "-g", let target = words.first {

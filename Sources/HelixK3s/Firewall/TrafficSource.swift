@@ -42,10 +42,11 @@ struct TrafficSource: Sendable {
     let device = settings["flannel-iface"]?.texts.last
     let onDevice = (reported?.interfaces ?? []).filter { $0.name == device }
       .map { String($0.network.description.prefix { $0 != "/" }) }
-    let own = reported?.addresses ?? []
+    let hostAddresses = reported?.addresses ?? []
     // In descending order of precedence. Behind NAT the inventory's address is not one of the host.
     let choices = [
-      settings["node-ip"]?.items ?? [], onDevice, [member.address].filter(own.contains), own,
+      settings["node-ip"]?.items ?? [], onDevice, [member.address].filter(hostAddresses.contains),
+      hostAddresses,
       [member.address], settings["node-external-ip"]?.items ?? [],
     ].map(usable)
     let first = choices.first { !$0.isEmpty } ?? []

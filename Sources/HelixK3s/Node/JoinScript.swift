@@ -120,10 +120,10 @@ package struct JoinScript {
       FileWrite(path: K3sPaths.registries, content: $0.content, mode: "0600")
     }
     // Omit the uninstall script, because cloud machines are deleted instead.
-    let own = setup.files.filter { $0.path != K3sPaths.uninstallScript(.agent) }
+    let unitFiles = setup.files.filter { $0.path != K3sPaths.uninstallScript(.agent) }
     let files =
       [registries].compactMap(\.self)
-      + (own + group.files).map { file in
+      + (unitFiles + group.files).map { file in
         var file = file
         if file.mode == "0755" { file.content = TemplateText(Self.compact(file.content.shown)) }
         return file

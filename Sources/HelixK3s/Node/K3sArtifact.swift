@@ -65,11 +65,11 @@ struct K3sArtifact: ServicePart {
   ) -> ResourceChange {
     let wanted = round.target
     let before = installed.map { $0.version?.description ?? "unrecognized file" }
-    let isRelease = installed?.version != nil && installed?.version != wanted
+    let changesVersion = installed?.version != nil && installed?.version != wanted
     return ResourceChange(
       installed == nil ? .create : .update,
       fields: [
-        isRelease || installed == nil
+        changesVersion || installed == nil
           ? FieldChange("version", before: before, after: wanted.description)
           : FieldChange(
             "sha256", before: installed.map { short($0.sha256) }, after: short(sha256),

@@ -113,14 +113,14 @@ struct K3sConfig: CorrectableResource {
       let kept = inputs.corrections == .postponed ? effective.command.flags : K3sSettings()
       let after = effective.migrated(to: kept.overlaid(by: inputs.wanted)).all
       let ignored = inputs.corrections == .postponed ? inputs.misimported.keys : []
-      let frozen = try ImmutableKeys(
+      let immutable = try ImmutableKeys(
         node, inputs.context.state, inputs.context.clusterState, &facts
       )
       .changed(
         from: effective.all.without(ignored), to: after.without(ignored), inputs.fingerprints)
       let current = try inputs.fingerprints.resolve(effective.replaceable, against: inputs.wanted)
       let staged = try ComponentArguments(node).needsStages(from: current, inputs.fingerprints)
-      if let refusal = frozen ?? staged { return refusal }
+      if let refusal = immutable ?? staged { return refusal }
     }
     return try inputs.effective?.overriddenChange(
       to: inputs.declared.without(inputs.misimported.keys), on: node, inputs.fingerprints)
@@ -176,17 +176,17 @@ struct K3sConfig: CorrectableResource {
 
   private func difference(_ inputs: Inputs) throws(Diagnostic) -> Difference? {
     let (comparison, wanted) = (inputs.comparison, inputs.wanted)
-    guard let has = inputs.installed.settings, let access = inputs.installed.access else {
+    guard let current = inputs.installed.settings, let access = inputs.installed.access else {
       return .settings
     }
-    if try comparison.agree(has, wanted) {
-      if comparison.mayReinitialize(has, wanted) { return .joinConfig }
+    if try comparison.agree(current, wanted) {
+      if comparison.mayReinitialize(current, wanted) { return .joinConfig }
       if try comparison.hasUnmarkedSecret(inputs.installed, wanted) { return .secretMark }
       return inputs.access.matches(access) ? nil : .mode
     }
     guard inputs.context.membership.isMember,
       !inputs.context.state.newerFiles.contains(K3sPaths.config),
-      try comparison.agree(has.without(readOnce), wanted.without(readOnce))
+      try comparison.agree(current.without(readOnce), wanted.without(readOnce))
     else { return .settings }
     return .readOnceKeys
   }
@@ -230,8 +230,8 @@ struct K3sConfig: CorrectableResource {
   {
     var fields: [FieldChange] = []
     var old = inputs.installed.shown[K3sPaths.config]
-    if let has = inputs.installed.settings {
-      old = RedactedText(try inputs.fingerprints.resolve(has, against: inputs.wanted))
+    if let current = inputs.installed.settings {
+      old = RedactedText(try inputs.fingerprints.resolve(current, against: inputs.wanted))
     }
     let new = RedactedText(inputs.wanted)
     if !onlyRestricts(inputs, difference), old != new {

@@ -9,18 +9,18 @@ struct K3sConfigComparison {
 
   /// Returns whether the settings are equivalent; k3s ignores `cluster-init` and `server` on a server with data, so
   /// they are not compared there until the file is written for another reason.
-  func agree(_ has: K3sSettings, _ wanted: K3sSettings) throws(Diagnostic) -> Bool {
-    var has = has
+  func agree(_ installed: K3sSettings, _ wanted: K3sSettings) throws(Diagnostic) -> Bool {
+    var installed = installed
     var wanted = wanted
     if node.role == .server, context.membership.isMember {
-      has = has.without(["cluster-init", "server"])
+      installed = installed.without(["cluster-init", "server"])
       wanted = wanted.without(["cluster-init", "server"])
-    } else if isClusterAddress(has["server"]), wanted["server"] != nil {
-      has["server"] = wanted["server"]
+    } else if isClusterAddress(installed["server"]), wanted["server"] != nil {
+      installed["server"] = wanted["server"]
     }
-    guard Set(has.values.keys) == Set(wanted.values.keys) else { return false }
+    guard Set(installed.values.keys) == Set(wanted.values.keys) else { return false }
     for (key, value) in wanted.values {
-      guard let other = has[key], try fingerprints.areSame(other.words, value.words) else {
+      guard let other = installed[key], try fingerprints.areSame(other.words, value.words) else {
         return false
       }
     }
@@ -31,11 +31,11 @@ struct K3sConfigComparison {
   ///
   /// Without etcd data and `server`, k3s starts with an empty SQLite database (pkg/cluster/managed.go,
   /// `assignManagedDriver`).
-  func mayReinitialize(_ has: K3sSettings?, _ wanted: K3sSettings) -> Bool {
+  func mayReinitialize(_ installed: K3sSettings?, _ wanted: K3sSettings) -> Bool {
     guard node.role == .server, context.membership.isMember, wanted["server"] != nil else {
       return false
     }
-    return has?["cluster-init"]?.texts == ["true"] || has?["server"] == nil
+    return installed?["cluster-init"]?.texts == ["true"] || installed?["server"] == nil
   }
 
   /// Returns whether the file has a declared secret that the host would show once it is no longer declared.
@@ -54,8 +54,8 @@ struct K3sConfigComparison {
   }
 
   /// Returns whether an agent's file gets another join address, although its current one would not cause a change.
-  func updatesJoinAddress(_ has: K3sSettings?, _ wanted: K3sSettings) -> Bool {
-    guard node.role == .agent, let current = has?["server"], let new = wanted["server"] else {
+  func updatesJoinAddress(_ installed: K3sSettings?, _ wanted: K3sSettings) -> Bool {
+    guard node.role == .agent, let current = installed?["server"], let new = wanted["server"] else {
       return false
     }
     return current.texts != new.texts && isClusterAddress(current)
@@ -69,10 +69,10 @@ struct K3sConfigComparison {
     if url.hasSuffix("/") { url.removeLast() }
     let cluster = node.cluster
     let state = context.clusterState
-    let needsOne = !context.membership.isMember && !state.runningServers.isEmpty
-    let servers = (needsOne ? state.runningServers : cluster.servers)
+    let needsRunningServer = !context.membership.isMember && !state.runningServers.isEmpty
+    let servers = (needsRunningServer ? state.runningServers : cluster.servers)
       .filter { $0.host != node.host }.map(cluster.url)
-    return url == cluster.endpointURL && (!needsOne || state.endpointServes)
+    return url == cluster.endpointURL && (!needsRunningServer || state.endpointServes)
       || servers.contains(url)
   }
 }

@@ -43,8 +43,10 @@ struct K3sContainers: Resource {
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    if case .unavailable(let why) = try ClusterAPI(cluster: node.cluster).availability(&facts) {
-      return .deferred(why)
+    if case .unavailable(let diagnostic) = try ClusterAPI(cluster: node.cluster).availability(
+      &facts)
+    {
+      return .deferred(diagnostic)
     }
     let restarted = node.role == .agent ? "k3s and the containers" : "the containers"
     var change = ResourceChange(

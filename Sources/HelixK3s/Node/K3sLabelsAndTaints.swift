@@ -46,19 +46,19 @@ struct K3sLabelsAndTaints: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let wanted = wanted
-    let nothing = ComparisonOutcome.unchanged(reason: "no labels or taints are configured")
+    let unconfigured = ComparisonOutcome.unchanged(reason: "no labels or taints are configured")
     switch try api.availability(&facts) {
-    case .unavailable(let why): return wanted.isEmpty ? nothing : .deferred(why)
+    case .unavailable(let diagnostic): return wanted.isEmpty ? unconfigured : .deferred(diagnostic)
     case .starting(let host):
-      guard !wanted.isEmpty else { return nothing }
+      guard !wanted.isEmpty else { return unconfigured }
       let isNew = try ClusterState.read(node.cluster, &facts).isNew
       return isNew ? .change(registration(on: host)) : .deferred(comparedLater)
     case .available(let host):
       guard let update = try Self.update(of: node, &facts) else {
-        return wanted.isEmpty ? nothing : .change(registration(on: host))
+        return wanted.isEmpty ? unconfigured : .change(registration(on: host))
       }
       if !update.fields.isEmpty { return .change(change(update, on: host)) }
-      guard !wanted.isEmpty else { return nothing }
+      guard !wanted.isEmpty else { return unconfigured }
       let lost = update.lost.map { "; \($0) is not restored" }.joined()
       return .unchanged(
         reason: "labels and taints are up to date\(lost)", warning: warning(update, host))

@@ -35,14 +35,14 @@ package struct K3sPreflight: NodeResource {
 
   /// Returns the node's additional problems and leftover resources, and on the first server the undeclared nodes.
   package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
-    var further: [any Resource] = Array(((try? results(&facts)) ?? []).dropFirst())
+    var additional: [any Resource] = Array(((try? results(&facts)) ?? []).dropFirst())
     for leftover in leftovers where leftover.exists(in: facts.observation) {
-      further.append(leftover)
+      additional.append(leftover)
     }
     let cluster = node.cluster
-    guard node.host == cluster.servers.first?.host else { return further }
+    guard node.host == cluster.servers.first?.host else { return additional }
     let undeclared = UndeclaredNodes(cluster: cluster)
-    return try undeclared.names(&facts).isEmpty ? further : further + [undeclared]
+    return try undeclared.names(&facts).isEmpty ? additional : additional + [undeclared]
   }
 
   /// Returns the results of the checks that failed, the most severe first.
@@ -133,10 +133,10 @@ extension K3sPreflight {
   private func skew(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clock = try facts.read(ClockReading.fact, on: node.host)
     guard let median = try ClusterPeers.read(node.cluster, &facts).medianClock else { return nil }
-    let apart = clock.offset(closestTo: median) - median
-    guard abs(apart) > ClockReading.tolerance else { return nil }
+    let offset = clock.offset(closestTo: median) - median
+    guard abs(offset) > ClockReading.tolerance else { return nil }
     return refusal(
-      "the clock of \(node.host) is \(abs(apart)) s \(apart > 0 ? "ahead" : "behind")",
+      "the clock of \(node.host) is \(abs(offset)) s \(offset > 0 ? "ahead" : "behind")",
       "certificates issued by other nodes would not be valid on this host",
       "synchronize the clocks of all hosts, for example with systemd-timesyncd")
   }

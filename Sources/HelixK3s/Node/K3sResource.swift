@@ -78,8 +78,8 @@ extension K3sNode {
     {
       return Outcome(.refused(unfinished))
     }
-    if waitsForUpgrade, let why = try ReleaseObstacles(node: self).waitsForUpgrade(&facts) {
-      return Outcome(.deferred(why))
+    if waitsForUpgrade, let diagnostic = try ReleaseObstacles(node: self).waitsForUpgrade(&facts) {
+      return Outcome(.deferred(diagnostic))
     }
     return clusterState.objection(to: role).map { Outcome(.refused($0)) } ?? outcome
   }

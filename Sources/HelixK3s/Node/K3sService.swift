@@ -51,17 +51,18 @@ package struct K3sService: K3sResource {
     let changes = try changes(&facts)
     let changing = changes.map(\.reason) + (try maintenance(&facts))
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
-      guard let need = RestartDecision(self.node, context, changing: changing) else {
+      guard let decision = RestartDecision(self.node, context, changing: changing) else {
         return .unchanged(
           reason: "running and joined to the cluster", warning: self.keptUpgradeWarning(context))
       }
-      if let why = self.upgradeWhileStopped(context) { return .deferred(why) }
-      if need.isRestart, let why = context.clusterState.runningUpgradeJob(on: self.node) {
-        return .deferred(why)
+      if let diagnostic = self.upgradeWhileStopped(context) { return .deferred(diagnostic) }
+      if decision.isRestart, let diagnostic = context.clusterState.runningUpgradeJob(on: self.node)
+      {
+        return .deferred(diagnostic)
       }
       let removed = self.obsoleteFiles(context.state).map(StagedFile.removal)
       var steps = ServiceSteps(
-        service: self, need: need, context: context, files: changes.flatMap(\.files) + removed)
+        service: self, need: decision, context: context, files: changes.flatMap(\.files) + removed)
       if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
         let url = self.node.cluster.url(self.node.member)
         steps.firstConfig = try NodeSettings(server, .joins(url: url), &facts).settings(.written)
@@ -198,15 +199,15 @@ package struct K3sService: K3sResource {
 
   private func change(_ steps: ServiceSteps) -> ResourceChange {
     var steps = steps
-    let (need, context, files) = (steps.need, steps.context, steps.files)
+    let (decision, context, files) = (steps.need, steps.context, steps.files)
     let removals = files.filter(\.isRemoval).map { FieldChange($0.path, before: "present") }
     var change = ResourceChange(
-      need.action, fields: [need.field] + removals, reason: need.reason,
-      disruption: need.isRestart
+      decision.action, fields: [decision.field] + removals, reason: decision.reason,
+      disruption: decision.isRestart
         ? context.clusterState.restartDescription(node, release: context.release) : nil,
       warnings: [crashLoopWarning(context), irreversibleUpgradeWarning(context)].compactMap(\.self),
       steps: steps.all)
-    if need.isRestart {
+    if decision.isRestart {
       steps.watch = node.cluster.rollout.watch
       change.canarySteps = steps.all
       change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
@@ -216,10 +217,10 @@ package struct K3sService: K3sResource {
       change.disruption? += "; a rollback that restores the data restarts the containers"
     }
     // A stopped agent waits for no other node.
-    if node.role == .server || need.kind != .resume {
+    if node.role == .server || decision.kind != .resume {
       change.wait(for: context.clusterState.waitsForService(of: node, context.membership))
     }
-    if need.kind == .start, let position = context.clusterState.firstJoinPosition(of: node) {
+    if decision.kind == .start, let position = context.clusterState.firstJoinPosition(of: node) {
       change.rollout = position
     }
     return change

@@ -78,7 +78,7 @@ struct K3sStaleNode: K3sResource {
   ) -> ResourceChange {
     let isVoter = stale.isVoter != nil
     let votes = context.clusterState.votes(around: node)
-    let arithmetic =
+    let voterSummary =
       isVoter
       ? "; voting members after its removal: \(votes.voters - 1) (\(votes.wellOthers) healthy)" : ""
     let title = "delete the stale node \(node.name) using kubectl on \(apiServer.host)"
@@ -90,7 +90,7 @@ struct K3sStaleNode: K3sResource {
         FieldChange("\(node.name).node-password.k3s", before: "password of the old machine"),
       ],
       reason: "\(node.host) has no cluster data, but node \(node.name) is still registered"
-        + arithmetic,
+        + voterSummary,
       disruption: isVoter ? "removes the stale etcd member of \(node.name)" : nil,
       dependencies: joinOrder(apiServer, context),
       steps: [

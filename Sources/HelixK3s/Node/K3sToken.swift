@@ -33,15 +33,16 @@ package struct K3sToken: CorrectableResource {
     _ corrections: Corrections, _ facts: inout FactReader
   ) throws(Diagnostic) -> PartOutcome {
     let server = try credentials("server", node.cluster.token, &facts)
-    var own = server
-    if let agentToken { own = try credentials("node", agentToken, &facts) }
+    var nodeCredentials = server
+    if let agentToken { nodeCredentials = try credentials("node", agentToken, &facts) }
     let installed = try facts.read(TokenFile.fact, on: node.host)
     let isNewCA = try node.cluster.rotation?.createsAuthorities(of: node.cluster, &facts) ?? false
     // A member that was given the servers' token authenticates with its client certificate.
     let keepsPassword =
       corrections == .postponed && agentToken != nil && installed?.isAgentToken == false
     let isUnused = try hasAnotherSource(&facts) && corrections == .postponed
-    return try node.compareInCluster(&facts) { [own] (facts, context) throws(Diagnostic) in
+    return try node.compareInCluster(&facts) {
+      [nodeCredentials] (facts, context) throws(Diagnostic) in
       if !self.changesToken,
         let other = context.clusterState.holder(ofAnotherTokenThan: server.fingerprint)
       {
@@ -52,15 +53,17 @@ package struct K3sToken: CorrectableResource {
       {
         return PartOutcome(.refused(self.unfinishedRotation))
       }
-      if let obstacle = self.agentCannotJoin(with: own, context) {
+      if let obstacle = self.agentCannotJoin(with: nodeCredentials, context) {
         return PartOutcome(.refused(obstacle))
       }
       guard !isUnused else {
         return PartOutcome(.unchanged(reason: "the token file will be written at the next restart"))
       }
-      let content = self.content(own, context, isNewCA: isNewCA)
+      let content = self.content(nodeCredentials, context, isNewCA: isNewCA)
       let fields =
-        installed.map { self.fields($0, keepsPassword ? nil : own, context, isNewCA: isNewCA) }
+        installed.map {
+          self.fields($0, keepsPassword ? nil : nodeCredentials, context, isNewCA: isNewCA)
+        }
         ?? [FieldChange("token", after: content.shown.trimmingBlanks)]
       guard !fields.isEmpty else {
         let reason =
@@ -191,7 +194,8 @@ package struct K3sToken: CorrectableResource {
 
 extension K3sToken {
   /// Returns the error for a missing secret of an existing cluster, whose token a generated value would not match.
-  private func missing(_ why: Diagnostic, user: String, _ holder: K3sCluster.Member?) -> Diagnostic
+  private func missing(_ diagnostic: Diagnostic, user: String, _ holder: K3sCluster.Member?)
+    -> Diagnostic
   {
     let exists =
       holder == nil
@@ -199,7 +203,8 @@ extension K3sToken {
       : "cluster \(node.cluster.name) already has a token"
     let server = holder?.host.rawValue ?? "a server, or restore the secret from your backup"
     return Diagnostic(
-      why.summary, reason: [why.reason, exists].compactMap(\.self).joined(separator: "; "),
+      diagnostic.summary,
+      reason: [diagnostic.reason, exists].compactMap(\.self).joined(separator: "; "),
       remedy: "\(valueOfCluster(user: user)) on \(server)", at: holder?.place)
   }
 
@@ -211,10 +216,12 @@ extension K3sToken {
   }
 
   /// The refusal for a new agent that the servers would reject.
-  private func agentCannotJoin(with own: Credentials, _ context: NodeContext) -> Diagnostic? {
+  private func agentCannotJoin(with nodeCredentials: Credentials, _ context: NodeContext)
+    -> Diagnostic?
+  {
     guard node.role == .agent, !context.membership.isMember else { return nil }
     if let agentToken {
-      guard own.secret != agentToken else { return nil }
+      guard nodeCredentials.secret != agentToken else { return nil }
       return Diagnostic(
         "the secret \"\(agentToken.rawValue)\" begins or ends with whitespace",
         reason: "servers keep the whitespace of agent-token, but agents trim their token file",

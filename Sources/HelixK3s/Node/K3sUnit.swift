@@ -30,9 +30,9 @@ package struct K3sUnit: CorrectableResource {
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       // With SQLite, the rotation itself is refused.
       if installed.isAdopted, !settings.isMigrated, !context.clusterState.usesSQLite,
-        let why = self.rotationNeedsMigration(settings)
+        let diagnostic = self.rotationNeedsMigration(settings)
       {
-        return PartOutcome(.refused(why))
+        return PartOutcome(.refused(diagnostic))
       }
       var startup = self.isReplaced(installed, settings) ? self.unitPiece(installed) : nil
       if migration.isNeeded {
@@ -94,15 +94,15 @@ package struct K3sUnit: CorrectableResource {
   private func outcome(
     _ startup: Piece?, _ others: [Piece], _ installed: InstalledUnit, _ context: NodeContext
   ) -> PartOutcome {
-    let pieces = [startup].compactMap(\.self) + others
-    guard !pieces.isEmpty else {
+    let differences = [startup].compactMap(\.self) + others
+    guard !differences.isEmpty else {
       return PartOutcome(
         .unchanged(reason: installed.isOurs ? "unit is up to date" : Self.keptReason))
     }
     let isNew = installed.text == nil && !installed.isAdopted
     func change(_ placement: StartupFile.Placement) -> ResourceChange {
       ResourceChange(
-        isNew ? .create : .update, fields: pieces.map(\.field),
+        isNew ? .create : .update, fields: differences.map(\.field),
         reason: isNew
           ? "unit file does not exist"
           : installed.isAdopted && startup != nil
@@ -113,12 +113,12 @@ package struct K3sUnit: CorrectableResource {
           step(
             "write",
             "write the \(installed.service ?? node.role.service) systemd unit on \(node.host)",
-            on: node.host, pieces.map { $0.instruction(placement) })
+            on: node.host, differences.map { $0.instruction(placement) })
         ])
     }
     guard startup != nil else { return PartOutcome(.change(change(.inPlace))) }
     // The scripts are staged and rolled back together with a new unit.
-    return replace(pieces.compactMap(\.file).map(StartupFile.text), context, change: change)
+    return replace(differences.compactMap(\.file).map(StartupFile.text), context, change: change)
   }
 }
 
@@ -128,9 +128,9 @@ extension K3sUnit {
   /// The files and scripts that install the unit on a host without k3s.
   package var setupOfNewHost: (files: [FileWrite], scripts: [String]) {
     let links = Dictionary(InstalledUnit.commands.map { ($0, InstalledUnit.Link.none) }) { $1 }
-    let nothing = InstalledUnit(variables: [], scripts: [:], links: links)
-    let pieces = [unitPiece(nothing)] + supportPieces(nothing) { $0 }
-    return (pieces.compactMap(\.file), pieces.compactMap(\.script))
+    let emptyUnit = InstalledUnit(variables: [], scripts: [:], links: links)
+    let differences = [unitPiece(emptyUnit)] + supportPieces(emptyUnit) { $0 }
+    return (differences.compactMap(\.file), differences.compactMap(\.script))
   }
 
   /// One difference and its fix.
@@ -204,11 +204,11 @@ extension K3sUnit {
       ),
     ]
     return scripts.compactMap { path, text in
-      let has = installed.scripts[path]
-      guard has != "other", has != digest(text) else { return nil }
+      let installedDigest = installed.scripts[path]
+      guard installedDigest != "other", installedDigest != digest(text) else { return nil }
       // The facts have only a digest of the installed script.
       let field = FieldChange(
-        path, before: has.map(short), after: short(digest(text)),
+        path, before: installedDigest.map(short), after: short(digest(text)),
         diff: unifiedDiff(from: "", to: text))
       return Piece(
         field: field.generated,

@@ -43,8 +43,8 @@ package struct KubeconfigMerger: KubeconfigMerging {
   }
 
   private func entry(_ key: String, _ value: Value) -> Mapping.Entry {
-    let nowhere = SourceLocation(file: "", line: 1, column: 1)
-    return Mapping.Entry(key: key, keyLocation: nowhere, value: YAMLNode(value, at: nowhere))
+    let noLocation = SourceLocation(file: "", line: 1, column: 1)
+    return Mapping.Entry(key: key, keyLocation: noLocation, value: YAMLNode(value, at: noLocation))
   }
 
   private func config(_ text: String, called name: String) throws(Diagnostic) -> Mapping {

@@ -22,7 +22,7 @@ struct LabelsAndTaintsUpdate {
     for taint in declared.taints.keys.sorted() where !taint.isRestorable {
       let isRecorded = live.remembered.contains(taint.name)
       if let value = live.marks.taints[taint] {
-        // Keep a startup taint's live value: setting a new one would re-add the taint if its controller removes it first.
+        // Keep a startup taint's live value: a new value would re-add the taint if its controller removes it first.
         if taint.isStartup { wanted.taints[taint] = value }
       } else if isRecorded || configured.taints[taint] != nil {
         lost.append(taint)
@@ -81,10 +81,10 @@ extension LabelsAndTaintsUpdate {
   static func fields(from old: LabelsAndTaints, to new: LabelsAndTaints) -> [FieldChange] {
     var fields: [FieldChange] = []
     let shown = { (value: String?) in value == "" ? "set" : value }
-    func add<Key: Comparable>(_ sort: String, _ before: [Key: String], _ after: [Key: String]) {
+    func add<Key: Comparable>(_ category: String, _ before: [Key: String], _ after: [Key: String]) {
       for key in Set(before.keys).union(after.keys).sorted() where before[key] != after[key] {
         fields.append(
-          FieldChange("\(sort) \(key)", before: shown(before[key]), after: shown(after[key])))
+          FieldChange("\(category) \(key)", before: shown(before[key]), after: shown(after[key])))
       }
     }
     add("label", old.labels, new.labels)

@@ -41,8 +41,8 @@ package enum ServiceFiles {
 
   /// Supports one `*`; the next plan detects changes to the files of any other pattern.
   private static func matches(_ path: String, _ pattern: String) -> Bool {
-    let halves = pattern.split(separator: "*", omittingEmptySubsequences: false).map(String.init)
-    guard halves.count == 2 else { return path == pattern }
-    return path.hasPrefix(halves[0]) && path.hasSuffix(halves[1])
+    let parts = pattern.split(separator: "*", omittingEmptySubsequences: false).map(String.init)
+    guard parts.count == 2 else { return path == pattern }
+    return path.hasPrefix(parts[0]) && path.hasSuffix(parts[1])
   }
 }

@@ -20,11 +20,11 @@ struct UndeclaredNodes: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let names = try names(&facts)
     let list = shortList(names)
-    let are = names.count == 1 ? "is" : "are"
+    let verb = names.count == 1 ? "is" : "are"
     return .unchanged(
       reason: "not managed: \(list)",
       warning: Diagnostic(
-        "\(list) \(are) in cluster \(cluster.name) but not in the inventory",
+        "\(list) \(verb) in cluster \(cluster.name) but not in the inventory",
         reason: "helix-infra does not compare or change nodes that are not in the inventory",
         remedy:
           "add the host to the inventory, or remove the node: helix-infra node remove \(shellQuoted(names[0]))",

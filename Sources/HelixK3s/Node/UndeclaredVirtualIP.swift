@@ -24,9 +24,11 @@ struct UndeclaredVirtualIP: LeftoverResource {
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    let own = try facts.read(fact(host, .server), on: host)
-    guard let value = own.address else { return .unchanged(reason: "keepalived is not configured") }
-    guard own.isEnabled else { return removal(of: value, reason: "keepalived is disabled") }
+    let state = try facts.read(fact(host, .server), on: host)
+    guard let value = state.address else {
+      return .unchanged(reason: "keepalived is not configured")
+    }
+    guard state.isEnabled else { return removal(of: value, reason: "keepalived is disabled") }
     var found = endpointUse(of: value, facts.observation)
     if found == nil { found = try nodeUse(of: value, &facts) }
     guard let use = found else {

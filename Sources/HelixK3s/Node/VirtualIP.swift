@@ -34,53 +34,54 @@ struct VirtualIP: Resource {
     for server in cluster.servers where facts.isReachable(server.host) {
       holders[server.host] = try facts.read(fact, on: server.host)
     }
-    guard let own = holders[member.host] else {
+    guard let state = holders[member.host] else {
       return .unchanged(reason: "the host was not queried")
     }
-    if let obstacle = obstacle(own, holders) { return .refused(obstacle) }
-    if own.isActive, holders.count < cluster.servers.count {
+    if let obstacle = obstacle(state, holders) { return .refused(obstacle) }
+    if state.isActive, holders.count < cluster.servers.count {
       return .unchanged(
         reason: "a server is unreachable, so the keepalived peer list is not updated")
     }
-    let text = text(own, holders)
+    let text = text(state, holders)
     let check = checkText(holders)
-    guard own.config != text || own.check != check || !own.isActive else {
-      let two = holders.filter(\.value.holds).keys.sorted()
+    guard state.config != text || state.check != check || !state.isActive else {
+      let activeHolders = holders.filter(\.value.holds).keys.sorted()
       return .unchanged(
-        reason: own.holds ? "holds virtual IP \(value)" : "on standby for virtual IP \(value)",
-        warning: two.count > 1 ? heldTwice(two) : nil)
+        reason: state.holds ? "holds virtual IP \(value)" : "on standby for virtual IP \(value)",
+        warning: activeHolders.count > 1 ? heldTwice(activeHolders) : nil)
     }
-    if own.isUninstallable { return .refused(withoutPackageManager) }
-    let files = [(Self.config, own.config, text), (Self.check, own.check, check)]
+    if state.isUninstallable { return .refused(withoutPackageManager) }
+    let files = [(Self.config, state.config, text), (Self.check, state.check, check)]
     var change = ResourceChange(
-      own.isActive ? .update : .create,
-      fields: own.missingPackages.map { FieldChange("package \($0)", after: "installed") }
+      state.isActive ? .update : .create,
+      fields: state.missingPackages.map { FieldChange("package \($0)", after: "installed") }
         + files.filter { $0.1 != $0.2 }.map {
           FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2)).generated
         },
-      reason: reason(own), steps: [step(config: text, check: check)])
+      reason: reason(state), steps: [step(config: text, check: check)])
     // Active peers must list a new server before it sends VRRP advertisements.
     change.dependencies = Dependency.on(
-      own.isActive ? [] : holders.filter(\.value.isActive).keys.sorted().map(Self.address),
+      state.isActive ? [] : holders.filter(\.value.isActive).keys.sorted().map(Self.address),
       .succeededIfChanged)
     return .change(change)
   }
 
-  private func reason(_ own: VirtualIPState) -> String {
-    guard own.isActive else { return "keepalived is not running for virtual IP \(value)" }
-    return own.hasEarlierCheck
+  private func reason(_ state: VirtualIPState) -> String {
+    guard state.isActive else { return "keepalived is not running for virtual IP \(value)" }
+    return state.hasEarlierCheck
       ? "this version of helix-infra has a new health check" : "keepalived configuration differs"
   }
 
-  private func obstacle(_ own: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> Diagnostic?
+  private func obstacle(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState])
+    -> Diagnostic?
   {
-    if own.isBehindRouter {
+    if state.isBehindRouter {
       return refusal(
         "virtual IP \(value) is not on the same network as \(member.host)",
         "a virtual IP must be on the servers' layer 2 network",
         "choose an unused address on that network")
     }
-    guard own.config.isEmpty || own.config.hasPrefix(Self.mark) else {
+    guard state.config.isEmpty || state.config.hasPrefix(Self.mark) else {
       return refusal(
         "\(member.host) has an unmanaged keepalived configuration",
         "helix-infra did not write \(Self.config), and would overwrite it",
@@ -98,7 +99,7 @@ struct VirtualIP: Resource {
           + FixCommand.asRoot("ip address show to \(value)", on: other.key))
     }
     // An unreachable server may be the one that has the address.
-    guard own.isAnswered, !holders.values.contains(where: \.holds),
+    guard state.isAnswered, !holders.values.contains(where: \.holds),
       holders.count == cluster.servers.count
     else { return nil }
     return refusal(
@@ -146,7 +147,7 @@ extension VirtualIP {
   /// The check takes up to five seconds, and keepalived counts a timeout as a failure. It skips the intervals during
   /// which the check still runs, and keeps the check's state over a reload if its path is the same (keepalived
   /// vrrp_scheduler.c, `vrrp_script_thread`; vrrp.c, `clear_diff_script`).
-  private func text(_ own: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> String {
+  private func text(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> String {
     let peers = peers(holders).map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
     return """
@@ -165,15 +166,15 @@ extension VirtualIP {
       vrrp_instance k3s {
         state BACKUP
         nopreempt
-        interface \(own.interface)
+        interface \(state.interface)
         virtual_router_id \(routerID)
         priority \(200 - rank)
         advert_int 1
-        unicast_src_ip \(own.source)
+        unicast_src_ip \(state.source)
         unicast_peer {
       \(peers)  }
         virtual_ipaddress {
-          \(value) dev \(own.interface)
+          \(value) dev \(state.interface)
         }
         track_script {
           k3s

@@ -50,19 +50,19 @@ package struct OSUpdate: K3sResource {
     return try node.compareInCluster(&facts, waitsForUpgrade: false) {
       (facts, context) throws(Diagnostic) in
       let kubectlHost = self.kubectlHost(context.clusterState)
-      guard let need = packages.need(self.spec) else {
+      guard let actions = packages.need(self.spec) else {
         return self.leftover(context, kubectlHost, packages)
       }
       guard let kubectlHost, context.membership.isMember,
         context.state.unit(self.node.role).isActive
       else { return .deferred(self.notRunning) }
-      if let why = self.missing(context.clusterState)
+      if let diagnostic = self.missing(context.clusterState)
         ?? context.clusterState.runningUpgradeJob(on: self.node)
       {
-        return .deferred(why)
+        return .deferred(diagnostic)
       }
       let drain = try self.drain.awaitingBudgets(on: kubectlHost, &facts)
-      return .change(self.change(need, packages, drain, kubectlHost, context))
+      return .change(self.change(actions, packages, drain, kubectlHost, context))
     }
   }
 
@@ -70,11 +70,11 @@ package struct OSUpdate: K3sResource {
   private func leftover(
     _ context: NodeContext, _ kubectlHost: HostName?, _ packages: PendingPackages
   ) -> ComparisonOutcome {
-    let words =
+    let summary =
       packages.asksForReboot
       ? "up to date; a reboot is required, but reboots are disabled" : "up to date"
     guard context.clusterState.nodes[node.name]?.cordonedFor == drain.purpose, let kubectlHost
-    else { return .unchanged(reason: words) }
+    else { return .unchanged(reason: summary) }
     return .change(
       ResourceChange(
         .update, fields: [FieldChange("node", before: "cordoned", after: "schedulable")],
@@ -87,17 +87,18 @@ package struct OSUpdate: K3sResource {
 
 extension OSUpdate {
   private func change(
-    _ need: PendingPackages.Need, _ packages: PendingPackages, _ drain: NodeDrain,
+    _ actions: PendingPackages.Need, _ packages: PendingPackages, _ drain: NodeDrain,
     _ kubectlHost: HostName, _ context: NodeContext
   ) -> ResourceChange {
     var change = ResourceChange(
       .update,
       fields: [drain.field(context.clusterState.nodes[node.name])] + fields(packages),
       reason: reason(packages),
-      disruption: disruption(need, context),
+      disruption: disruption(actions, context),
       warnings: drain.warnings + (packages.lists == .unverified ? [mayInstallMore] : []),
-      steps: steps(need, drain, kubectlHost, context))
-    change.canarySteps = steps(need, drain, kubectlHost, context, watch: node.cluster.rollout.watch)
+      steps: steps(actions, drain, kubectlHost, context))
+    change.canarySteps = steps(
+      actions, drain, kubectlHost, context, watch: node.cluster.rollout.watch)
     change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
     change.rollout =
       context.clusterState.rolloutDependencies(
@@ -110,9 +111,10 @@ extension OSUpdate {
     return change
   }
 
-  private func disruption(_ need: PendingPackages.Need, _ context: NodeContext) -> String? {
-    let words = [drain.disruption, need.reboots ? "reboots \(node.host)" : nil].compactMap(\.self)
-    return words.isEmpty ? nil : words.joined(separator: ", ")
+  private func disruption(_ actions: PendingPackages.Need, _ context: NodeContext) -> String? {
+    let summary = [drain.disruption, actions.reboots ? "reboots \(node.host)" : nil].compactMap(
+      \.self)
+    return summary.isEmpty ? nil : summary.joined(separator: ", ")
   }
 
   private func fields(_ packages: PendingPackages) -> [FieldChange] {
@@ -132,7 +134,7 @@ extension OSUpdate {
   }
 
   private func steps(
-    _ need: PendingPackages.Need, _ drain: NodeDrain, _ kubectlHost: HostName,
+    _ actions: PendingPackages.Need, _ drain: NodeDrain, _ kubectlHost: HostName,
     _ context: NodeContext, watch: Int = 0
   ) -> [Step] {
     var sequence = [
@@ -172,12 +174,12 @@ extension OSUpdate {
           name, title, on: host, after: sequence.suffix(1).map(\.id), instructions,
           spends: isServer ? .voter(host) : nil, brings: isServer ? host : nil))
     }
-    if need.updates {
+    if actions.updates {
       add(
         "update", "update packages on \(node.host)", on: node.host,
-        before + [.launch(update)] + (need.reboots ? [] : gate))
+        before + [.launch(update)] + (actions.reboots ? [] : gate))
     }
-    if need.reboots {
+    if actions.reboots {
       add(
         "reboot", "reboot \(node.host) and wait until it is healthy", on: node.host,
         before + [.reboot(Reboot())] + gate)

@@ -16,9 +16,9 @@ enum SettingCredentials {
       return false
     }
     let argument = key.hasSuffix("-arg") ? text : "\(key)=\(text)"
-    let halves = argument.split(separator: "=", maxSplits: 1)
-    if halves.count == 2, CredentialPatterns.isCredentialName(halves[0].utf8) {
-      return !["true", "false"].contains(halves[1].lowercased())
+    let parts = argument.split(separator: "=", maxSplits: 1)
+    if parts.count == 2, CredentialPatterns.isCredentialName(parts[0].utf8) {
+      return !["true", "false"].contains(parts[1].lowercased())
     }
     return !CredentialPatterns.ranges(in: Array(text.utf8)).isEmpty
   }

@@ -36,7 +36,7 @@ struct ComponentBaseline: K3sResource {
   }
 
   func outcome(
-    whenUnreachable silence: Diagnostic, _ facts: inout FactReader
+    whenUnreachable failure: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome { .unchanged(reason: "the server is not upgraded") }
 
   func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
@@ -44,7 +44,7 @@ struct ComponentBaseline: K3sResource {
 
 /// Checks the packaged components after a server's upgrade over SSH, and in later runs until the check passes.
 ///
-/// A repeated check blocks only upgrades, and runs after other changes where possible, because they may fix the failure.
+/// A repeated check blocks only upgrades. Where possible it follows other changes, which may fix the failure.
 struct ComponentCheck: K3sResource {
   static let kind = "k3s-components"
   let node: K3sNode
@@ -115,7 +115,7 @@ struct ComponentCheck: K3sResource {
   }
 
   func outcome(
-    whenUnreachable silence: Diagnostic, _ facts: inout FactReader
+    whenUnreachable failure: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome { .unchanged(reason: "the server is not upgraded") }
 
   func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {

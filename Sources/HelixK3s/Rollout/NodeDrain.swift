@@ -179,12 +179,12 @@ extension NodeDrain {
 extension NodeDrain {
   /// Returns the node's current and planned scheduling state.
   func field(_ live: LiveNode?) -> FieldChange {
-    let isOthers = live?.isCordonedByOthers == true
+    let isExternal = live?.isCordonedByOthers == true
     let after = drain == nil ? "cordoned" : "cordoned and drained"
     let before = live?.isCordoned == true ? "cordoned" : "schedulable"
     return FieldChange(
-      "node", before: isOthers ? "cordoned outside helix-infra" : before,
-      after: isOthers ? after + ", and stays cordoned" : after + " temporarily")
+      "node", before: isExternal ? "cordoned outside helix-infra" : before,
+      after: isExternal ? after + ", and stays cordoned" : after + " temporarily")
   }
 
   package var disruption: String? { drain == nil ? nil : "drains \(node.name)" }

@@ -133,10 +133,10 @@ package struct AfterHook: K3sResource {
     }
     let commands = node.cluster.rollout.after.filter { $0.isFor(node.host) }
     // If the before hook did not start, there is nothing to undo.
-    let begin = isPending ? [] : [BeforeHook.mark(node.host, hooks.purpose)]
+    let prerequisiteSteps = isPending ? [] : [BeforeHook.mark(node.host, hooks.purpose)]
     let check = step(
       HookStep.check(of: address).name, "check on \(server) that \(node.name) is back in service",
-      on: server, after: begin,
+      on: server, after: prerequisiteSteps,
       [.wait(nodeInService)])
     let steps = [check] + commands.steps(of: address, on: node, in: node.cluster, after: [check.id])
     let done = step(
@@ -151,8 +151,10 @@ package struct AfterHook: K3sResource {
       dependencies: Dependency.on(isPending ? [] : [hooks.resource.address], .planned)
         + Dependency.on([hooks.purpose.beforeHook(on: node.host)] + hooks.ends, .finished),
       steps: steps + [done])
-    if case .change(let own) = try hooks.resource.compare(&facts), own.rollout != nil {
-      change.rollout = own.rollout
+    if case .change(let resourceChange) = try hooks.resource.compare(&facts),
+      resourceChange.rollout != nil
+    {
+      change.rollout = resourceChange.rollout
     } else {
       change.hook = .resumed
     }

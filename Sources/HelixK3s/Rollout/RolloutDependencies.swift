@@ -53,8 +53,8 @@ extension ClusterState {
   }
 
   /// Returns the dependencies of starting or restarting k3s on a node.
-  func waitsForService(of node: K3sNode, _ entry: NodeMembership) -> RolloutDependencies {
-    switch (node.role, entry) {
+  func waitsForService(of node: K3sNode, _ membership: NodeMembership) -> RolloutDependencies {
+    switch (node.role, membership) {
     case (.server, .initialise): return RolloutDependencies()
     case (.agent, .join(let point)) where point.identity == .learned:
       return RolloutDependencies(
@@ -146,18 +146,18 @@ extension ClusterState {
   /// Describes the disruption that a restart causes.
   func restartDescription(_ node: K3sNode, release: ReleaseChange?) -> String {
     let restartsContainers = release.map { $0.from.restartsContainers(upgradingTo: $0.to) } ?? false
-    let words = "restarts k3s\(restartsContainers ? " and every container" : "") on \(node.host)"
-    guard node.role == .server else { return words }
+    let summary = "restarts k3s\(restartsContainers ? " and every container" : "") on \(node.host)"
+    guard node.role == .server else { return summary }
     // Servers that precede this one in the rollout have joined by the time it restarts.
     let joined = servers(before: node).filter { unreachableServers[$0] == nil }
     let current = tracker.votes.voters
     let voters = current.isEmpty ? 0 : Set(current + joined.map(cluster.nodeName(of:))).count
-    let away = "so the API is unavailable during the restart"
+    let outage = "so the API is unavailable during the restart"
     return switch voters > 0 ? voters : cluster.servers.count {
     case 1:
-      "\(words): it is the only \(cluster.servers.count == 1 ? "server" : "voting member"), \(away)"
-    case 2: "\(words): it is one of two voting members, \(away)"
-    default: words
+      "\(summary): it is the only \(cluster.servers.count == 1 ? "server" : "voting member"), \(outage)"
+    case 2: "\(summary): it is one of two voting members, \(outage)"
+    default: summary
     }
   }
 }

@@ -120,13 +120,16 @@ extension ClusterStateReader {
     if claims.count > 1 { return .unclear(manyClusters(claims)) }
     guard let ca = claims.keys.first else { return statusWithoutClaim(serversWithData) }
     if let split = mixedDatastores(serversWithData) { return .unclear(split) }
-    if let apart = tracker.votes.apart { return .unclear(twoClusters(apart)) }
+    if let partitions = tracker.votes.apart { return .unclear(twoClusters(partitions)) }
     if !runningServers(ca).isEmpty { return .running(ca: ca) }
     if !serversWithData.isEmpty { return .stopped(ca: ca) }
-    if let without = cluster.servers.first(where: { isSame(states[$0.host]?.serverCA, ca) }) {
-      if let unseen { return .unseen(unseen) }
+    if let serverWithoutData = cluster.servers.first(where: {
+      isSame(states[$0.host]?.serverCA, ca)
+    }) {
+      if let error = unseen { return .unseen(error) }
       return .unclear(
-        runs(without.host) ? stillStarting(without) : identityWithoutData(without, ca))
+        runs(serverWithoutData.host)
+          ? stillStarting(serverWithoutData) : identityWithoutData(serverWithoutData, ca))
     }
     // Facts are not read atomically: the first server may have created its CA since its disk was read.
     if unreachableServers.isEmpty, let first = cluster.servers.first, runs(first.host) {
@@ -173,7 +176,7 @@ extension ClusterStateReader {
     _ serversWithData: [K3sCluster.Member]
   ) -> ClusterState.Status {
     if let holder = serversWithData.first { return .unclear(dataWithoutIdentity(holder)) }
-    if let unseen { return .unseen(unseen) }
+    if let error = unseen { return .unseen(error) }
     if let starting = startingElsewhere { return .unclear(stillStarting(starting)) }
     if let target = unprobedEndpoint { return .unclear(cannotProbe(target)) }
     return .new
@@ -232,10 +235,10 @@ extension ClusterStateReader {
     )
   }
 
-  private func twoClusters(_ apart: [String]) -> Diagnostic {
+  private func twoClusters(_ partitions: [String]) -> Diagnostic {
     Diagnostic(
       "cluster \(cluster.name) has split into two etcd clusters:"
-        + " \(apart.joined(separator: " and ")) do not list each other as members",
+        + " \(partitions.joined(separator: " and ")) do not list each other as members",
       reason:
         "each has its own quorum; this happens if k3s server --cluster-reset is run"
         + " while other servers are running",

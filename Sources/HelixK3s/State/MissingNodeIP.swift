@@ -6,13 +6,13 @@ extension K3sHostState {
   package func missingNodeIP(
     of member: K3sCluster.Member, _ role: K3sNodeRole, _ machine: MachineFacts
   ) -> Diagnostic? {
-    let own = machine.addresses.compactMap { IPAddress($0)?.bytes }
-    guard !own.isEmpty, let setting = settings[role, "node-ip"] else { return nil }
+    let hostAddresses = machine.addresses.compactMap { IPAddress($0)?.bytes }
+    guard !hostAddresses.isEmpty, let setting = settings[role, "node-ip"] else { return nil }
     let configured = K3sConfigValue.text(setting.value).items
     let missing = configured.first { text in
       // The host reports no loopback address, and an unspecified address only selects an IP family.
       guard !isLoopback(text), let bytes = IPAddress(text)?.bytes else { return false }
-      return bytes.contains { $0 != 0 } && !own.contains(bytes)
+      return bytes.contains { $0 != 0 } && !hostAddresses.contains(bytes)
     }
     guard let missing else { return nil }
     let isPrimary = missing == configured.first

@@ -16,7 +16,7 @@ extension HostSettings {
 extension K3sHostState {
   /// The refusal for a host with a layout that helix-infra does not support.
   package func unsupportedLayout(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
-    if let why = unsupportedUnit(of: member, role) { return why }
+    if let diagnostic = unsupportedUnit(of: member, role) { return diagnostic }
     guard let (key, setting) = settings.unsupported(role).first else { return nil }
     let reload = FixCommand.asRoot(
       "systemctl daemon-reload && systemctl restart \(role.service)", on: member.host)

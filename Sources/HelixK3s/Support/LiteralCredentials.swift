@@ -78,9 +78,9 @@ package struct LiteralCredentials: Sendable {
     let quotes = { (scalar: Unicode.Scalar) in " \t\r\"'".unicodeScalars.contains(scalar) }
     for line in lines {
       add(text: String(line))
-      let halves = line.split(separator: ":", maxSplits: 1)
+      let parts = line.split(separator: ":", maxSplits: 1)
         .map { String($0.drop(while: quotes).dropLast(while: quotes)) }
-      if halves.count == 2 { add(halves[1], named: halves[0]) }
+      if parts.count == 2 { add(parts[1], named: parts[0]) }
     }
   }
 

@@ -60,8 +60,8 @@ package enum SupportFacts {
     for value in lines.all("secret") { found.add(SecretValue(value)) }
     for line in lines.all("text") { found.add(text: line) }
     for line in lines.all("export") {
-      let halves = line.split(separator: "=", maxSplits: 1).map { String($0) }
-      if halves.count == 2 { found.add(halves[1], ofVariable: halves[0]) }
+      let parts = line.split(separator: "=", maxSplits: 1).map { String($0) }
+      if parts.count == 2 { found.add(parts[1], ofVariable: parts[0]) }
     }
     for file in answer.output.split(separator: "\n").split(whereSeparator: { $0 == "yaml" }) {
       found.add(yaml: file.filter { $0.hasPrefix("| ") }.map { "\($0.dropFirst(2))\n" }.joined())
@@ -85,8 +85,8 @@ package enum SupportFacts {
         "the API did not list the events", reason: error.isEmpty ? "kubectl timed out" : error)
     }
     // The limit may have cut the first line inside a secret.
-    let isCut = answer.output.utf8.count >= eventBytes
-    let rows = isCut ? answer.output.drop { $0 != "\n" }.dropFirst() : answer.output[...]
+    let isTruncated = answer.output.utf8.count >= eventBytes
+    let rows = isTruncated ? answer.output.drop { $0 != "\n" }.dropFirst() : answer.output[...]
     return eventColumns.map(\.0).joined(separator: "\t") + "\n" + rows
   }
 }

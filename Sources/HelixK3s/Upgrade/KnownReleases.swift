@@ -135,8 +135,8 @@ extension KnownReleases {
   /// The patches of all minors are released together each month, and one released early in a month was built in the
   /// previous month.
   package static func wasBuiltEarlier(_ release: K3sVersion, than running: K3sVersion) -> Bool {
-    let month = { (one: K3sVersion) in built.first { $0.release == one }?.month }
-    guard let own = month(release), let other = month(running) else { return false }
-    return other - own >= 2
+    let month = { (version: K3sVersion) in built.first { $0.release == version }?.month }
+    guard let releaseMonth = month(release), let runningMonth = month(running) else { return false }
+    return runningMonth - releaseMonth >= 2
   }
 }

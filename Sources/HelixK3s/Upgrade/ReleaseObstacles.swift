@@ -66,7 +66,7 @@ extension ReleaseObstacles {
       return round.target == wanted ? nil : .unchanged(reason: "already \(wanted)")
     }
     if wanted < installed { return .refused(downgrade(from: installed)) }
-    if let why = waitsForRole(from: installed) { return .deferred(why) }
+    if let diagnostic = waitsForRole(from: installed) { return .deferred(diagnostic) }
     return .unchanged(
       reason: "running \(installed); system-upgrade-controller upgrades it to \(wanted)")
   }
@@ -74,8 +74,8 @@ extension ReleaseObstacles {
   /// Returns why a member's changes wait for the controller's upgrade: a file would be written for a deferred restart,
   /// and a crash would activate it.
   func waitsForUpgrade(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
-    guard case .deferred(let why) = try byController(&facts) else { return nil }
-    return why
+    guard case .deferred(let diagnostic) = try byController(&facts) else { return nil }
+    return diagnostic
   }
 
   private func waitsForRole(from installed: K3sVersion) -> Diagnostic? {

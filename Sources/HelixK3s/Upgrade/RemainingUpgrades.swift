@@ -15,15 +15,15 @@ struct RemainingUpgrades: Resource {
       return .unchanged(reason: "no further upgrades are pending")
     }
     let clusterState = try ClusterState.read(cluster, &facts)
-    var why = hop.later(at: cluster.version.location)
+    var diagnostic = hop.later(at: cluster.version.location)
     let left = left(behind: hop, round, clusterState)
-    guard !left.isEmpty else { return .deferred(why) }
+    guard !left.isEmpty else { return .deferred(diagnostic) }
     let reasons = left.map { "\($0.name) runs \($0.version) and is not upgraded in this run" }
-    why.reason = reasons.joined(separator: "; ")
-    why.remedy =
+    diagnostic.reason = reasons.joined(separator: "; ")
+    diagnostic.remedy =
       "bring \(left.map(\.name).joined(separator: ", ")) back online, or remove each from the"
       + " inventory and delete its node"
-    return .deferred(why)
+    return .deferred(diagnostic)
   }
 
   /// Returns the nodes that block the next hop and that this run does not upgrade.

@@ -45,7 +45,7 @@ package struct UpgradeRound: Sendable {
     switch next {
     case .arrived: (target, hop, refusal) = (cluster.version.value, nil, nil)
     case .hop(let hop): (target, self.hop, refusal) = (hop.to, hop, nil)
-    case .refused(let why): (target, hop, refusal) = (cluster.version.value, nil, why)
+    case .refused(let diagnostic): (target, hop, refusal) = (cluster.version.value, nil, diagnostic)
     }
     guard refusal == nil else {
       (changes, staying) = ([:], [])

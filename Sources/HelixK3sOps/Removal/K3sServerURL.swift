@@ -28,10 +28,10 @@ struct K3sServerURL: Resource {
     guard let url, let removed = leavingServer(at: url) else {
       return .unchanged(reason: "config does not point to a server that is being removed")
     }
-    let staying = try ClusterState.read(node.cluster, &facts).runningServers.filter {
+    let remaining = try ClusterState.read(node.cluster, &facts).runningServers.filter {
       !leaving.contains($0.nodeName) && $0.host != node.host
     }
-    guard let server = staying.first else {
+    guard let server = remaining.first else {
       return .unchanged(reason: "no other server is available")
     }
     let other = node.cluster.url(server)

@@ -79,12 +79,13 @@ extension NodeRemoval {
 
   func disruption(_ found: Findings, _ clusterState: ClusterState) -> String? {
     let data = leaving.declared?.role == .server ? "k3s, its snapshots" : "k3s"
-    let left = clusterState.tracker.votes.voters.count {
+    let remaining = clusterState.tracker.votes.voters.count {
       !removedEarlier.contains($0) && $0 != name
     }
     let parts = [
       found.drain?.disruption,
-      found.isEtcdMember ? "leaves etcd with \(left) voting member\(left == 1 ? "" : "s")" : nil,
+      found.isEtcdMember
+        ? "leaves etcd with \(remaining) voting member\(remaining == 1 ? "" : "s")" : nil,
       found.installed.map { _ in "deletes \(data) and the local volumes on \(leaving.host)" },
     ].compactMap(\.self)
     return parts.isEmpty ? nil : parts.joined(separator: ", ")

@@ -106,9 +106,9 @@ struct NodeRemoval: Resource {
     if let layout = clusterState.layoutRefusal(forRemovalOf: leaving, state) {
       return .refused(layout)
     }
-    if case .unclear(let why) = clusterState.status { return .refused(why) }
-    if let unclear = clusterState.nameMismatch(name) ?? ambiguity(clusterState) {
-      return .refused(unclear)
+    if case .unclear(let diagnostic) = clusterState.status { return .refused(diagnostic) }
+    if let nameError = clusterState.nameMismatch(name) ?? ambiguity(clusterState) {
+      return .refused(nameError)
     }
     guard
       let server = clusterState.runningServers.first(where: { !allRemoved.contains($0.nodeName) })
@@ -157,8 +157,8 @@ struct NodeRemoval: Resource {
 
   /// Whether only this node and one other are voting members after the earlier removals of this run.
   private func isOneOfTwoVoters(_ clusterState: ClusterState) -> Bool {
-    let left = clusterState.tracker.votes.voters.filter { !removedEarlier.contains($0) }
-    return left.count == 2 && left.contains(name)
+    let remaining = clusterState.tracker.votes.voters.filter { !removedEarlier.contains($0) }
+    return remaining.count == 2 && remaining.contains(name)
   }
 
   private var drain: NodeDrain {

@@ -62,9 +62,11 @@ extension SnapshotRestore {
           hasOldKeys: saved ?? .max <= changed))
     }
     let found = all.filter { $0.snapshot.name == name }
-    let opened = found.filter { $0.snapshot.token != .other }
+    let decryptable = found.filter { $0.snapshot.token != .other }
     // A copy on disk is preferred, because it can be checked before anything stops.
-    if let (server, snapshot) = opened.first(where: { !$0.snapshot.isRemote }) ?? opened.first {
+    if let (server, snapshot) = decryptable.first(where: { !$0.snapshot.isRemote })
+      ?? decryptable.first
+    {
       return .success(
         Source(
           server: server, path: snapshot.isRemote ? name : snapshot.location,

@@ -106,12 +106,14 @@ package struct SnapshotRestore: Resource {
     let source: Source
     switch part {
     case .whole:
-      if let bare = cluster.servers.first(where: { clusterState.versions[$0.host] == nil }) {
-        return .refused(notInstalled(bare.host))
+      if let serverWithoutK3s = cluster.servers.first(where: {
+        clusterState.versions[$0.host] == nil
+      }) {
+        return .refused(notInstalled(serverWithoutK3s.host))
       }
       switch try findSnapshot(&facts) {
       case .success(let found): source = found
-      case .failure(let why): return .refused(why)
+      case .failure(let diagnostic): return .refused(diagnostic)
       }
       if let mismatch = datastoreMismatch(source, clusterState) { return .refused(mismatch) }
     case .data:

@@ -54,8 +54,8 @@ struct AuthorityRotation: Resource {
         reason: "the CA was rotated within the last hour, or nodes still need to load the new CA")
     }
     let checks = RotationChecks(cluster: cluster, subject: "the cluster CA")
-    if let why = try checks.obstacle(&facts) ?? checks.oldVersion(clusterState) {
-      return .refused(why)
+    if let diagnostic = try checks.obstacle(&facts) ?? checks.oldVersion(clusterState) {
+      return .refused(diagnostic)
     }
     return .change(change(clusterState, on: cluster.servers[0].host))
   }

@@ -30,7 +30,7 @@ struct CertificateRotation: Resource {
       return .refused(Diagnostic("no server of cluster \(cluster.name) is responding"))
     }
     let checks = RotationChecks(cluster: cluster, subject: "certificates")
-    if let why = try checks.conflict(&facts) { return .refused(why) }
+    if let diagnostic = try checks.conflict(&facts) { return .refused(diagnostic) }
     // k3s issue 9785.
     if let version = clusterState.versions(of: cluster.agents, before: [28: 9, 29: 4]).min() {
       return .refused(

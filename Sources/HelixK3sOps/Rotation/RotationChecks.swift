@@ -33,9 +33,9 @@ struct RotationChecks {
   func conflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     if cluster.rotation?.subject != .secretsKey,
-      let why = clusterState.unfinishedSecretsKey
+      let diagnostic = clusterState.unfinishedSecretsKey
     {
-      return why
+      return diagnostic
     }
     guard clusterState.states.values.contains(where: { $0.datastore == .etcd }) else {
       return Diagnostic(

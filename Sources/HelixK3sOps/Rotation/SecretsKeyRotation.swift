@@ -20,9 +20,10 @@ struct SecretsKeyRotation: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     let stage = try SecretsKeyStage.read(cluster, &facts)
     let checks = RotationChecks(cluster: cluster, subject: "the Secrets encryption key")
-    if stage.stuck.isEmpty, let why = try checks.obstacle(&facts) ?? checks.oldVersion(clusterState)
+    if stage.stuck.isEmpty,
+      let diagnostic = try checks.obstacle(&facts) ?? checks.oldVersion(clusterState)
     {
-      return .refused(why)
+      return .refused(diagnostic)
     }
     guard stage.isEncrypted else { return .refused(notEncrypted) }
     guard cluster.serverSettings["secrets-encryption-provider"]?.texts != ["secretbox"] else {

@@ -78,8 +78,9 @@ struct SecretsKeyStage: Sendable {
     guard let latest = servers.max(by: { $0.changed < $1.changed }) else { return }
     name = Self.stage(latest.keys)
     serverWithUnknownKey = stuck.first { host in
-      let own = clusterState.nodes[cluster.nodeName(of: host)]?.secretsKeys ?? ""
-      return own != latest.keys && Self.stage(own).hasPrefix("reencrypt") && name != "rotate"
+      let hostKeys = clusterState.nodes[cluster.nodeName(of: host)]?.secretsKeys ?? ""
+      return hostKeys != latest.keys && Self.stage(hostKeys).hasPrefix("reencrypt")
+        && name != "rotate"
     }
     // A server that was interrupted during re-encryption returns to the previous stage when it restarts.
     let interrupted = servers.filter {

@@ -38,12 +38,13 @@ struct TokenRotation: Resource {
     let checks = RotationChecks(
       cluster: cluster, subject: "the token", place: .source(cluster.version.location),
       condition: " with the secret set to the old token")
-    if let why = try checks.obstacle(&facts) { return .refused(why) }
+    if let diagnostic = try checks.obstacle(&facts) { return .refused(diagnostic) }
     // A server that did not receive the new token could not start again.
     for file in cluster.serverTokens {
       switch try file.compare(&facts) {
       case .change, .unchanged: continue
-      case .deferred(let why), .refused(let why): return .refused(checks.duringUpgrade(why.summary))
+      case .deferred(let diagnostic), .refused(let diagnostic):
+        return .refused(checks.duringUpgrade(diagnostic.summary))
       }
     }
     return .change(change(to: token, on: cluster.servers[0].host))
