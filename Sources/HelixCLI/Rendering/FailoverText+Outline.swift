@@ -1,3 +1,4 @@
+import HelixModel
 import HelixApp
 import HelixFailover
 import HelixPlan

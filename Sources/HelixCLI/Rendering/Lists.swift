@@ -1,3 +1,4 @@
+import HelixModel
 import HelixSSH
 import HelixSpec
 

@@ -1,3 +1,4 @@
+import HelixModel
 import HelixApp
 
 /// Renders the summary of a simulation, and optionally the timeline of its worst run.

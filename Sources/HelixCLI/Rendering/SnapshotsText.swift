@@ -1,3 +1,4 @@
+import HelixModel
 import Foundation
 import HelixK3s
 

@@ -1,6 +1,6 @@
-package import HelixModel
-package import HelixPlan
-package import HelixSpec
+import HelixModel
+import HelixPlan
+import HelixSpec
 
 /// The rules for settings that all servers must agree on.
 enum SharedSetting {
