@@ -9,8 +9,8 @@ import Testing
 
 private let oracles = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
 
-/// What a check of the real ansible-playbook says, with hosts that are all this machine.
-@Suite("checks by Ansible", .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
+/// Runs the real ansible-playbook in check mode, with a local connection for every host.
+@Suite("Ansible check mode", .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
 struct AnsibleCheckTests {
   private let folder: ScratchFolder
 
@@ -55,17 +55,17 @@ struct AnsibleCheckTests {
   }
 
   private func vault(_ arguments: String...) throws -> String {
-    let said = try run(
+    let result = try run(
       "\(oracles ?? "")/bin/ansible-vault",
       arguments + ["--vault-password-file", folder.file("vault-key")],
       in: URL(filePath: folder.path))
-    try #require(said.status == 0, "\(said.all)")
-    return said.output
+    try #require(result.status == 0, "\(result.all)")
+    return result.output
   }
 
-  @Test("sudo does not run with a refused password, and a prompt timeout is not unreachable")
+  @Test("skips sudo after a rejected password, and reports a prompt timeout as such")
   func sudo() throws {
-    // Like sudo-rs, it prints a prompt that Ansible does not recognize.
+    // Like sudo-rs, the stub prints a prompt that Ansible does not recognize.
     try folder.program(
       "#!/bin/sh\necho ran >>\(folder.file("log"))\necho '[sudo: x] Password:' >&2; read -r _\n",
       "sudo")
@@ -86,12 +86,12 @@ struct AnsibleCheckTests {
   }
 
   @Test(
-    "a play that could stop k3s waits at each server",
+    "a play that could stop k3s gets a gate for each server",
     arguments: [
       "- hosts: master\n  serial: 1\n  tasks: [{ reboot: , changed_when: false }]\n",
-      // Of a role's handler, by another name of the argument.
+      // A role's handler restarts k3s, using the alias `unit` for `name`.
       "- hosts: all\n  gather_facts: false\n  roles: [k3s-options]\n",
-      // In a group that is made during the run.
+      // The play targets a group that is created during the run.
       """
       - hosts: master
         gather_facts: false
@@ -112,8 +112,8 @@ struct AnsibleCheckTests {
   }
 
   @Test(
-    "a command that says it changes nothing is believed, unless it stops the host or k3s", .long)
-  func saysHarmless() throws {
+    "trusts changed_when: false, unless the command stops the host or k3s", .long)
+  func unchangedCommands() throws {
     let reads = [
       "test -f /run/reboot-required || echo reboot not needed", "last reboot",
       "systemctl is-active k3s",
@@ -122,7 +122,7 @@ struct AnsibleCheckTests {
       "sync\\nshutdown -r now", "sudo /sbin/reboot", "systemctl restart --no-block {{ 'k3s' }}",
       "systemctl disable --now k3s", "k3s-killall.sh", "pkill k3s",
     ]
-    // The shell ends before the command, should the plan run it.
+    // The leading `exit` keeps the command from running if the plan executes the task.
     let tasks = (reads + stops).map {
       #"    - { shell: "exit\n\#($0)", changed_when: false, check_mode: false }"# + "\n"
     }
@@ -135,7 +135,7 @@ struct AnsibleCheckTests {
     #expect(try check(play + tasks[0]).gates.isEmpty)
   }
 
-  @Test("a task that would stop servers from elsewhere is refused, kubectl on a server is not")
+  @Test("refuses a reboot that is delegated to servers, but allows a delegated kubectl")
   func delegated() throws {
     let play = "- hosts: localhost\n  gather_facts: false\n  tasks:\n    - "
     let refusal = try #require(throws: Diagnostic.self) {
@@ -144,8 +144,8 @@ struct AnsibleCheckTests {
     #expect(refusal.summary.contains("delegated"))
     #expect(refusal.location?.line == 4)
     #expect(refusal.remedy?.contains("helix_stops_servers") == true)
-    let elsewhere = "reboot:\n      delegate_to: \"{{ groups.worker[0] }}\"\n"
-    for task in ["command: kubectl get service\n      delegate_to: s1\n", elsewhere] {
+    let agentReboot = "reboot:\n      delegate_to: \"{{ groups.worker[0] }}\"\n"
+    for task in ["command: kubectl get service\n      delegate_to: s1\n", agentReboot] {
       let harmless = try check(play + task)
       #expect(harmless.gates.isEmpty && harmless.tasks.count == 1, "\(task)")
     }
@@ -154,7 +154,7 @@ struct AnsibleCheckTests {
     #expect(withoutCluster.tasks.count == 1)
   }
 
-  @Test("what vault protects is masked wherever it stands, and what it replaces is not shown")
+  @Test("masks vaulted files and variables, and hides the content that they replace")
   func secrets() throws {
     try folder.write("first line of a key\nsecond line of it\n", to: "files/tls.key")
     _ = try vault("encrypt", "files/tls.key")
@@ -188,7 +188,7 @@ struct AnsibleCheckTests {
     }
   }
 
-  /// Runs tasks on one host with a vaulted password, another name for it, and a PIN.
+  /// Checks tasks on one host that has a vaulted password, variables that refer to it, and a vaulted PIN.
   private func checkWithPassword(_ tasks: String) throws -> [AnsibleCheck.Task] {
     let encrypted = try ["vault_password": "correct horse", "pin": "12"].sorted(by: <)
       .map { try vault("encrypt_string", "--name", $0.key, $0.value) }
@@ -204,13 +204,13 @@ struct AnsibleCheckTests {
     return try check("- hosts: a1\n  gather_facts: false\n  tasks:\n" + tasks).tasks
   }
 
-  /// A task that writes what a template makes.
+  /// Returns a `copy` task whose content is the template.
   private func copy(_ template: String) throws -> String {
     let content = String(decoding: try JSONEncoder().encode(template), as: UTF8.self)
     return "    - copy: { content: \(content), dest: \"\(folder.path)/new\" }\n"
   }
 
-  @Test("a secret of odd text is masked behind every filter that only encodes it")
+  @Test("masks a secret with special characters after each encoding filter")
   func encoded() throws {
     let texts = awkwardTexts(tries(60), seed: 5, without: ["\r", "\n", "\u{85}", "\u{2028}"])
     let secrets = Dictionary(
@@ -229,12 +229,12 @@ struct AnsibleCheckTests {
         tasks: [{ template: { src: secrets.j2, dest: "\(folder.path)/new" } }]
       """
     ).tasks
-    // What to_json and quote put around a value tells nothing of it.
+    // The quotes that to_json and quote add reveal nothing about the secret, so they are ignored.
     let shown = tasks.map(\.diff).joined().filter { !"'\"".contains($0) }.split(separator: "\n")
     #expect(shown.dropFirst(3).map(String.init) == lines.map { "+\($0) \($1) ‹secret \($0)›" })
   }
 
-  @Test("a secret behind another variable is masked, and what has no secret is shown")
+  @Test("masks a secret that another variable refers to, and shows non-secret values")
   func aliases() throws {
     let tasks = try checkWithPassword(
       copy("{{ password }} {{ url }}\n") + copy("{{ guests[0].name | upper }}\n")
@@ -247,8 +247,8 @@ struct AnsibleCheckTests {
       ])
   }
 
-  @Test("no difference is shown with a value that was made from a secret")
-  func made() throws {
+  @Test("hides a diff that contains a value derived from a secret")
+  func derivedValues() throws {
     try folder.write("{{ password | upper }}\n", to: "templates/upper.j2")
     let templates = [
       "{{ password | hash('sha256') }}", "{{ password[:4] }}", "{{ pin }}", "{{ fact }}",
@@ -272,8 +272,8 @@ struct AnsibleCheckTests {
     }
   }
 
-  @Test("what a file has of a secret, encoded beside other text, is not shown")
-  func joined() throws {
+  @Test("hides old file content in which a secret is base64-encoded with other text")
+  func encodedWithOtherText() throws {
     let old = Data("app:correct horse".utf8).base64EncodedString()
     try folder.write("auth \(old)\n", to: "new")
     let tasks = try checkWithPassword(copy("nothing\n"))
@@ -281,7 +281,7 @@ struct AnsibleCheckTests {
     #expect(!tasks.map(\.diff).joined().contains(old.prefix(6)))
   }
 
-  @Test("a short secret inside the base64 of another does not reveal the rest of it", .long)
+  @Test("fully masks a secret whose base64 encoding contains a shorter secret", .long)
   func overlapping() throws {
     // The base64 of the password starts with Y29ycmVjdCBo.
     try folder.write(vault("encrypt_string", "--name", "code", "29"), to: "group_vars/worker.yaml")
@@ -289,8 +289,8 @@ struct AnsibleCheckTests {
     #expect(tasks.map { $0.diff.split(separator: "\n").last } == ["+‹secret vault_password›"])
   }
 
-  @Test("a long difference is cut without leaving the beginning of a secret")
-  func cut() throws {
+  @Test("truncates a long diff without revealing the start of a secret")
+  func truncatedDiff() throws {
     let secret = "Q" + String(repeating: "z", count: 300)
     try folder.write(vault("encrypt_string", "--name", "long", secret), to: "group_vars/all.yaml")
     let task = try copy("{% for number in range(100) %}{{ long }} {% endfor %}")
@@ -299,8 +299,9 @@ struct AnsibleCheckTests {
   }
 
   @Test(
-    "what reads alone is run for the plan, with its retries, so that what follows is known", .long)
-  func reading() throws {
+    "runs read-only tasks during the plan, with retries, so that later tasks get their results",
+    .long)
+  func readOnlyTasks() throws {
     let tasks = try check(
       """
       - hosts: a1
@@ -343,17 +344,17 @@ struct AnsibleCheckTests {
     #expect(!FileManager.default.fileExists(atPath: folder.file("changed")))
   }
 
-  @Test("hosts without Python are left out, unless something installs it before", .long)
+  @Test("skips hosts without Python, unless an earlier task installs it", .long)
   func python() throws {
-    let nowhere = "{ ansible_python_interpreter: /nowhere/python3 }"
+    let missingInterpreter = "{ ansible_python_interpreter: /nowhere/python3 }"
     let copy = "copy: { content: a, dest: /nowhere }"
-    let without = try check("- hosts: a1\n  vars: \(nowhere)\n  tasks:\n    - \(copy)\n")
+    let without = try check("- hosts: a1\n  vars: \(missingInterpreter)\n  tasks:\n    - \(copy)\n")
     #expect(without.unavailableHosts == ["a1"])
     let prepared = try check(
       """
       - hosts: a1
         gather_facts: false
-        vars: \(nowhere)
+        vars: \(missingInterpreter)
         tasks:
           - raw: apt-get install -y python3
           - \(copy)
@@ -361,8 +362,8 @@ struct AnsibleCheckTests {
     #expect(prepared.unavailableHosts == [] && prepared.tasks.map(\.outcome) == [.runs, .unknown])
   }
 
-  @Test("what a check cannot know hides no task behind it")
-  func continued() throws {
+  @Test("continues the check after a task whose outcome is unknown")
+  func unknownOutcomes() throws {
     let tasks = try check(
       """
       - hosts: worker

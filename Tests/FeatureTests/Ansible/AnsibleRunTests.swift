@@ -7,7 +7,7 @@ import Testing
 
 @testable import HelixAnsible
 
-@Suite("steps that follow a stub of ansible-playbook")
+@Suite("Ansible steps with a stub ansible-playbook")
 struct AnsibleRunTests {
   private let directory: ScratchFolder
   private let command = AnsibleCommand(
@@ -51,7 +51,7 @@ struct AnsibleRunTests {
     #expect(try perform(AnsibleCommand.open("one", isLast: true)).status == 0)
   }
 
-  @Test("refuses a gate that the plan does not have")
+  @Test("refuses a gate that is not in the plan")
   func unplannedGate() throws {
     try stub("echo helix-gate one")
     let result = try perform(command.start(without: [], isLast: true))

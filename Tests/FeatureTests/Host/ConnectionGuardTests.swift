@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixHost
 
-@Suite("the rollback timer around files that take effect at once")
+@Suite("the rollback timer for files that take effect immediately")
 struct ConnectionGuardTests {
   private static let state = "/var/lib/helix-infra/way-back"
   private let host: ShellHost
@@ -25,7 +25,7 @@ struct ConnectionGuardTests {
     return change.steps.flatMap(\.instructions)
   }
 
-  /// Runs the step; where the host is locked out, the timer fires during the wait for a new connection.
+  /// Runs the step; if `isLockedOut` is true, the timer fires during the wait for a new connection.
   private func apply(_ text: String, to path: String, isLockedOut: Bool) throws -> Int32 {
     for instruction in try instructions(writing: text, to: path) {
       if case .wait(let wait) = instruction {
@@ -57,7 +57,7 @@ struct ConnectionGuardTests {
     #expect(try host.apply("cat \(path)").output == "good\n")
   }
 
-  @Test("confirming one file leaves the timer and the copy of a concurrent write")
+  @Test("confirming one file keeps the timer and the backup of a concurrent write")
   func concurrentWrites() throws {
     try host.root.write("old\n", to: "etc/hosts.deny")
     for script in try instructions(writing: "bad", to: "/etc/hosts.deny").prefix(3).map(\.script) {
@@ -70,8 +70,8 @@ struct ConnectionGuardTests {
     #expect(try host.apply("cat /etc/hosts.deny /etc/hosts.allow").output == "old\ngood\n")
   }
 
-  @Test("a confirmed write keeps the copies that a later service restart rolls back to")
-  func keepsCopies() throws {
+  @Test("a confirmed write keeps its backups for the rollback of a later service restart")
+  func keepsBackups() throws {
     try host.root.write("old\n", to: "etc/ssh/sshd_config")
     for path in ["/etc/ssh/sshd_config", "/etc/hosts.deny"] {
       #expect(try apply("new", to: path, isLockedOut: false) == 0)
@@ -86,8 +86,8 @@ struct ConnectionGuardTests {
     #expect(try host.apply("cat /etc/hosts.deny").output == "new\n" && host.calls.isEmpty)
   }
 
-  @Test("a file that a service must load starts no timer")
-  func inertFile() throws {
+  @Test("starts no timer for a file that takes effect only when a service loads it")
+  func fileLoadedByService() throws {
     #expect(try apply("new", to: "/etc/nftables.conf", isLockedOut: false) == 0)
     #expect(try host.calls.isEmpty)
   }
@@ -104,7 +104,7 @@ struct ConnectionGuardTests {
     try host.apply(try #require(RollbackTimer().confirming(on: "node-1").last?.script)).status
   }
 
-  @Test("a failed change restores the files and then the unit at once")
+  @Test("a failed change immediately restores the files and then the unit")
   func failedChange() throws {
     try host.root.write("old\n", to: "etc/nftables.conf")
     #expect(try apply("new", to: "/etc/nftables.conf", isLockedOut: false) == 0)
@@ -135,10 +135,10 @@ struct ConnectionGuardTests {
   }
 
   @Test(
-    "a timer of a released version is removed, and its rollback is reported",
+    "removes a timer that an earlier helix-infra version left, and reports its rollback",
     arguments: [false, true])
-  func releasedTimer(hasFired: Bool) throws {
-    // The files that 4621a412 leaves on a host.
+  func timerOfEarlierVersion(hasFired: Bool) throws {
+    // The files that commit 4621a412 leaves on a host.
     _ = try host.apply(
       """
       mkdir -p /var/lib/helix-infra/way-back

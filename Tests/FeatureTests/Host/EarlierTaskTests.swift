@@ -6,14 +6,14 @@ import Testing
 
 @testable import HelixHost
 
-@Suite("tasks that build on earlier ones")
+@Suite("tasks that depend on earlier tasks")
 struct EarlierTaskTests {
   private static let nothing = "sort nothing\n"
   private static let noUnit = "Id rpcbind.service\nLoadState not-found\nActiveState inactive\n"
   private static let running =
     "Id ssh.service\nLoadState loaded\nActiveState active\nUnitFileState enabled\n"
 
-  /// The plan of tasks in a row; what a host answers goes by the fact's name.
+  /// Plans consecutive tasks; `answers` contains the host's output by fact name.
   private func plan(
     _ tasks: [(module: String, arguments: [String: Value])], _ answers: [String: String]
   ) throws -> Plan {
@@ -61,7 +61,7 @@ struct EarlierTaskTests {
   /// Runs the first script of a change, and returns the arguments of each call of systemctl.
   private func systemctlCalls(_ change: Change, _ plan: Plan) throws -> [String] {
     let host = try ShellHost.withSystemd()
-    // It also resolves every alias to real.service.
+    // The stub resolves every unit name to real.service.
     try host.program("systemctl", "echo real.service")
     let step = try #require(plan.graph.steps.first { change.steps.contains($0.id) })
     let result = try host.apply(try #require(step.instructions.first?.script))
@@ -71,15 +71,15 @@ struct EarlierTaskTests {
 
   private let chrony: (String, [String: Value]) = ("apt", ["name": .text("chrony")])
 
-  @Test("a file that a new package may bring keeps the mode and owner that it came with")
-  func newPackagesFile() throws {
+  @Test("preserves the mode and owner of a file that a new package may install")
+  func fileOfNewPackage() throws {
     let file: (String, [String: Value]) = (
       "copy",
       ["dest": .text("/etc/chrony/chrony.keys"), "content": .text("1"), "group": .text("x")]
     )
-    let behind = try plan([chrony, file], ["file": Self.nothing])
-    #expect(try change("file", behind).reason.contains("package:chrony"))
-    #expect(writes(behind).map(\.keeping) == [[.mode, .owner]])
+    let combined = try plan([chrony, file], ["file": Self.nothing])
+    #expect(try change("file", combined).reason.contains("package:chrony"))
+    #expect(writes(combined).map(\.keeping) == [[.mode, .owner]])
     let alone = try plan([file], ["file": Self.nothing])
     #expect(writes(alone).map(\.keeping) == [nil])
   }
@@ -90,18 +90,18 @@ struct EarlierTaskTests {
     }
   }
 
-  @Test("a mode in symbols changes the mode that a new package's file has")
-  func symbols() throws {
+  @Test("applies a symbolic mode to the existing mode of a new package's file")
+  func symbolicMode() throws {
     let file: (String, [String: Value]) = (
       "copy", ["dest": .text("/etc/x"), "content": .text("1"), "mode": .text("g+r")]
     )
-    let behind = try plan([chrony, file], ["file": Self.nothing])
-    #expect(writes(behind).map(\.mode) == ["0644 g+r"])
-    #expect(writes(behind).map(\.keeping) == [[.mode, .owner, .group]])
+    let combined = try plan([chrony, file], ["file": Self.nothing])
+    #expect(writes(combined).map(\.mode) == ["0644 g+r"])
+    #expect(writes(combined).map(\.keeping) == [[.mode, .owner, .group]])
   }
 
-  @Test("a package that is only marked as wanted brings nothing")
-  func marked() throws {
+  @Test("marking a package as manually installed does not restart a service")
+  func markedAsManual() throws {
     let service: (String, [String: Value]) = (
       "service", ["name": .text("ssh"), "state": .text("restarted")]
     )
@@ -111,29 +111,30 @@ struct EarlierTaskTests {
     #expect(plan.pending.map(\.address.kind) == ["package"])
   }
 
-  @Test("a service that a new package brings is stopped behind it; without one it is a mistake")
-  func newPackagesService() throws {
+  @Test("accepts a missing unit only if an earlier task installs a package")
+  func serviceOfNewPackage() throws {
     let service: (String, [String: Value]) = (
       "service", ["name": .text("rpcbind"), "state": .text("stopped"), "enabled": .bool(false)]
     )
-    let behind = try plan([chrony, service], ["unit": Self.noUnit])
-    let stopped = try change("service", behind)
+    let combined = try plan([chrony, service], ["unit": Self.noUnit])
+    let stopped = try change("service", combined)
     #expect(stopped.fields.map(\.after) == ["disabled", "stopped"])
     #expect(
-      try systemctlCalls(stopped, behind) == [
+      try systemctlCalls(stopped, combined) == [
         "show -p Id --value -- rpcbind.service", "disable -- real.service", "stop -- real.service",
       ])
     let restarted: (String, [String: Value]) = (
       "service", ["name": .text("rpcbind"), "state": .text("restarted")]
     )
-    let renewed = try plan([chrony, restarted], ["unit": Self.noUnit])
+    let restartPlan = try plan([chrony, restarted], ["unit": Self.noUnit])
     #expect(
-      try systemctlCalls(change("service", renewed), renewed).contains("restart -- real.service"))
+      try systemctlCalls(change("service", restartPlan), restartPlan).contains(
+        "restart -- real.service"))
     let alone = try plan([service], ["unit": Self.noUnit])
     #expect(alone.leftOut.map(\.reason) == ["unit rpcbind.service does not exist on node-1"])
   }
 
-  @Test("what a new package may bring, and should not be there, is removed behind it")
+  @Test("plans the removal of files and packages that an earlier package may install")
   func removal() throws {
     let file: (String, [String: Value]) = (
       "file", ["path": .text("/etc/chrony/x"), "state": .text("absent")]
@@ -141,14 +142,14 @@ struct EarlierTaskTests {
     let package: (String, [String: Value]) = (
       "apt", ["name": .text("ntp"), "state": .text("absent")]
     )
-    let behind = try plan([chrony, file, package], ["file-attributes": Self.nothing])
-    #expect(try change("file", behind).action == .delete)
-    #expect(try change("package", behind).action == .delete)
+    let combined = try plan([chrony, file, package], ["file-attributes": Self.nothing])
+    #expect(try change("file", combined).action == .delete)
+    #expect(try change("package", combined).action == .delete)
     let before = try plan([file, package, chrony], ["file-attributes": Self.nothing])
     #expect(before.pending.map(\.address.name) == ["chrony"])
   }
 
-  @Test("systemd reloads its files when an earlier task changes one")
+  @Test("reloads systemd when an earlier task changes a unit file")
   func unitFiles() throws {
     let dropIn: (String, [String: Value]) = (
       "copy",
@@ -158,15 +159,15 @@ struct EarlierTaskTests {
       "systemd", ["name": .text("ssh"), "state": .text("started"), "daemon_reload": .bool(true)]
     )
     let answers = ["file": Self.nothing, "unit": Self.running]
-    let behind = try plan([dropIn, service], answers)
-    #expect(try systemctlCalls(change("service", behind), behind) == ["daemon-reload"])
+    let combined = try plan([dropIn, service], answers)
+    #expect(try systemctlCalls(change("service", combined), combined) == ["daemon-reload"])
     #expect(try change("service", plan([service, dropIn], answers)).action == .none)
     let all = try plan([dropIn, ("systemd", ["daemon_reload": .bool(true)])], answers)
     #expect(try change("daemon-reload", all).action == .update)
   }
 
   @Test(
-    "a service is restarted for a file that changes, or that it has not taken up, and only then")
+    "restarts a service only if a file changes or was modified after the service started")
   func restart() throws {
     let file: (String, [String: Value]) = (
       "copy", ["dest": .text("/etc/ssh/x.conf"), "content": .text("")]
@@ -174,7 +175,7 @@ struct EarlierTaskTests {
     let service: (String, [String: Value]) = (
       "service", ["name": .text("ssh"), "state": .text("restarted")]
     )
-    let there =
+    let existingFile =
       "sort file\nmode 644\nowner root\nuid 0\ngroup root\ngid 0\nsize 0\n"
       + "sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
     let changing = try plan([file, service], ["file": Self.nothing, "unit": Self.running])
@@ -184,14 +185,14 @@ struct EarlierTaskTests {
     let stale = try plan(
       [file, service],
       [
-        "file": there, "unit": Self.running,
+        "file": existingFile, "unit": Self.running,
         "unit-files": "loaded Sat 2026-12-26 09:33:31 UTC\nmodified 1798277612 /etc/ssh/x.conf\n",
       ])
     #expect(stale.pending.map(\.address.kind) == ["service"])
-    #expect(try plan([file, service], ["file": there, "unit": Self.running]).pending == [])
+    #expect(try plan([file, service], ["file": existingFile, "unit": Self.running]).pending == [])
   }
 
-  @Test("a path that a new link leads elsewhere is written, whatever is there now")
+  @Test("always writes a file below a new symlink, even if its current content matches")
   func link() throws {
     let link: (String, [String: Value]) = (
       "file", ["path": .text("/srv/now"), "state": .text("link"), "src": .text("/srv/2")]
@@ -199,16 +200,16 @@ struct EarlierTaskTests {
     let file: (String, [String: Value]) = (
       "copy", ["dest": .text("/srv/now/a"), "content": .text("")]
     )
-    let there =
+    let existingFile =
       "sort file\nmode 644\nowner root\nuid 0\ngroup root\ngid 0\nsize 0\n"
       + "sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
-    let plan = try plan([link, file], ["file": there, "file-attributes": Self.nothing])
+    let plan = try plan([link, file], ["file": existingFile, "file-attributes": Self.nothing])
     #expect(plan.pending.map(\.address.name) == ["/srv/now", "/srv/now/a"])
   }
 
   @Test(
-    "tasks that say parts of one service become one, the last; a file's owner has its own place")
-  func joined() throws {
+    "merges a service's tasks into the last task, but keeps a file's owner task separate")
+  func mergedTasks() throws {
     let plan = try plan(
       [
         ("service", ["name": .text("ssh"), "enabled": .bool(true)]),
@@ -223,9 +224,9 @@ struct EarlierTaskTests {
   }
 
   @Test(
-    "what holds for all in a folder is done when it is full, and a present package is not an absent one"
+    "applies recursive permissions after earlier writes, and detects conflicting package states"
   )
-  func places() throws {
+  func recursionOrderAndConflicts() throws {
     let folder: [String: Value] = ["path": .text("/srv/a"), "state": .text("directory")]
     let plan = try plan(
       [
@@ -250,7 +251,7 @@ struct EarlierTaskTests {
     #expect(declared.findContradictions().count == 1)
   }
 
-  @Test("a task that only refreshes the package lists does so for those that install something")
+  @Test("a task with only update_cache makes later installations refresh the package lists")
   func refresh() throws {
     let plan = try plan([("apt", ["update_cache": .bool(true)]), chrony], [:])
     #expect(plan.changes.map(\.address.name) == ["chrony"])

@@ -17,7 +17,7 @@ private let ansiblePlaybook = ProcessInfo.processInfo.environment["HELIX_ORACLES
 struct FileComparisonTests {
   private static let setgid = "chgrp 33 .; chmod 2775 ."
 
-  /// A script that prepares a directory, and tasks in which `@` stands for that directory.
+  /// Test cases: a script that prepares a directory, and tasks in which `@` is a placeholder for that directory.
   private static let matching: [(setup: String, tasks: [String])] = [
     ("mkdir d", ["copy: { src: one.conf, dest: @/d }"]),
     ("mkdir d", ["template: { src: sum, dest: @/d, force: false }"]),
@@ -70,7 +70,7 @@ struct FileComparisonTests {
       return (
         cases.map { "mkdir -p \($0.path); cd \($0.path); \($0.case.setup)\n" }.joined(),
         Self.playbook(
-          cases.flatMap { one in one.case.tasks.map { $0.replacing("@", with: one.path) } })
+          cases.flatMap { entry in entry.case.tasks.map { $0.replacing("@", with: entry.path) } })
       )
     }
   }
@@ -158,7 +158,7 @@ struct FileComparisonTests {
     #expect(folder.files(below: "host").count == 1)
   }
 
-  @Test("a file that is copied into a directory provides a unit, but must not control access")
+  @Test("a copy into a directory can provide a unit, but is deferred for sshd_config")
   func laterTasks() throws {
     try folder.write("", to: "files/app.service")
     try folder.write("", to: "files/sshd_config")
@@ -202,7 +202,7 @@ struct FileComparisonTests {
     #expect(error.all.map(\.summary) == ["\"src\" must not be empty"])
   }
 
-  @Test("a number in a list is a string, and an integer may be written as a decimal number")
+  @Test("converts a number in a list to a string, and 60.0 to an integer")
   func numbers() throws {
     let result = try compile(Self.playbook(["apt: { name: [jq, 2048], cache_valid_time: 60.0 }"]))
     let resources = result.desired.stages.flatMap(\.items).flatMap(\.resources)

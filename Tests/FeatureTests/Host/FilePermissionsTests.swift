@@ -9,15 +9,15 @@ private let python = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map { 
 @Suite("file modes")
 struct FilePermissionsTests {
   @Test(
-    "what is no mode is refused", arguments: ["", "888", "u", "z+r", "u+z", "u+r,", "77777"])
-  func wrong(text: String) {
+    "rejects an invalid mode", arguments: ["", "888", "u", "z+r", "u+z", "u+r,", "77777"])
+  func invalidMode(text: String) {
     #expect(FilePermissions(text) == nil)
   }
 
   @Test(
-    "symbols mean what they mean to Ansible",
+    "evaluates symbolic modes as Ansible does",
     .enabled(if: python != nil, "ansible is not in $HELIX_ORACLES (pip install ansible-core)"))
-  func oracle() throws {
+  func matchesAnsible() throws {
     var random = SeededGenerator(seed: 1_907)
     var cases: [(mode: String, isDirectory: Bool, word: String)] = []
     for _ in 0..<2000 {
@@ -41,13 +41,15 @@ struct FilePermissionsTests {
     let answer = try run(try #require(python), ["-c", script], input: input)
     let expected = answer.output.split(separator: "\n").map(String.init)
     try #require(expected.count == cases.count, "\(answer.all)")
-    for (known, one) in zip(expected, cases) {
-      let permissions = try #require(FilePermissions(one.word), "\(one)")
-      #expect(permissions.applied(to: one.mode, isDirectory: one.isDirectory) == known, "\(one)")
+    for (expectedMode, testCase) in zip(expected, cases) {
+      let permissions = try #require(FilePermissions(testCase.word), "\(testCase)")
+      #expect(
+        permissions.applied(to: testCase.mode, isDirectory: testCase.isDirectory) == expectedMode,
+        "\(testCase)")
     }
   }
 
-  @Test("chmod gives the planned mode, whatever the umask is")
+  @Test("chmod sets the planned mode regardless of the umask")
   func chmod() throws {
     var random = SeededGenerator(seed: 1_908)
     let folder = try ScratchFolder()
@@ -66,7 +68,9 @@ struct FilePermissionsTests {
     let result = try run(script: script + "chmod 700 d\n")
     let modes = result.output.split(separator: "\n").map(String.init)
     try #require(modes.count == cases.count, "\(result.all)")
-    for (mode, one) in zip(modes, cases) { #expect(mode == one.mode, "\(one.description)") }
+    for (mode, testCase) in zip(modes, cases) {
+      #expect(mode == testCase.mode, "\(testCase.description)")
+    }
   }
 
   private static func word(_ random: inout SeededGenerator) -> String {

@@ -7,10 +7,10 @@ import Testing
 
 @testable import HelixHost
 
-/// A fixture folder: what a task asks for, what the host answers, and the plan that comes of it.
+/// A fixture directory with a task, the host's facts and the expected plan.
 struct HostCase: CustomTestStringConvertible, Sendable {
 
-  /// The kind's folder.
+  /// The name of the resource type's fixture directory.
   let kind: String
   let folder: URL
 
@@ -24,7 +24,7 @@ struct HostCase: CustomTestStringConvertible, Sendable {
     return names.sorted().map { HostCase(kind: kind, folder: root.appending(path: $0)) }
   }
 
-  /// `KernelModuleResource` has its fixtures in `kernel-module`.
+  /// Returns the name of a type's fixture directory, such as `kernel-module` for `KernelModuleResource`.
   static func folderName(of type: any TaskResource.Type) -> String {
     var name = ""
     for letter in "\(type)".replacing("Resource", with: "") {
@@ -34,7 +34,7 @@ struct HostCase: CustomTestStringConvertible, Sendable {
     return name
   }
 
-  /// `desired.json` is one module's name and its arguments, as the playbook room hands them on.
+  /// Reads the task from `desired.json`, which has a module name and its arguments as the playbook reader emits them.
   func call() throws -> TaskCall {
     let data = try Data(contentsOf: folder.appending(path: "desired.json"))
     let call = try #require(JSONDecoder().decode([String: JSONValue].self, from: data).first)
@@ -43,10 +43,10 @@ struct HostCase: CustomTestStringConvertible, Sendable {
     return task
   }
 
-  /// What the host answers: of each fact's file the first line is the status, the rest the output.
+  /// Reads the host's facts; the first line of each file is the exit status, and the rest is the output.
   func observation(of resource: any Resource) throws -> Observation {
     var answers: [FactID: FactAnswer] = [:]
-    // Without an answer about the account, the umask is 022.
+    // The account fact is omitted, so the umask defaults to 022.
     for question in resource.requiredFacts where question.request.id != Account.fact.request.id {
       let name = question.request.id.rawValue.prefix { $0 != ":" }
       let data = try Data(contentsOf: folder.appending(path: "facts/\(name).txt"))
@@ -59,7 +59,7 @@ struct HostCase: CustomTestStringConvertible, Sendable {
   }
 }
 
-/// A value in JSON, as the arguments of a fixture are written.
+/// A JSON value in the task arguments of a fixture.
 enum JSONValue: Decodable {
   case scalar(Value)
   case list([JSONValue])
@@ -67,8 +67,8 @@ enum JSONValue: Decodable {
 
   init(from decoder: any Decoder) throws {
     let container = try decoder.singleValueContainer()
-    if let truth = try? container.decode(Bool.self) {
-      self = .scalar(.bool(truth))
+    if let flag = try? container.decode(Bool.self) {
+      self = .scalar(.bool(flag))
     } else if let number = try? container.decode(Int.self) {
       self = .scalar(.integer(number))
     } else if let text = try? container.decode(String.self) {
@@ -99,7 +99,7 @@ enum JSONValue: Decodable {
 }
 
 extension JSONValue {
-  /// `{"secret in": ["text", {"secret": "name"}]}`: a text of which parts are secret.
+  /// Parses text that contains secrets, written as `{"secret in": ["text", {"secret": "name"}]}`.
   private func secretText(_ parts: JSONValue?) -> TemplateText {
     guard case .list(let parts)? = parts else { return "" }
     return TemplateText(

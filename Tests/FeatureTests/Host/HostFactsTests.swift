@@ -7,7 +7,7 @@ import Testing
 @testable import HelixHost
 @testable import HelixStatus
 
-/// What a host answered to the questions of `helix-infra facts`, and what that means.
+/// A fixture directory with a host's raw output for `helix-infra facts`, and the expected parsed facts.
 struct HostFactsCase: CustomTestStringConvertible, Sendable {
   let folder: URL
 
@@ -19,8 +19,7 @@ struct HostFactsCase: CustomTestStringConvertible, Sendable {
     return names.sorted().map { HostFactsCase(folder: root.appending(path: $0)) }
   }()
 
-  /// Of each fact's file the first line is the status, the rest the output; a fact without a file
-  /// was answered by nothing.
+  /// Reads the facts that have a file; its first line is the exit status, and the rest is the output.
   func answers() throws -> [FactID: FactAnswer] {
     var answers: [FactID: FactAnswer] = [:]
     for request in HostFacts.requests {
@@ -35,9 +34,9 @@ struct HostFactsCase: CustomTestStringConvertible, Sendable {
   }
 }
 
-@Suite("facts of any host")
+@Suite("general host facts")
 struct HostFactsTests {
-  @Test("a host's answers mean the recorded facts", arguments: HostFactsCase.all)
+  @Test("parses a host's output into the recorded facts", arguments: HostFactsCase.all)
   func recorded(_ fixture: HostFactsCase) throws {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
@@ -46,11 +45,11 @@ struct HostFactsTests {
     try expectRecorded(text, at: fixture.folder.appending(path: "facts.json"))
   }
 
-  @Test("there are cases")
+  @Test("finds the fixtures")
   func casesAreFound() { #expect(HostFactsCase.all.count >= 3) }
 
-  @Test("an incomplete answer is an error")
-  func brokenOff() throws {
+  @Test("rejects incomplete output")
+  func incompleteOutput() throws {
     var answers = try #require(HostFactsCase.all.first).answers()
     let id = SystemFacts.fact.request.id
     answers[id]?.output.removeLast("asked\n".count)
@@ -61,7 +60,8 @@ struct HostFactsTests {
   }
 
   @Test(
-    "this machine answers in every supported shell", arguments: ["sh", "bash", "busybox sh"])
+    "gathers this machine's facts in every supported shell",
+    arguments: ["sh", "bash", "busybox sh"])
   func thisMachine(shell: String) throws {
     let words = shell.split(separator: " ").map(String.init)
     try #require(isInstalled(words[0]), "\(words[0]) is not installed")
@@ -87,7 +87,7 @@ struct HostFactsTests {
   }
 
   private func answer(_ command: String, of shell: [String]) throws -> FactAnswer {
-    let ran = try run("env", ["-u", "SUDO_USER", "LC_ALL=C"] + shell + ["-c", command])
-    return FactAnswer(status: Int(ran.status), output: ran.output)
+    let result = try run("env", ["-u", "SUDO_USER", "LC_ALL=C"] + shell + ["-c", command])
+    return FactAnswer(status: Int(result.status), output: result.output)
   }
 }

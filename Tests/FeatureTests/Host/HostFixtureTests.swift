@@ -10,7 +10,7 @@ import Testing
 
 @Suite("host resources: fixtures")
 struct HostFixtureTests {
-  @Test("a task and a host's answer give the recorded plan or refusal", arguments: HostCase.all)
+  @Test("each fixture produces its recorded plan or refusal", arguments: HostCase.all)
   func recordedPlan(_ fixture: HostCase) throws {
     switch try outcome(of: fixture) {
     case .success(let plan):
@@ -22,20 +22,20 @@ struct HostFixtureTests {
   }
 
   @Test(
-    "resource types read their modules' arguments by the modules' own names",
+    "fixtures use only the argument names that their module declares",
     arguments: HostCase.all)
   func knownArguments(_ fixture: HostCase) throws {
     let call = try fixture.call()
     let module = try #require(Catalogue.core.specs.module(call.module))
-    // The text of a template arrives as the content of a file.
+    // A rendered template is passed in the `content` argument.
     let known = Set(module.parameters.map(\.name) + ["content"])
     #expect(Set(call.arguments.keys).isSubset(of: known), "\(call.arguments.keys)")
   }
 
   @Test(
-    "every native resource type has cases",
+    "every native resource type has fixtures",
     arguments: NativeModules.resourceTypes.map(HostCase.folderName))
-  func everyKindHasCases(kind: String) throws {
+  func everyTypeHasFixtures(kind: String) throws {
     let type = try #require(
       NativeModules.resourceTypes.first { HostCase.folderName(of: $0) == kind })
     let cases = HostCase.cases(of: kind)
@@ -45,7 +45,7 @@ struct HostFixtureTests {
     }
   }
 
-  @Test("facts and steps are sh that every shell can read", arguments: HostCase.all)
+  @Test("fact and step scripts are valid sh", arguments: HostCase.all)
   func scriptsAreShell(_ fixture: HostCase) throws {
     guard let resource = try? NativeModules.resource(for: fixture.call()) else { return }
     let plan = try planOf(resource, fixture.observation(of: resource))
@@ -64,13 +64,13 @@ struct HostFixtureTests {
       return .failure(error)
     }
     let plan = try planOf(resource, fixture.observation(of: resource))
-    let obstacles = plan.changes.compactMap { change -> Diagnostic? in
+    let deferrals = plan.changes.compactMap { change -> Diagnostic? in
       if case .deferred(let why) = change.status { why } else { nil }
     }
-    return obstacles.isEmpty ? .success(plan) : .failure(Diagnostics(obstacles))
+    return deferrals.isEmpty ? .success(plan) : .failure(Diagnostics(deferrals))
   }
 
-  /// A case has a plan or a refusal, never both.
+  /// Compares `text` with the golden file `name`, and expects that the file `other` does not exist.
   private func expectRecording(
     _ text: String, _ name: String, not other: String, of fixture: HostCase
   ) throws {
@@ -78,12 +78,12 @@ struct HostFixtureTests {
     let otherFile = fixture.folder.appending(path: other)
     if isRecording { try? FileManager.default.removeItem(at: otherFile) }
     try expectRecorded(text, at: file)
-    #expect(!FileManager.default.fileExists(atPath: otherFile.path), "there is also \(other)")
+    #expect(!FileManager.default.fileExists(atPath: otherFile.path), "\(other) must not exist")
   }
 }
 
 extension HostCase {
-  /// The call; a fixture that cannot be read fails the test and asks for nothing.
+  /// Returns the task; if the fixture is unreadable, fails the test and returns a placeholder.
   fileprivate func demandOrRecord() -> TaskCall {
     do { return try call() } catch {
       Issue.record(error, "\(testDescription)")

@@ -2,8 +2,7 @@ import HelixModel
 import HelixPackages
 import HelixPlan
 
-/// How the fixtures of host kinds write a plan: what changes and why, what it was worked out from,
-/// and every step with its scripts.
+/// Formats a plan for host fixtures: the changes with their reasons and facts, then the steps with their scripts.
 enum HostPlanText {
   static func of(_ plan: Plan) -> String {
     (plan.changes.map(change) + plan.graph.steps.map(step)).joined(separator: "\n") + "\n"
@@ -58,7 +57,7 @@ enum HostPlanText {
       .map { margin + shown(Substring($0)) }.joined(separator: "\n")
   }
 
-  /// Carriage returns so that an editor keeps them.
+  /// Replaces carriage returns with `␍`, so that editors do not strip them.
   private static func shown(_ line: Substring) -> String {
     String(
       line.unicodeScalars.flatMap { $0 == "\r" ? Array("␍".unicodeScalars) : [$0] }

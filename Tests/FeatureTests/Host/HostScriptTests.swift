@@ -12,7 +12,7 @@ struct HostScriptTests {
 
   init() throws { host = try ShellHost.withSystemd() }
 
-  /// Plans a task; the stubs answer its facts unless an answer is given.
+  /// Plans a task with facts from the stubs, or with `answer` as the output of every fact.
   private func plan(
     _ module: String, _ arguments: [String: String], answer: String? = nil
   ) throws -> Plan {

@@ -68,7 +68,7 @@ struct HostSettingTests {
   }
 
   @Test(
-    "a copy of the sysctl file conflicts unless it has the value that the task writes",
+    "a copy to sysctl.conf conflicts with a sysctl task unless their values match",
     arguments: [("1", 0), ("on", 1)])
   func copiedSysctlFile(listed: String, conflicts: Int) throws {
     var declared = TaskDeclarations()

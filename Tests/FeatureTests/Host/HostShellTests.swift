@@ -12,7 +12,7 @@ struct HostShellTests {
   init() throws { folder = try AwkwardFolder() }
 
   @Test(
-    "a new file is written once, whatever it holds", .needsRootOrUserNamespace,
+    "creates a file with arbitrary content idempotently", .needsRootOrUserNamespace,
     arguments: [
       "", "one\ntwo\n", "no newline", "one\r\ntwo\r\n", "\n\nsize=1\n\n", "'$x' \\n `id` %s\n",
       "cafe\u{301} ☃\n", String(repeating: "0123456789\n", count: 20_000),
@@ -62,17 +62,17 @@ struct HostShellTests {
     #expect(seen[0].contains("current content, not read from the host"))
   }
 
-  @Test("a file that differs by one byte is found and fixed")
-  func oneByte() async throws {
+  @Test("detects and fixes a file that differs by one byte")
+  func oneByteDifference() async throws {
     try folder.write("one\r\ntwo", to: "file", mode: 0o640)
     try await runner.expectConvergence(
       "copy", ["dest": .text(folder("file")), "content": .text("one\ntwo")], .update)
     #expect(try folder.text(of: "file") == "one\ntwo")
-    #expect(try folder.mode(of: "file") == 0o640, "a mode nobody asked for stays")
+    #expect(try folder.mode(of: "file") == 0o640, "the mode is preserved if the task sets none")
   }
 
   @Test(
-    "a file's mode and owner are fixed if only they differ",
+    "fixes the mode and owner of a file whose content matches",
     .enabled(if: geteuid() == 0, "only root can give a file to another user"))
   func attributesOfFile() async throws {
     try folder.write("x\n", to: "file", mode: 0o4755)
@@ -94,8 +94,8 @@ struct HostShellTests {
   }
 
   @Test(
-    "a link in a file's way is replaced, and what it points to stays", .needsRootOrUserNamespace)
-  func linkInTheWay() async throws {
+    "replaces a symlink at the destination, and keeps its target", .needsRootOrUserNamespace)
+  func symlinkAtDestination() async throws {
     try folder.write("dear\n", to: "target")
     try FileManager.default.createSymbolicLink(
       atPath: folder("file"), withDestinationPath: folder("target"))
@@ -105,7 +105,7 @@ struct HostShellTests {
   }
 
   @Test(
-    "a folder is made with its parents, which get the same mode",
+    "creates a directory and its parents with the same mode",
     arguments: ["0755", "0700", "1777", "2750"])
   func newFolder(mode: String) async throws {
     try await runner.expectConvergence(
@@ -115,8 +115,8 @@ struct HostShellTests {
     #expect(try folder.mode(of: "a") == Int(mode, radix: 8))
   }
 
-  @Test("a folder loses set-ID bits that it should not have")
-  func folderBits() async throws {
+  @Test("clears a directory's set-ID bits if the mode omits them")
+  func clearsSetIDBits() async throws {
     try FileManager.default.createDirectory(
       atPath: folder("d"), withIntermediateDirectories: false,
       attributes: [.posixPermissions: 0o6775])
@@ -126,7 +126,7 @@ struct HostShellTests {
       .update)
   }
 
-  @Test("a link is made, and moved from one folder to another")
+  @Test("creates a symlink to a directory, and changes its target")
   func links() async throws {
     try FileManager.default.createDirectory(
       atPath: folder("old"), withIntermediateDirectories: false)
@@ -134,11 +134,11 @@ struct HostShellTests {
     try await runner.expectConvergence("file", link.merging(["src": .text("old")]) { $1 }, .create)
     try await runner.expectConvergence(
       "file", link.merging(["src": .text("-n it's\nnew")]) { $1 }, .update)
-    #expect(try folder.names == ["link", "old"], "nothing was put into the folder it pointed to")
+    #expect(try folder.names == ["link", "old"], "no extra entry is created")
   }
 
-  @Test("a folder that should not be there goes, and what links in it point to stays")
-  func absence() async throws {
+  @Test("deletes a directory without following the symlinks in it")
+  func deletesDirectory() async throws {
     try folder.write("dear\n", to: "target")
     try FileManager.default.createDirectory(
       atPath: folder("d/e"), withIntermediateDirectories: true)
@@ -149,7 +149,7 @@ struct HostShellTests {
     #expect(try folder.names == ["target"])
   }
 
-  @Test("a kernel parameter goes into its file, and the rest of the file stays as it is")
+  @Test("writes a kernel parameter, and preserves the rest of the file")
   func sysctlFile() async throws {
     try folder.write(
       "# net.ipv4.ip_forward=9\nvm.swappiness = 10\r\n-net/ipv4/ip_forward=0\nplain words\n"
@@ -164,19 +164,19 @@ struct HostShellTests {
   }
 
   @Test(
-    "a kernel parameter's line is found again however it is written",
+    "sysctl converges for different spellings of names and values",
     arguments: [
       ("net/ipv4/ip_forward", "1"), ("net.ipv4.conf.eth0/1.rp_filter", "2"),
       ("net/ipv4/conf/eth0.1/rp_filter", "2"), ("net.ipv4.ip_local_port_range", "1024 \t 65535"),
       ("kernel.core_pattern", "|/opt/o'x \\n %p=1 & $(id)"),
-      // Cannot be read before it is set.
+      // This parameter cannot be read until it is set.
       ("net.ipv6.conf.default.stable_secret", "2001:db8::1"),
     ])
   func sysctlNames(name: String, value: String) async throws {
     try await runner.expectConvergence("sysctl", setting(name, value), .create)
   }
 
-  @Test("removes every line of a kernel parameter, also if the last has no value")
+  @Test("removes every line of a kernel parameter, even if the last has no value")
   func sysctlRemoval() async throws {
     try folder.write("kernel.panic = 5\nvm.swappiness=1\nkernel/panic=\n", to: "k3s.conf")
     try await runner.expectConvergence(
@@ -195,7 +195,7 @@ struct HostShellTests {
     #expect(try [folder.mode(of: "d"), folder.mode(of: "d/file")] == [0o700, 0o600])
   }
 
-  @Test("a sysctl file that is a link stays one")
+  @Test("preserves a sysctl file that is a symlink")
   func sysctlLink() async throws {
     try folder.write("", to: "sysctl.conf")
     try FileManager.default.createSymbolicLink(
@@ -207,11 +207,11 @@ struct HostShellTests {
         == "sysctl.conf")
   }
 
-  @Test("packages are distinguished from unknown names")
+  @Test("distinguishes installed packages from unknown names")
   func packages() async throws {
     let installed = try await runner.plan("apt", ["name": .text("awk")])
     #expect(installed.changes.map(\.reason) == ["already installed"], "\(installed.changes)")
-    // Whether apt counts it as installed for another's sake is the machine's own business.
+    // Whether apt has marked dash as automatically installed varies between machines.
     let known = try await runner.plan("apt", ["name": .text("dash, awk")])
     #expect(known.changes.flatMap(\.fields).allSatisfy { $0.after == "kept" }, "\(known.changes)")
     let missing = try await runner.plan("apt", ["name": .text("helix-no-such-package")])
@@ -219,13 +219,13 @@ struct HostShellTests {
   }
 
   @Test(
-    "facts that only look can be asked of any machine",
+    "reads the facts for host settings on any machine",
     arguments: [
       ("hostname", ["name": "helix-no-such-host"]), ("timezone", ["name": "Europe/Berlin"]),
       ("mount", ["fstype": "swap", "state": "absent"]), ("modprobe", ["name": "loop"]),
       ("sysctl", ["name": "kernel.ostype", "value": "Linux"]),
     ])
-  func harmlessFacts(module: String, arguments: [String: String]) async throws {
+  func readOnlyFacts(module: String, arguments: [String: String]) async throws {
     let plan = try await runner.plan(module, arguments.mapValues { .text($0) })
     #expect(plan.changes.count == 1)
     #expect(plan.changes.first?.relied.count == 1)

@@ -88,7 +88,7 @@ struct ManagedFilesTests {
     #expect(try warnings(task, after: applying(Self.copy)).isEmpty)
   }
 
-  @Test("does not report a file that was deferred, or that only a released version has applied")
+  @Test("does not report a file that was deferred, or applied only by an earlier version")
   func neverRecorded() throws {
     let deferred = try applying(Self.copy, status: .deferred(Diagnostic("deferred")))
     #expect(try warnings("", after: deferred).isEmpty)

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("the modules in docs/reference/playbooks.md")
 struct ModuleTableTests {
-  @Test("have the arguments that their code has")
+  @Test("the table lists the arguments that each module declares")
   func table() throws {
     let page = repository.appending(path: "docs/reference/playbooks.md")
     let text = try String(contentsOf: page, encoding: .utf8)
@@ -20,7 +20,7 @@ struct ModuleTableTests {
       try text.replacingCharacters(in: start..<end, with: rows)
         .write(to: page, atomically: true, encoding: .utf8)
     }
-    #expect(rows == text[start..<end], "HELIX_RECORD=1 writes the table anew")
+    #expect(rows == text[start..<end], "HELIX_RECORD=1 regenerates the table")
   }
 }
 

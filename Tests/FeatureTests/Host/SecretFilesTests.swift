@@ -4,17 +4,17 @@ import HelixPlan
 import HelixSpec
 import Testing
 
-@Suite("files to which a released version may have written a secret")
+@Suite("files to which an earlier helix-infra version may have written a secret")
 struct SecretFilesTests {
   /// Returns whether a plan that writes `id=new` shows the host's `id=old`, when no secret is declared anymore.
   private func showsOldContent(dest: String = "/etc/app/conf", record: [String: String]) -> Bool {
-    let place = SourceLocation(file: "site.yaml")
+    let location = SourceLocation(file: "site.yaml")
     let entries = ["dest": dest, "content": "id=new"].map {
-      Mapping.Entry(key: $0, keyLocation: place, value: YAMLNode(.text($1), at: place))
+      Mapping.Entry(key: $0, keyLocation: location, value: YAMLNode(.text($1), at: location))
     }
     var call = TaskCall(
       module: "ansible.builtin.copy", arguments: Mapping(entries), host: "a", title: "copy",
-      become: .root, location: place)
+      become: .root, location: location)
     call.sourceName = "conf"
     let fact = Fact.file("/etc/app/conf").request.id
     let answer = FactAnswer(status: 0, output: "file\nsha256 00\n\nid=old")
@@ -26,7 +26,7 @@ struct SecretFilesTests {
   }
 
   @Test(
-    "hides a file unless its last applied content is the installed or the declared one",
+    "hides a file unless the last applied content matches its current or desired content",
     arguments: ["/etc/app/conf", "/etc/app"],
     [("id=‹secret id›", false), ("id=old", true), ("id=new", true)])
   func applied(dest: String, last: (content: String, isShown: Bool)) {

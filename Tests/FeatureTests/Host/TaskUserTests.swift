@@ -9,7 +9,7 @@ import Testing
 @testable import HelixApp
 @testable import HelixHost
 
-/// A host on this machine whose login user is `nobody` with umask 027; setpriv(1) stands in for sudo.
+/// A host on this machine whose login user is `nobody` with umask 027; setpriv(1) replaces sudo.
 private struct MultiUserShell: Shell, ShellProvider {
   let host = TaskCall.testHost
   var hasSudo = true
@@ -42,7 +42,7 @@ private struct MultiUserShell: Shell, ShellProvider {
 @Suite(
   "file tasks run as the user that Ansible would use", .enabled(if: geteuid() == 0, "needs root"))
 struct TaskUserTests {
-  /// It belongs to root, and contains `home` of the login user and `app` of `daemon`.
+  /// A root-owned directory that contains `home`, owned by the login user, and `app`, owned by `daemon`.
   private let directory: AwkwardFolder
 
   init() throws {
@@ -157,7 +157,7 @@ struct TaskUserTests {
     #expect(plan.warnings.count == 2)
   }
 
-  @Test("a directory counts as an earlier task leaves it")
+  @Test("access checks use the directory owner that an earlier task sets")
   func earlierTasks() async throws {
     try shell("mkdir -m 700 given")
     let owned = ["state": "directory", "owner": "nobody"]
@@ -171,7 +171,7 @@ struct TaskUserTests {
         == ["65534:65534 640", "65534:65534 640", "0:0 644"])
   }
 
-  @Test("a directory of a group that the user is not in keeps its set-group-ID bit")
+  @Test("keeps a directory's set-group-ID bit if the user is not in its group")
   func setGroupID() async throws {
     try shell("cd home; mkdir a b; chown 65534:1 a b; chmod 2755 a b")
     try await converge([

@@ -132,7 +132,7 @@ struct UnitTaskTests {
   }
 
   @Test(
-    "compares the start time with a file's without date",
+    "compares the unit's start time with a file's modification time without date(1)",
     arguments: [("09:33:30", 1), ("09:33:31", 0), ("10:00:00", 0)])
   func startTime(time: String, restarts: Int) throws {
     let plan = try restart(startedAt: "Sat 2026-12-26 \(time) UTC")

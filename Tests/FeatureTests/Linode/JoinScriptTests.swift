@@ -21,7 +21,7 @@ struct JoinScriptTests {
       pool: declared.pools[0], mirror: "https://mirror.example", installs: installs, token: "t0ken")
   }
 
-  /// An installation of the file that the stub of curl serves, if `sha256` is left out.
+  /// Returns an artifact installation; the default `sha256` matches the file that the curl stub serves.
   private func install(
     _ file: String,
     sha256: String = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
@@ -60,7 +60,7 @@ struct JoinScriptTests {
     #expect(host.root.text(of: "systemctl.log").hasSuffix("--no-block start k3s-agent.service\n"))
   }
 
-  @Test("does not install a download with another checksum")
+  @Test("does not install a download with the wrong checksum")
   func checksum() throws {
     let booted = try boot(
       join(installs: [install("k3s", sha256: String(repeating: "0", count: 64))]))
@@ -69,12 +69,12 @@ struct JoinScriptTests {
   }
 
   @Test(
-    "its scripts stay valid without comments and indentation, and leave room for the user's part")
+    "the compacted scripts are valid sh, and leave room for the user's configuration")
   func size() throws {
     let scripts =
       [NodeScripts.kill, MetadataRules.text].map(JoinScript.compact) + [try join().program]
     #expect(try unreadable(scripts) == "")
-    // Pools whose user data was accepted with this many bytes of these scripts must stay valid.
+    // If these scripts grow, the user data of existing pools could exceed the size limit.
     #expect(scripts.joined().utf8.count <= 4695)
   }
 }

@@ -6,13 +6,13 @@ import Testing
 @Suite("Linode's metadata service")
 struct MetadataRulesTests {
   @Test(
-    "pods do not get there, the machine itself does, also when the agent is started again",
+    "blocks pods but not the host, and adds no duplicate rule when run again",
     .needsRootOrUserNamespace)
   func rules() throws {
     let folder = try ScratchFolder()
     let script = try folder.write(MetadataRules.text, to: "close", mode: 0o755)
-    // Only the kernel's routes are looked at: nothing is sent.
-    let said = try unshare(
+    // The script only queries the kernel's routes; it sends no packets.
+    let result = try unshare(
       [
         "--net", "sh", "-ec",
         """
@@ -33,6 +33,6 @@ struct MetadataRulesTests {
         ip -6 rule | grep -c 'to fd00:a9fe:a9fe::1 blackhole'
         """,
       ])
-    #expect(said.output == "yes\nno\nyes\nyes\nyes\n1\n", "\(said.all)")
+    #expect(result.output == "yes\nno\nyes\nyes\nyes\n1\n", "\(result.all)")
   }
 }

@@ -44,7 +44,7 @@ struct PoolChecksTests {
     #expect(plan.warnings.map(\.summary) == ["a node-label of pool burst has a comma"])
   }
 
-  @Test("accepts a private image, which it cannot read")
+  @Test("accepts a private image that cannot be verified")
   func privateImage() throws {
     let plan = try PoolPlanCase("pool-image unverified").planned()
     #expect(PoolPlanCase.steps(of: plan) == ["create", "join", "size"])

@@ -8,13 +8,13 @@ struct PoolFailoverTests {
   private let readyNode = "node burst-1 ready pool=burst provider=linode://101"
 
   @Test(
-    "the role changes nothing away from the primary site, and reports why",
+    "pauses pools with a warning at a failover site and in a drill",
     arguments: [
       ("pilot-light", "Linode pools are paused while the cluster runs at pilot-light"),
       ("home", "Linode pools are paused in a drill's copy of the cluster"),
     ])
-  func paused(place: String, summary: String) throws {
-    let pools = try PoolPlanCase("place \(place)", "pool elastic 0 5", "pool-firewall disabled")
+  func paused(site: String, summary: String) throws {
+    let pools = try PoolPlanCase("place \(site)", "pool elastic 0 5", "pool-firewall disabled")
     let plan = try pools.planned()
     #expect(plan.graph.steps.isEmpty && plan.refusals.isEmpty)
     #expect(plan.warnings.map(\.summary) == [summary])
@@ -22,8 +22,8 @@ struct PoolFailoverTests {
   }
 
   @Test("refuses to scale a paused pool", arguments: ["pilot-light", "home"])
-  func scale(place: String) throws {
-    let pools = try PoolPlanCase("place \(place)", "scale burst 1")
+  func scale(site: String) throws {
+    let pools = try PoolPlanCase("place \(site)", "scale burst 1")
     let error = #expect(throws: Diagnostics.self) { try pools.planned() }
     let summary = try #require(error?.all.first?.summary)
     #expect(summary.hasPrefix("cannot scale pool burst: Linode pools are paused"))
@@ -85,7 +85,7 @@ struct PoolFailoverTests {
     #expect(String(describing: plan.graph.steps).contains("burst-1.node-password.k3s"))
   }
 
-  @Test("replaces nodes that a resumed site lists as ready, once they are marked as unreachable")
+  @Test("replaces stale Ready nodes after a site resumes, once they are confirmed unreachable")
   func staleNodes() throws {
     let plan = try PoolPlanCase(readyNode).planned(uptime: 20)
     #expect(

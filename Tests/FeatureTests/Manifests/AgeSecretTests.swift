@@ -62,7 +62,7 @@ struct AgeSecretTests {
     #expect(try apply(.keep, as: [bob]).contains("cannot decrypt"))
   }
 
-  @Test("apply keeps an unknown key, and adds to keys that decrypt nothing")
+  @Test("apply keeps an unknown key, and adds a key if no installed key decrypts a file")
   func foreignSecret() throws {
     try install(key(unrelated))
     #expect(try apply(.keep, as: [bob]).contains("may be unrelated"))

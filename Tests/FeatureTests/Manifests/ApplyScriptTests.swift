@@ -6,7 +6,7 @@ import Testing
 
 @testable import HelixManifests
 
-@Suite("the calls around an apply")
+@Suite("kubectl calls before and after an apply")
 struct ApplyScriptTests {
   private let kubectl: FakeKubectl
 

@@ -9,8 +9,8 @@ import Testing
 @testable import HelixKubernetes
 @testable import HelixManifests
 
-/// The scripts about Kubernetes objects, run by a real shell with a kubectl of the test's own.
-@Suite("scripts about objects in a shell")
+/// Runs the scripts for Kubernetes objects in a real shell, with a fake kubectl.
+@Suite("Kubernetes object scripts")
 struct ClusterObjectShellTests {
   private let kubectl = try? FakeKubectl()
   private static let shells = ["sh", "bash", "busybox sh"]
@@ -36,9 +36,9 @@ struct ClusterObjectShellTests {
     """#
 
   @Test(
-    "the manifest reaches the API whole, whatever it holds, and without what steers",
+    "sends special characters to the API unchanged, and strips helix.infra annotations",
     arguments: shells)
-  func manifestArrives(shell: String) throws {
+  func sendsManifestUnchanged(shell: String) throws {
     let kubectl = try #require(kubectl)
     let object = try object(nasty)
     try kubectl.answer("dry-run", Self.live)
@@ -59,8 +59,8 @@ struct ClusterObjectShellTests {
       ])
   }
 
-  @Test("an object with nothing but a name gets an annotation to manage")
-  func nothingSaid() throws {
+  @Test("adds an annotation to an object that has no other field to manage")
+  func emptyObject() throws {
     for (text, isMarked) in [
       (#"{"apiVersion":"v1","kind":"ServiceAccount","metadata":{"name":"a"}}"#, true),
       (#"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"},"data":{}}"#, true),
@@ -71,22 +71,22 @@ struct ClusterObjectShellTests {
     }
   }
 
-  @Test("an error of the API is returned with the object", arguments: shells)
+  @Test("returns an API error together with the live object", arguments: shells)
   func refused(shell: String) throws {
     let kubectl = try #require(kubectl)
     try kubectl.answer("get", "{\n  \"kind\": \"ConfigMap\"\n}\n")
     try kubectl.answer("dry-run", "", failing: "error: Apply failed\n- .data.a\n")
     let answer = try kubectl.ask(LiveObject.fact(object(nasty)), in: shell)
-    guard case .refused(let live, let words) = answer else {
+    guard case .refused(let live, let message) = answer else {
       Issue.record("\(answer)")
       return
     }
     #expect(live?["kind"]?.text == "ConfigMap")
-    #expect(words == "error: Apply failed\n- .data.a")
+    #expect(message == "error: Apply failed\n- .data.a")
   }
 
   @Test("manual changes are reverted", arguments: shells)
-  func byHand(shell: String) throws {
+  func manualChanges(shell: String) throws {
     let kubectl = try #require(kubectl)
     let refusal = """
       error: Apply failed with 2 conflicts: conflicts with "kubectl" with subresource "scale" using apps/v1:
@@ -95,13 +95,13 @@ struct ClusterObjectShellTests {
       - .spec.template.spec.containers[name="podinfo"].image
 
       """
-    let held = { (fields: String) in
+    let objectManaging = { (fields: String) in
       "{\n    " + #""kind":"ConfigMap","metadata":{"managedFields":[{"manager":"kubectl","#
         + #""subresource":"scale","fieldsV1":{\#(fields)}}]}"# + "\n}"
     }
-    try kubectl.answer("get", Self.list(of: held(#""f:a":{}"#)))
+    try kubectl.answer("get", Self.list(of: objectManaging(#""f:a":{}"#)))
     try kubectl.answer("dry-run", "", failing: refusal)
-    try kubectl.answer("forced-dry-run", held(""))
+    try kubectl.answer("forced-dry-run", objectManaging(""))
     let object = try object(nasty)
     let answer = try kubectl.ask(LiveObject.fact(object), in: shell)
     guard case .present(let live, let after, _) = answer else {
@@ -119,8 +119,9 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "a conflict with a program is none with a hand, even where a hand is in it", arguments: shells)
-  func notByHand(shell: String) throws {
+    "does not force a conflict with another program, even if kubectl-edit also conflicts",
+    arguments: shells)
+  func conflictWithProgram(shell: String) throws {
     let kubectl = try #require(kubectl)
     for other in ["hpa", "kubectl", "helm", "kubectl-edit-not"] {
       try kubectl.answer(
@@ -141,19 +142,19 @@ struct ClusterObjectShellTests {
   }
 
   @Test("a missing kind or namespace is distinguished from an error")
-  func lacks() throws {
+  func missingKindOrNamespace() throws {
     let kubectl = try #require(kubectl)
     let object = try object(nasty)
     try kubectl.answer(
       "dry-run", "", failing: "Error from server (NotFound): namespaces \"shop\" not found\n")
     #expect(try kubectl.ask(LiveObject.fact(object)) == .absent(.namespace))
-    let words = "error: … no matches for kind \"Till\" in version \"example.org/v1\"\n"
-    try kubectl.answer("get", "", failing: words)
+    let message = "error: … no matches for kind \"Till\" in version \"example.org/v1\"\n"
+    try kubectl.answer("get", "", failing: message)
     #expect(try kubectl.ask(LiveObject.fact(object)) == .absent(.kind))
   }
 
   @Test("a stopped server is not queried")
-  func unserved() throws {
+  func stoppedServer() throws {
     let kubectl = try #require(kubectl)
     let object = try object(nasty)
     #expect(throws: Diagnostic.self) {
@@ -163,7 +164,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "a rollout is over when the cluster has made of it what was asked",
+    "a rollout is complete when the object's status matches its spec",
     arguments: [
       (
         "apps/v1 Deployment",
@@ -211,23 +212,23 @@ struct ClusterObjectShellTests {
       ),
       ("apiextensions.k8s.io/v1 CustomResourceDefinition", "", false),
     ])
-  func rollout(kind: String, state: String, isOver: Bool) throws {
+  func rollout(kind: String, state: String, isComplete: Bool) throws {
     let kubectl = try #require(kubectl)
     try kubectl.answer("states", Self.line(of: kind, state))
     let steps = try instructions(kind)
     guard case .wait(let wait) = try #require(steps.first) else {
-      Issue.record("it does not wait")
+      Issue.record("the first instruction is not a wait")
       return
     }
     let result = try kubectl.perform(wait.script, stopping: false)
-    #expect((result.status == 0) == isOver, "\(result.output)\(result.errors)")
+    #expect((result.status == 0) == isComplete, "\(result.output)\(result.errors)")
     #expect(result.errors.isEmpty)
-    guard isOver, case .run(let check)? = steps.dropFirst().first else { return }
+    guard isComplete, case .run(let check)? = steps.dropFirst().first else { return }
     #expect(try kubectl.perform(check).status == 0)
   }
 
   @Test(
-    "what has failed ends the wait at once, and its reason is told",
+    "a failed rollout stops the wait immediately and reports the reason",
     arguments: [
       (
         "apps/v1 Deployment",
@@ -259,7 +260,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "a rollout that was left before its end is told of, and one whose pods come and go is not",
+    "reports an unfinished rollout, but not a finished rollout with unavailable pods",
     arguments: [
       (
         "apps/v1 Deployment",
@@ -299,25 +300,26 @@ struct ClusterObjectShellTests {
       ("helm.cattle.io/v1 HelmChart", "", "not complete"),
       ("helm.cattle.io/v1 HelmChart", "complete: True", nil),
     ])
-  func left(kind: String, state: String, story: String?) throws {
+  func unfinishedRollout(kind: String, state: String, expected: String?) throws {
     let kubectl = try #require(kubectl)
     let fact = LiveObject.fact(try object(of: kind))
     try kubectl.answer("get", Self.list(of: Self.live))
     try kubectl.answer("dry-run", Self.live)
     for shell in Self.shells {
       try kubectl.answer("states", Self.line(of: kind, state))
-      guard case .same(let told) = try kubectl.ask(fact, in: shell) else {
-        Issue.record("it is not the same")
+      guard case .same(let reported) = try kubectl.ask(fact, in: shell) else {
+        Issue.record("the object is not reported as unchanged")
         return
       }
       #expect(
-        (told == nil) == (story == nil) && (told ?? "").contains(story ?? ""), "\(told ?? "")")
+        (reported == nil) == (expected == nil) && (reported ?? "").contains(expected ?? ""),
+        "\(reported ?? "")")
     }
     try kubectl.answer("states", "", failing: "gone")
     #expect(try kubectl.ask(fact) == .same(unfinished: nil))
   }
 
-  /// An object as kubectl shows one that comes alone.
+  /// The kubectl output for a single object, which is not wrapped in a List.
   private static let live = "{\n    \"a\": \"same\\nlive\"\n}"
 
   private static func list(of object: String) -> String {
@@ -326,8 +328,8 @@ struct ClusterObjectShellTests {
       "{\n    \"items\": [\n\(lines.joined(separator: "\n"))\n    ],\n    \"kind\": \"List\"\n}\n"
   }
 
-  @Test("a Deployment that has failed before is waited for again, and a Job is not")
-  func again() throws {
+  @Test("waits again for a failed Deployment, but not for a failed Job")
+  func repeatedWait() throws {
     for (kind, count) in [("apps/v1 Deployment", 1), ("batch/v1 Job", 2)] {
       let rollout = try #require(try object(of: kind).rollout)
       #expect(rollout.instructions("it", within: 10, again: true).count == count)
@@ -346,7 +348,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "nothing is waited for where it would never come",
+    "does not wait if an object has no automatic rollout or disables the wait",
     arguments: [
       #"{"apiVersion":"apps/v1","kind":"DaemonSet","metadata":{"name":"a"},"spec":{"updateStrategy":{"type":"OnDelete"}}}"#,
       #"{"apiVersion":"batch/v1","kind":"Job","metadata":{"name":"a"},"spec":{"suspend":true}}"#,
@@ -358,7 +360,7 @@ struct ClusterObjectShellTests {
     #expect(!object.options.waits || ObjectRollout(of: object.manifest) == nil)
   }
 
-  /// What kubectl prints of an object with `name: value, …`.
+  /// Returns the kubectl output for an object whose state is given as `name: value, …`.
   private static func line(of kind: String, _ state: String) -> String {
     let pairs = state.split(separator: ", ").map { $0.split(separator: ": ").map(String.init) }
     let values = Dictionary(uniqueKeysWithValues: pairs.map { ($0[0], $0[1]) })

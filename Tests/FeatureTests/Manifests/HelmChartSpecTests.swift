@@ -16,7 +16,7 @@ struct HelmChartSpecTests {
   }
 
   @Test(
-    "applies the timeout as helm-controller writes it back",
+    "normalizes the timeout as helm-controller does",
     arguments: [("10m", "10m0s"), ("300s", "5m0s"), ("1h", "1h0m0s"), ("45s", "45s")])
   func timeout(written: String, stored: String) {
     #expect(applied(["chart": "web", "timeout": .text(written)])?["timeout"]?.text == stored)
@@ -38,7 +38,7 @@ struct HelmChartSpecTests {
     #expect(spec?.entries.map(\.key) == ["chart", "backOffLimit"])
   }
 
-  @Test("does not change a HelmChart of Flux")
+  @Test("does not change a Flux HelmChart")
   func flux() {
     let spec = applied(["suspend": false], as: "source.toolkit.fluxcd.io/v1")
     #expect(spec?.entries.map(\.key) == ["suspend"])

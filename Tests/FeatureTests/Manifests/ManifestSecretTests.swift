@@ -95,7 +95,7 @@ struct ManifestSecretTests {
     #expect(KnownSecrets.names(usedBy: cluster.inventory).contains(SecretName("a")))
   }
 
-  @Test("redacts both forms of a value in data")
+  @Test("redacts a value in data in both its base64 and decoded forms")
   func decodedValue() throws {
     var cluster = try cluster()
     let decoded = SecretName("a").coded(.decodedFromBase64)
@@ -138,8 +138,8 @@ struct ManifestSecretTests {
     #expect(!result.all.contains("hunter2"))
   }
 
-  @Test("does not write to an existing Secret of a once phase that the plan could not read")
-  func existingOnce() throws {
+  @Test("keeps an existing Secret in an apply-once phase if the plan could not read it")
+  func existingSecretInOncePhase() throws {
     let kubectl = try FakeKubectl { _ in
       """
       #!/bin/sh
@@ -205,7 +205,7 @@ struct ManifestSecretTests {
   }
 
   @Test("names the contents and volumes of a pruned namespace")
-  func losses() throws {
+  func prunedNamespaceContents() throws {
     var cluster = try cluster()
     cluster.objects = []
     let applied = """

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixKubernetes
 
-@Suite("an object as YAML")
+@Suite("YAML output of objects")
 struct ManifestTextTests {
   /// Prints each document of a file as JSON, as PyYAML reads it.
   private static let reader = """
@@ -14,16 +14,16 @@ struct ManifestTextTests {
         print(json.dumps(yaml.safe_load(text), sort_keys=True, ensure_ascii=False))
     """
 
-  @Test("PyYAML reads back what was written, whatever the text")
+  @Test("arbitrary text round-trips through PyYAML")
   func roundTrip() throws {
     var random = SeededGenerator(seed: 5)
     let texts = awkwardTexts(1000, seed: 4)
     let objects = (0..<tries(400)).map { _ in mapping(texts, depth: 3, &random) }
     let scratch = try ScratchFolder()
     try scratch.write(objects.map(ManifestText.write).joined(separator: "\0"), to: "objects")
-    let ran = try run("/usr/bin/python3", ["-c", Self.reader, scratch.file("objects")])
-    #expect(ran.status == 0, "\(ran.errors)")
-    let lines = ran.output.utf8.split(separator: UInt8(ascii: "\n"))
+    let result = try run("/usr/bin/python3", ["-c", Self.reader, scratch.file("objects")])
+    #expect(result.status == 0, "\(result.errors)")
+    let lines = result.output.utf8.split(separator: UInt8(ascii: "\n"))
     try #require(lines.count == objects.count)
     for (object, line) in zip(objects, lines) {
       let read = try JSONReader.read(String(decoding: line, as: UTF8.self))

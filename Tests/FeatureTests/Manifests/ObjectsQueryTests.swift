@@ -9,10 +9,10 @@ import Testing
 @testable import HelixK3s
 @testable import HelixManifests
 
-/// Many objects asked for at once, of a program that behaves as kubectl does where one of them fails.
-@Suite("a server is asked for many objects at once")
+/// Queries batches of objects from a stub that, like kubectl, fails if any object in the batch fails.
+@Suite("batched object queries")
 struct ObjectsQueryTests {
-  /// What a cluster makes of an object.
+  /// The state of an object in the fake cluster.
   private enum State: String, CaseIterable {
     case absent, same, differs, going, refused, edited, taken, left
     case kindMissing = "no-kind"
@@ -45,7 +45,7 @@ struct ObjectsQueryTests {
   }
 
   private func expect(_ live: LiveObject, _ state: State) {
-    let isRight =
+    let matches =
       switch (state, live) {
       case (.absent, .absent(.nothing)), (.same, .same(unfinished: nil)),
         (.kindMissing, .absent(.kind)), (.namespaceMissing, .absent(.namespace)):
@@ -61,11 +61,11 @@ struct ObjectsQueryTests {
         live != nil && message.hasPrefix("Error from server (Invalid)")
       default: false
       }
-    #expect(isRight, "\(state): \(live)")
+    #expect(matches, "\(state): \(live)")
   }
 
-  @Test("each is answered as if it had been asked alone", arguments: ["sh", "bash", "busybox sh"])
-  func mixed(shell: String) throws {
+  @Test("each object in a batch gets its own result", arguments: ["sh", "bash", "busybox sh"])
+  func mixedStates(shell: String) throws {
     let kubectl = try #require(kubectl)
     var random = SeededGenerator(seed: 20)
     for size in cases([1, 2, 3, 9], long: [30]) {
@@ -76,21 +76,21 @@ struct ObjectsQueryTests {
     }
   }
 
-  @Test("one call shows all, and one dry run")
+  @Test("batches the get and dry-run calls for all objects")
   func calls() throws {
     let kubectl = try #require(kubectl)
-    let wellKnown = [State.same, .absent, .differs, .edited, .going]
-    let objects = try (0..<100).map { try object($0, wellKnown[$0 % wellKnown.count]) }
+    let states = [State.same, .absent, .differs, .edited, .going]
+    let objects = try (0..<100).map { try object($0, states[$0 % states.count]) }
     _ = try kubectl.ask(objects.map(LiveObject.fact))
-    // What somebody has changed by hand is taken back by a second dry run.
+    // One get, one dry run, and a forced dry run for the manually edited objects.
     #expect(kubectl.calls.count == 3, "\(kubectl.calls)")
     let all = try objects + [object(100, .refused), object(101, .kindMissing), object(102, .left)]
     _ = try kubectl.ask(all.map(LiveObject.fact))
     #expect(kubectl.calls.count < 40, "\(kubectl.calls.count)")
   }
 
-  @Test("a server that is stopped is not asked")
-  func unserved() throws {
+  @Test("does not query a stopped server")
+  func stoppedServer() throws {
     let kubectl = try #require(kubectl)
     #expect(throws: Diagnostic.self) {
       try kubectl.ask([LiveObject.fact(object(1, .same))], served: false)

@@ -36,7 +36,7 @@ struct PodDiagnosisTests {
   }
 
   @Test(
-    "prefers a container that has exited to the probe that fails because of it",
+    "reports an exited container as the cause, instead of the resulting probe failure",
     arguments: [(" Error", "exiting"), (" OOMKilled", "memory"), ("Completed ", "probe")])
   func exits(terminated: String, cause: String) throws {
     try cluster.answer("events", "\(Self.pod)\tWarning\tUnhealthy: Readiness probe failed: EOF")

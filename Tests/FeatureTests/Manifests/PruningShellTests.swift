@@ -9,8 +9,8 @@ import Testing
 @testable import HelixKubernetes
 @testable import HelixManifests
 
-/// What remembers, forgets and deletes, run by a real shell with a kubectl of the test's own.
-@Suite("scripts that prune objects, in a shell")
+/// Runs the scripts that track and prune objects in a real shell, with a fake kubectl.
+@Suite("object pruning scripts")
 struct PruningShellTests {
   private let kubectl = try? FakeKubectl()
   private let here = HelixModel.SourceLocation(file: "a", line: 1, column: 1)
@@ -27,7 +27,7 @@ struct PruningShellTests {
     try #require(AppliedObjects.object(value))
   }
 
-  @Test("keys hold only what a ConfigMap's keys may, and no two objects share one")
+  @Test("object keys are unique and valid as ConfigMap keys")
   func keys() throws {
     let values = [
       "v1 Namespace - a", "v1 ConfigMap a b", "v1 ConfigMap a.b c", "v1 ConfigMap a b.c",
@@ -47,13 +47,13 @@ struct PruningShellTests {
   }
 
   @Test(
-    "what became of an object is told by who manages it",
+    "determines an object's ownership from its field managers",
     arguments: ["sh", "bash", "busybox sh"])
-  func status(shell: String) throws {
+  func ownership(shell: String) throws {
     let kubectl = try #require(kubectl)
     let fact = AppliedObjects.fact(wanted: ["configmap__a__b"])
     let data = #"{"configmap__a__b":"v1 ConfigMap a b","namespace____old":"v1 Namespace - old"}"#
-    // One program answers both questions, so only what the second is asked is judged.
+    // The stub returns the same output for both `get` calls, so only the input of the second call is checked.
     try kubectl.answer("get", data)
     #expect(throws: Never.self) { try kubectl.ask(fact, in: shell) }
     #expect(
@@ -78,8 +78,8 @@ struct PruningShellTests {
     #expect(try kubectl.perform(script, in: shell).output == "unknown\n")
   }
 
-  @Test("an empty record is an answer, a stopped server is not")
-  func nothingRemembered() throws {
+  @Test("accepts an empty record, but fails if the server is stopped or unreachable")
+  func emptyRecord() throws {
     let kubectl = try #require(kubectl)
     let fact = AppliedObjects.fact(wanted: [])
     #expect(try kubectl.ask(fact) == AppliedObjects(entries: [:], stale: [:]))
@@ -107,7 +107,7 @@ struct PruningShellTests {
   }
 
   @Test("only the key of a deleted object is removed from the record")
-  func forgetting() throws {
+  func removesRecordEntry() throws {
     let kubectl = try #require(kubectl)
     _ = try kubectl.perform(try removal("rbac.authorization.k8s.io/v1 ClusterRole - system:a")[2])
     #expect(
@@ -130,7 +130,7 @@ struct PruningShellTests {
 }
 
 extension ObjectRemoval {
-  /// Deletes, waits, forgets.
+  /// The scripts that delete the object, wait for the deletion, and remove it from the record.
   fileprivate var scripts: [String] {
     steps.flatMap(\.instructions).compactMap { instruction in
       switch instruction {

@@ -4,10 +4,10 @@ import Testing
 
 @testable import HelixManifests
 
-@Suite("what a phase waits for besides its objects")
+@Suite("readiness checks of a phase")
 struct ReadyCheckTests {
   @Test(
-    "an object may be named by any name that kubectl takes for its kind",
+    "accepts kubectl's singular, plural and short names for a kind",
     arguments: [
       ("deployment", "is rolled out"), ("deployments.apps", "is rolled out"),
       ("sts", "is rolled out"), ("job", "is complete"), ("crd", "is established"),
@@ -15,12 +15,12 @@ struct ReadyCheckTests {
       ("pod", "is ready"), ("ks", "is ready"), ("issuers.cert-manager.io", "is ready"),
       ("helmcharts", "is installed and ready"),
     ])
-  func kinds(type: String, end: String) {
-    #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == end)
+  func kinds(type: String, condition: String) {
+    #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == condition)
   }
 
-  @Test("an error of the API is no answer, whatever it says")
-  func answers() throws {
+  @Test("an API error fails the check, even if the output contains the expected text")
+  func apiError() throws {
     var cluster = try K3sCaseCluster(
       """
       config kubelet-arg [image-gc-high-threshold=55]

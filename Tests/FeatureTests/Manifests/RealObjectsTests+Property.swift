@@ -35,7 +35,7 @@ extension RealObjectsTests {
     let drifted = slots.map { (slot: $0, command: random.one(of: drifts)) }
     for command in drifts {
       let manifests = drifted.filter { $0.command == command }.map { random.manifest($0.slot) }
-      // The API rejects some random changes, which then are no drift.
+      // The API rejects some random changes; those objects simply do not drift.
       _ = try api.attempt("kubectl \(command) -f -", input: manifests.joined())
     }
     try check(slots.map { try api.object(random.file($0)) }, coOwned: coOwned, on: api)
@@ -67,7 +67,7 @@ extension RealObjectsTests {
       if case .deferred(let why) = change.status {
         let isConflict =
           why.summary.contains(" has field conflicts with ") && !object.options.forcesConflicts
-        // The other program's defaults keep a probe whose port has left the manifest.
+        // The other manager owns the probe's defaulted fields, so the probe remains after its port is removed.
         let isIncomplete = why.reason?.contains("httpGet.port: Invalid value: 0") == true
         #expect(
           coOwned.contains(object.manifest.name) && (isConflict || isIncomplete),
@@ -90,9 +90,9 @@ extension RealObjectsTests {
   }
 }
 
-/// The values of an object by their paths; independent of the product's comparison.
+/// An object's leaf values by path, for a diff that is independent of the code under test.
 private struct Leaves {
-  /// What the API server and its controllers maintain.
+  /// The fields that the API server and its controllers maintain.
   private static let ignored = [
     "status", "metadata.generation", "metadata.resourceVersion",
     "metadata.annotations[deployment.kubernetes.io/revision]",
@@ -161,15 +161,15 @@ private struct RandomManifests {
     one(of: ["Deployment", "Deployment", "StatefulSet", "DaemonSet"])
   }
 
-  /// A manifest in the project's files.
+  /// Returns a manifest for helix-infra to apply, which forces conflicts if the slot requires it.
   mutating func file(_ slot: Slot) -> String {
     manifest(slot, annotations: slot.isForced ? [#""helix.infra/force-conflicts":"true""#] : [])
   }
 
   mutating func manifest(_ slot: Slot, annotations: [String] = []) -> String {
     let labels = some([#""tier":"t%""#, #""example.org/team":"t%""#])
-    let notes = some([#""note":"n%""#], and: annotations)
-    let metadata = #","labels":{\#(labels)},"annotations":{\#(notes)}"#
+    let annotationFields = some([#""note":"n%""#], and: annotations)
+    let metadata = #","labels":{\#(labels)},"annotations":{\#(annotationFields)}"#
     let (version, fields) =
       switch slot.kind {
       case "ConfigMap": ("v1", #""data":{\#(data())}"#)

@@ -40,7 +40,7 @@ extension RealObjectsTests {
     try api.apply(plan)
     #expect(try api.kubectl("get statefulset db -o jsonpath={.metadata.generation}") == "1")
 
-    // A field that only kubectl owns is no reason for a change.
+    // A field that only kubectl owns does not cause a change.
     try api.kubectl("label statefulset db tier=manual")
     #expect(
       Self.changedFields(in: try api.plan([reduced])).joined().map(\.name)
@@ -62,7 +62,8 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "a workload can leave the rolling update strategy", .long, arguments: RealAPI.versions)
+    "a workload can switch from RollingUpdate to another strategy", .long,
+    arguments: RealAPI.versions)
   func strategy(version: String) throws {
     let api = try RealAPI(version)
     let before = [Self.workload("Deployment", "web"), Self.workload("StatefulSet", "db")]
@@ -121,7 +122,7 @@ extension RealObjectsTests {
 // MARK: - Objects that controllers change
 
 extension RealObjectsTests {
-  /// A Job without completions is complete at once, and needs no pod.
+  /// Returns a Job manifest; by default it has zero completions, so it completes immediately without a pod.
   private static func job(_ spec: String = #""completions":0"#, image: String = "app:1") -> String {
     manifest(
       "batch/v1 Job", "migrate",
@@ -144,7 +145,7 @@ extension RealObjectsTests {
     try #require(second.pending.map(\.address) == [gate.address])
     try api.apply(second)
 
-    // A plan that was made while the Job still existed, or while no server was running.
+    // Reapplying simulates a plan that was made while the Job still existed, or while no server was running.
     let applies = api.server.calls.count { $0.contains(" apply ") }
     try api.apply(plan)
     #expect(api.server.calls.count { $0.contains(" apply ") } == applies)
@@ -152,7 +153,7 @@ extension RealObjectsTests {
     let changed = try api.plan([api.object(Self.job(image: "app:2"))])
     #expect(changed.pending.map(\.action) == [.create])
 
-    // It also runs again after it was removed from the files and added back.
+    // The Job also runs again after it is removed from the manifests and added back.
     let record = AppliedObjectsConfigMap(api: api.api, objects: [], prune: true, location: nil)
     try api.apply(api.plan([record]))
     #expect(try api.plan([job]).pending.map(\.action) == [.create])
@@ -187,7 +188,7 @@ extension RealObjectsTests {
     let patch = try #require(ExpiringJob(manifest)).completionPatch
     let script = try #require(PhaseRecord.write(patch, titled: "record the completion").script)
     try #require(try api.server.perform(script).status == 0)
-    // The run ends after the namespace, which comes after the record.
+    // Simulate a run that is interrupted after it writes the record and creates the namespace.
     let record = AppliedObjectsConfigMap(
       api: api.api, objects: [manifest], prune: true, location: nil)
     try api.apply(api.plan([record]))
@@ -234,11 +235,11 @@ extension RealObjectsTests {
   }
 }
 
-// MARK: - What a plan reports
+// MARK: - Plan output
 
 extension RealObjectsTests {
   @Test(
-    "reports an immutable field as such, in a short message", .long,
+    "reports a change to an immutable field in a short message", .long,
     arguments: RealAPI.versions)
   func immutableFields(version: String) throws {
     let api = try RealAPI(version)

@@ -4,7 +4,7 @@ import HelixPlan
 import TestSupport
 import Testing
 
-/// One suite, because `scripts/test` runs suites in separate processes and each would start a control plane.
+/// These tests share one suite, because `scripts/test` would start a process and a control plane for each suite.
 @Suite("objects on a real API server", .serialized, RealAPI.required)
 struct RealObjectsTests {
   static func manifest(_ type: String, _ name: String, _ fields: String, metadata: String = "")
@@ -35,7 +35,7 @@ struct RealObjectsTests {
     return plan
   }
 
-  /// Leaves out the waits for rollouts, which never finish without nodes.
+  /// Returns the changed fields of each object, omitting rollout waits, which never finish without nodes.
   static func changedFields(in plan: Plan) -> [[FieldChange]] {
     plan.pending.map(\.fields).filter { $0.map(\.name) != ["rollout"] }
   }

@@ -37,7 +37,7 @@ struct RolloutWaitTests {
     }
   }
 
-  @Test("a ready check accepts an OCI HelmRepository, and tells Flux's HelmChart from k3s's")
+  @Test("a ready check accepts an OCI HelmRepository, and distinguishes Flux and k3s HelmCharts")
   func fluxChecks() throws {
     let repository = ObjectRollout(type: "helmrepository", namespace: "shop", name: "web")
     for (type, expected) in [("oci", "ready"), ("", "waiting")] {
@@ -49,7 +49,7 @@ struct RolloutWaitTests {
   }
 
   @Test(
-    "a phase is not recorded as ready from the change of a workload until its rollout is complete",
+    "changing a workload clears its phase's ready state until the rollout is complete",
     arguments: ["apps/v1 DaemonSet", "helm.cattle.io/v1 HelmChart", "batch/v1 Job"])
   func phaseRecord(type: String) throws {
     let steps = try WaitCase.steps(
@@ -74,7 +74,7 @@ struct RolloutWaitTests {
     #expect(try !cluster.host.calls.contains { $0.contains(#""done."#) })
   }
 
-  @Test("a saved plan depends on the completions of Jobs")
+  @Test("a saved plan depends on which Jobs have completed")
   func summary() {
     #expect(
       PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], left: ["b"])) == "handed over b, ready a")

@@ -41,7 +41,7 @@ struct WaitCase {
     try host.write(lines.map { $0 + "\n" }.joined(), to: name)
   }
 
-  /// Sets the cells of `ObjectRollout.states`.
+  /// Sets the values that kubectl returns for the `ObjectRollout.states` query.
   func state(_ values: [String: String]) throws {
     let cells = ObjectRollout.cells.map { values[$0.name] ?? "" }
     try answer("state", (["Kind/shop/web"] + cells).joined(separator: "|"))
@@ -61,7 +61,7 @@ struct WaitCase {
       location: SourceLocation(file: "web.yaml"))
   }
 
-  /// The steps for the object and for its phase `apps`, given the answers to their facts.
+  /// Returns the steps for the object and its phase `apps`, given the output of their facts.
   static func steps(_ manifest: ManifestObject, live: String, phases: String = "") throws -> [Step]
   {
     var cluster = try K3sCaseCluster(
@@ -86,7 +86,7 @@ struct WaitCase {
     }
   }
 
-  /// Runs the instructions once: `ready`, `waiting` or `failed`, and the output.
+  /// Runs the instructions once, and returns `ready`, `waiting` or `failed` with the output.
   func outcome(of instructions: [Instruction]) throws -> (state: String, output: String) {
     for instruction in instructions {
       if case .wait = instruction {

@@ -52,7 +52,7 @@ struct AptTaskTests {
     #expect(try host.packages() == ["aa=1 config-files", "bb=1"])
   }
 
-  @Test("absent with a version removes only that version, and purge removes what is left")
+  @Test("absent with a version removes only that version, and purge removes config files")
   func removal() throws {
     let host = try ShellHost.withApt(
       "publish aa 1.5; publish bb 1.5; \(Self.refresh); apt-get -qq install aa bb")
@@ -90,7 +90,7 @@ struct AptTaskTests {
   }
 
   @Test(
-    "cache_valid_time skips the refresh while the lists are newer and have the package",
+    "cache_valid_time skips the refresh if the lists are recent and contain the package",
     arguments: [
       ("true", 3600, "aa=1"), ("true", 0, "aa=1"),
       ("touch -d '2 hours ago' var/lib/apt/lists", 3600, "aa=2"),

@@ -12,7 +12,7 @@ struct PackageManagerTests {
   private static let oneUpdate =
     "publish aa 1; publish aa 2; apt-get -qq update; apt-get -qq install aa=1"
 
-  /// Plans the OS update of one server, whose answer about its packages comes from the host.
+  /// Plans the OS update of one server, with the package facts read from `host`.
   private func osUpdate(_ host: ShellHost) throws -> Plan {
     let cluster = try K3sCaseCluster("os-update\nserver master-1 server")
     let answer = try host.answer(to: PendingPackages.fact.request).output
@@ -76,7 +76,7 @@ struct PackageManagerTests {
     #expect(holder.finish().status == 0)
   }
 
-  @Test("an OS update waits for the locks before the drain, and names the holder at the limit")
+  @Test("an OS update waits for the locks before the drain, and names the holder on timeout")
   func beforeDrain() throws {
     let host = try ShellHost.withApt(Self.oneUpdate)
     let plan = try osUpdate(host)
@@ -95,7 +95,7 @@ struct PackageManagerTests {
     #expect(holder.finish().status == 0)
   }
 
-  @Test("an OS update uses the proxy of /etc/environment, which never becomes an argument")
+  @Test("an OS update uses the proxy in /etc/environment without exposing it in arguments")
   func proxy() throws {
     let host = try ShellHost.withApt(Self.oneUpdate)
     let plan = try osUpdate(host)
@@ -127,7 +127,7 @@ struct PackageManagerTests {
       "rm var/lib/helix-infra/apt-refreshed",
       #"cp -r repository other; echo "deb [trusted=yes] copy:$PWD/other ./" >>etc/apt/sources.list"#,
     ])
-  func evidence(change: String) throws {
+  func staleLists(change: String) throws {
     let host = try ShellHost.withApt("publish aa 1")
     #expect(try lists(host) == .stale)
     #expect(try refresh(host).status == 0)
@@ -139,8 +139,8 @@ struct PackageManagerTests {
     #expect(try lists(host) == .current)
   }
 
-  @Test("a refresh in which one source fails is no evidence, whichever program ran it")
-  func partial() throws {
+  @Test("the lists stay stale if one source fails, whichever program ran the refresh")
+  func partialRefresh() throws {
     let host = try ShellHost.withApt(
       """
       publish aa 1; cp -r repository security
@@ -157,7 +157,7 @@ struct PackageManagerTests {
     #expect(try osUpdate(host).changes.last?.reason == "up to date")
   }
 
-  @Test("updates in lists that another program refreshed are installed by one apply")
+  @Test("a single apply installs updates from lists that another program refreshed")
   func unverified() throws {
     let host = try ShellHost.withApt(Self.oneUpdate)
     let plan = try osUpdate(host)

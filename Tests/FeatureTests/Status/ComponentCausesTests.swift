@@ -3,23 +3,28 @@ import Testing
 
 @testable import HelixStatus
 
-@Suite("what holds up the rest")
+@Suite("root causes of unready components")
 struct ComponentCausesTests {
-  /// Kind, name, generations, suspend, Ready, Stalled, reason, dependsOn, source, revision, inventory, and the
-  /// generation that Ready is about; a HelmChart is one of k3s.
+  /// Returns a component row; the kind `HelmChart` refers to the k3s resource, not Flux's.
+  ///
+  /// The columns are kind, name, generations, suspend, Ready, Stalled, reason, dependsOn, source, revision, inventory,
+  /// and the observed generation of the Ready condition.
   private func row(
     _ kind: String, _ name: String, ready: String, stalled: String = "", reason: String = "",
-    needs: String = "", source: String = "", revision: String = "", has: String = "",
-    suspend: String = "", seen: String = "3"
+    dependsOn: String = "", source: String = "", revision: String = "", inventory: String = "",
+    suspend: String = "", observedGeneration: String = "3"
   ) -> [Substring] {
     let source = source.isEmpty ? ["", "", ""] : ["GitRepository", "", source]
     let version = kind == "HelmChart" ? "helm.cattle.io/v1" : "toolkit.fluxcd.io/v1"
     return
-      (["component", kind, "apps", name, "3", seen, suspend, ready, stalled, reason, needs] + source
-      + [revision, has, "3", version, "", "", "it says \(name)"]).map { $0[...] }
+      ([
+        "component", kind, "apps", name, "3", observedGeneration, suspend, ready, stalled, reason,
+        dependsOn,
+      ] + source
+      + [revision, inventory, "3", version, "", "", "it says \(name)"]).map { $0[...] }
   }
 
-  @Test("only causes are told, with what waits for them, the worst first")
+  @Test("reports only root causes, most severe first, with the number of blocked components")
   func causes() throws {
     let report = try #require(
       ComponentCauses(
@@ -28,17 +33,18 @@ struct ComponentCausesTests {
           row(
             "Kustomization", "apps", ready: "False", reason: "HealthCheckFailed", source: "home",
             revision: "main@1",
-            has: "apps_nginx_helm.toolkit.fluxcd.io_HelmRelease apps_web__ConfigMap"),
+            inventory: "apps_nginx_helm.toolkit.fluxcd.io_HelmRelease apps_web__ConfigMap"),
           row("HelmRelease", "nginx", ready: "False", stalled: "True", reason: "RetriesExceeded"),
           row("HelmRelease", "loki", ready: "Unknown", reason: "Progressing"),
           row(
-            "HelmRelease", "shop", ready: "False", reason: "DependencyNotReady", needs: "/nginx "),
+            "HelmRelease", "shop", ready: "False", reason: "DependencyNotReady",
+            dependsOn: "/nginx "),
           row("HelmRelease", "idle", ready: "True", suspend: "true"),
-          row("HelmRelease", "old", ready: "True", seen: "2"),
-          // It has never been ready, and what it once applied is no reason for that.
+          row("HelmRelease", "old", ready: "True", observedGeneration: "2"),
+          // This Kustomization has never been ready, so the objects in its inventory are not the cause.
           row(
             "Kustomization", "broken", ready: "False", reason: "BuildFailed", source: "home",
-            has: "apps_idle_helm.toolkit.fluxcd.io_HelmRelease", seen: "-1"),
+            inventory: "apps_idle_helm.toolkit.fluxcd.io_HelmRelease", observedGeneration: "-1"),
         ])
       ).report)
     #expect(report.total == 8 && report.ready == 1)
@@ -51,8 +57,10 @@ struct ComponentCausesTests {
   @Test("a chart has failed only when its Job has, however often the installer restarts")
   func charts() throws {
     let rows = [
-      row("HelmChart", "good", ready: "", seen: ""), row("HelmChart", "bad", ready: "", seen: ""),
-      row("HelmChart", "new", ready: "", seen: ""), row("HelmChart", "lost", ready: "", seen: ""),
+      row("HelmChart", "good", ready: "", observedGeneration: ""),
+      row("HelmChart", "bad", ready: "", observedGeneration: ""),
+      row("HelmChart", "new", ready: "", observedGeneration: ""),
+      row("HelmChart", "lost", ready: "", observedGeneration: ""),
       ["installer", "apps", "helm-install-lost", "", "True"],
       ["installer", "apps", "helm-install-good", "True", ""],
       ["installer", "apps", "helm-install-bad", "", ""],

@@ -11,7 +11,7 @@ import Testing
 @testable import HelixUpgradeController
 
 @Suite(
-  "the facts of status on a real API server", .serialized, RealAPI.required,
+  "status facts on a real API server", .serialized, RealAPI.required,
   .long)
 struct RealStatusTests {
   @Test(

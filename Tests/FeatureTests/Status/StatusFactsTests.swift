@@ -8,16 +8,15 @@ import Testing
 @testable import HelixK3s
 @testable import HelixStatus
 
-/// The facts of `status`, asked by real shells on a made-up host: a folder that stands for its root,
-/// and programs ahead of the path that say what the host's would.
-@Suite("facts of a cluster's state in a shell")
+/// Runs the fact scripts of `status` in real shells, on a fake host with stub programs.
+@Suite("status fact scripts")
 struct StatusFactsTests {
   private let host: ShellHost
   static let shells = ["sh", "bash", "busybox sh"]
 
   init() throws { host = try ShellHost(directories: []) }
 
-  @Test("a host without k3s answers every fact", arguments: shells)
+  @Test("every fact succeeds on a host without k3s", arguments: shells)
   func bareHost(shell: String) throws {
     try host.program("systemctl", "exit 1")
     #expect(try ask(EtcdMetrics.fact, in: shell) == nil)
@@ -28,7 +27,7 @@ struct StatusFactsTests {
     #expect(try ask(ClusterMessages.fact, in: shell).conditions == nil)
   }
 
-  @Test("etcd's metrics give its role, its size and its fsync latency", arguments: shells)
+  @Test("reads etcd's role, size and fsync latency from its metrics", arguments: shells)
   func etcdMetrics(shell: String) throws {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
     try host.write(StatusPages.etcd, to: "page")
@@ -38,19 +37,19 @@ struct StatusFactsTests {
     #expect(metrics.hasLeader == true && !metrics.isLeader && metrics.isLearner)
     #expect(metrics.leaderChanges == 3)
     #expect(metrics.databaseBytes == 25_513_984 && metrics.quotaBytes == 2_147_483_648)
-    // 990 of 1000 is half of the way from 980 at 8 ms to 1000 at 16 ms.
+    // The 99th percentile, sample 990, is halfway between the buckets for 8 ms (980) and 16 ms (1000).
     #expect(metrics.fsync99 == 0.012)
   }
 
-  @Test("an etcd that does not answer is no etcd, and no fault")
-  func silentEtcd() throws {
+  @Test("an unreachable etcd yields no metrics and no error")
+  func unreachableEtcd() throws {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
     try host.program("curl", "exit 7")
     #expect(try ask(EtcdMetrics.fact) == nil)
   }
 
   @Test(
-    "certificates tell their end without openssl, the first of a file for the file",
+    "reads the expiry of the first certificate in each file without openssl",
     arguments: shells)
   func certificates(shell: String) throws {
     try host.root.folder("var/lib/rancher/k3s/server/tls/etcd")
@@ -79,21 +78,21 @@ struct StatusFactsTests {
     #expect(read.unreadable.sorted() == ["agent/client-kubelet.crt", "agent/serving-kubelet.crt"])
   }
 
-  @Test("invalid bytes never break the reading of a certificate")
+  @Test("truncated or corrupt certificates do not crash the parser")
   func brokenCertificates() throws {
-    let whole = try #require(Base64.decode(StatusPages.year))
-    #expect(X509.notAfter(whole) == 1_730_419_200)
-    for length in 0..<whole.count where length < 120 {
-      #expect(X509.notAfter(Array(whole.prefix(length))) == nil)
+    let certificate = try #require(Base64.decode(StatusPages.year))
+    #expect(X509.notAfter(certificate) == 1_730_419_200)
+    for length in 0..<certificate.count where length < 120 {
+      #expect(X509.notAfter(Array(certificate.prefix(length))) == nil)
     }
-    for place in whole.indices {
-      var spoiled = whole
-      spoiled[place] = 0xFF
-      _ = X509.notAfter(spoiled)
+    for index in certificate.indices {
+      var corrupted = certificate
+      corrupted[index] = 0xFF
+      _ = X509.notAfter(corrupted)
     }
   }
 
-  @Test("restarts are those of the unit, in whatever order systemd says it", arguments: shells)
+  @Test("reads each unit's restart count regardless of property order", arguments: shells)
   func restarts(shell: String) throws {
     try host.program(
       "systemctl", #"printf '%s\n' NRestarts=41 Id=k3s.service '' Id=k3s-agent.service NRestarts=0"#
@@ -105,8 +104,8 @@ struct StatusFactsTests {
 // MARK: - The API
 
 extension StatusFactsTests {
-  @Test("the API returns nodes, plans and pods, each in a line", arguments: shells)
-  func voice(shell: String) throws {
+  @Test("parses the rows for nodes, UpgradePlans and pods", arguments: shells)
+  func parsesRows(shell: String) throws {
     try k3s(
       """
       *api-resources*) printf '%s\\n' nodes plans.upgrade.cattle.io plans.example.org ;;
@@ -115,33 +114,33 @@ extension StatusFactsTests {
       *phase=Failed*) ;;
       *pods*) printf '%s\\n' \(StatusPages.pods.map(shellQuoted).joined(separator: " ")) ;;
       """)
-    let voice = try ask(ClusterMessages.fact, in: shell)
-    let worker = try #require(voice.conditions?["worker-1"])
+    let messages = try ask(ClusterMessages.fact, in: shell)
+    let worker = try #require(messages.conditions?["worker-1"])
     #expect(!worker.isServer && worker.isCordoned && worker.cordonNote == "apply-1")
     #expect(worker.planHashes == ["agents": "abc", "other": "def"])
     #expect(worker.pressures == ["DiskPressure"])
     #expect(worker.reason == "KubeletNotReady" && worker.message == "no network: is it on?")
-    #expect(voice.conditions?["master-1"]?.isServer == true)
-    #expect(voice.plans.map(\.name) == ["agents"])
-    #expect(voice.plans.first?.applying == ["worker-1", "worker-2"])
+    #expect(messages.conditions?["master-1"]?.isServer == true)
+    #expect(messages.plans.map(\.name) == ["agents"])
+    #expect(messages.plans.first?.applying == ["worker-1", "worker-2"])
     #expect(
-      voice.pods?.pods.map { "\($0.namespace)/\($0.name) \($0.reason) \($0.node ?? "nowhere")" }
+      messages.pods?.pods.map { "\($0.namespace)/\($0.name) \($0.reason) \($0.node ?? "nowhere")" }
         == [
           "default/web-1 CrashLoopBackOff worker-1", "kube-system/new ContainerCreating nowhere",
         ])
-    #expect(voice.pods?.pods.map(\.isRecent) == [false, true])
-    #expect(voice.pods?.count == 2)
+    #expect(messages.pods?.pods.map(\.isRecent) == [false, true])
+    #expect(messages.pods?.count == 2)
   }
 
-  @Test("without the objects of the upgrade controller there are no plans, and no fault")
+  @Test("reports no UpgradePlans and no error if their CRD is missing")
   func noPlans() throws {
     try k3s(
       """
       *plans.upgrade*) echo 'error: the server does not have a resource type "plans"' >&2; exit 1 ;;
       *) exit 0 ;;
       """)
-    let voice = try ask(ClusterMessages.fact)
-    #expect(voice.plans == [] && voice.conditions == [:] && voice.pods?.count == 0)
+    let messages = try ask(ClusterMessages.fact)
+    #expect(messages.plans == [] && messages.conditions == [:] && messages.pods?.count == 0)
   }
 
   @Test("Velero's objects are requested only if its CRDs exist", arguments: shells)
@@ -167,7 +166,7 @@ extension StatusFactsTests {
     #expect(failed.backupListError == "error: timeout" && failed.listError == nil)
   }
 
-  @Test("at most two hundred pods are listed, and all of kube-system")
+  @Test("lists at most 200 pods, plus all pods in kube-system")
   func manyPods() throws {
     try k3s(
       """
@@ -177,14 +176,14 @@ extension StatusFactsTests {
         echo "kube-system coredns-1 0/1 Error 0 3d 10.42.0.2 worker-1 <none> <none>" ;;
       *) exit 1 ;;
       """)
-    let voice = try ask(ClusterMessages.fact)
-    #expect(voice.pods?.count == 251 && voice.pods?.pods.count == 201)
-    #expect(voice.pods?.pods.last?.name == "coredns-1")
-    #expect(voice.conditions == nil)
+    let messages = try ask(ClusterMessages.fact)
+    #expect(messages.pods?.count == 251 && messages.pods?.pods.count == 201)
+    #expect(messages.pods?.pods.last?.name == "coredns-1")
+    #expect(messages.conditions == nil)
   }
 
   @Test(
-    "failed pods of a Job that came to its end are no trouble, those of any other are",
+    "ignores the failed pods of completed Jobs, and reports other failed pods",
     arguments: shells)
   func podsOfJobs(shell: String) throws {
     try k3s(
@@ -204,7 +203,7 @@ extension StatusFactsTests {
     #expect(pods.count == 4)
   }
 
-  @Test("if Jobs cannot be read, no pod is left out and the nodes are still reported")
+  @Test("still reports all pods and nodes if Jobs cannot be listed")
   func jobsUnknown() throws {
     try k3s(
       """
@@ -217,7 +216,7 @@ extension StatusFactsTests {
     #expect(messages.pods?.count == 5 && messages.conditions?.count == 2)
   }
 
-  @Test("a chart is not judged if its Job could not be listed", arguments: [0, 1])
+  @Test("omits a chart if its Job could not be listed", arguments: [0, 1])
   func chartWithoutJob(status: Int) throws {
     let cells = ["component", "HelmChart", "shop", "web", "1"] + Array(repeating: "", count: 12)
     let chart = (cells + ["helm.cattle.io/v1", "", "", ""]).joined(separator: "\t")
@@ -236,14 +235,14 @@ extension StatusFactsTests {
       ),
       ("*api-resources*) echo nodes; echo 'error: metrics.k8s.io/v1: stale' >&2; exit 1 ;;", ""),
     ])
-  func unlisted(answer: String, expected: String) throws {
+  func listErrors(answer: String, expected: String) throws {
     try k3s(answer)
     let output = Fact(
       "output", command: ClusterMessages.fact.request.command, parse: { $0 }, summary: \.output)
     #expect(FactLines(try ask(output).output).all("unlisted").joined() == expected)
   }
 
-  @Test("an API that is not ready gives the reason, and is not queried further", arguments: shells)
+  @Test("reports the failing checks of an unready API, and stops querying it", arguments: shells)
   func notReady(shell: String) throws {
     let fact = Fact(
       "state", command: K3sHostState.requestWithoutUpgrades.command,
@@ -260,8 +259,8 @@ extension StatusFactsTests {
     #expect(failing.failingChecks == ["etcd", "poststarthook/rbac/bootstrap-roles"])
     #expect(!FileManager.default.fileExists(atPath: host.path("asked-more")))
     try k3s("*) echo 'connection refused' >&2; exit 1 ;;")
-    let silent = try ask(fact, in: shell)
-    #expect(!silent.apiIsReady && silent.failingChecks.isEmpty)
+    let unreachable = try ask(fact, in: shell)
+    #expect(!unreachable.apiIsReady && unreachable.failingChecks.isEmpty)
     try k3s("*readyz*) printf ok ;;")
     #expect(try ask(fact, in: shell).apiIsReady)
   }
@@ -275,8 +274,8 @@ extension StatusFactsTests {
     let text = String(
       decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
     let outputs = { () throws -> [String?] in
-      let ran = try host.run(script: text, in: shell)
-      let answers = try script.answers(in: ran.output)
+      let result = try host.run(script: text, in: shell)
+      let answers = try script.answers(in: result.output)
       return requests.map { answers[$0.id]?.output }
     }
     try k3s(
@@ -288,24 +287,24 @@ extension StatusFactsTests {
     #expect(try outputs() == ["silent\n", "silent\n", "silent\n"])
   }
 
-  @Test("an incomplete answer is reported, not taken for an empty one")
-  func brokenOff() {
-    let half = FactAnswer(status: 137, output: "ready\nnode\tserver")
-    #expect(throws: Diagnostic.self) { try ClusterMessages.fact.parse(half) }
-    #expect(throws: Diagnostic.self) { try EtcdMetrics.fact.parse(half) }
-    #expect(throws: Diagnostic.self) { try CertificateExpiries.fact.parse(half) }
-    #expect(throws: Diagnostic.self) { try HostVitals.fact.parse(half) }
+  @Test("rejects incomplete output instead of treating it as empty")
+  func incompleteOutput() {
+    let truncated = FactAnswer(status: 137, output: "ready\nnode\tserver")
+    #expect(throws: Diagnostic.self) { try ClusterMessages.fact.parse(truncated) }
+    #expect(throws: Diagnostic.self) { try EtcdMetrics.fact.parse(truncated) }
+    #expect(throws: Diagnostic.self) { try CertificateExpiries.fact.parse(truncated) }
+    #expect(throws: Diagnostic.self) { try HostVitals.fact.parse(truncated) }
   }
 }
 
-// MARK: - Running
+// MARK: - Helpers
 
 extension StatusFactsTests {
   private func ask<Value>(_ fact: Fact<Value>, in shell: String = "sh") throws -> Value {
     try fact.parse(host.answer(to: fact.request, in: shell))
   }
 
-  /// A k3s that answers by its arguments, on a server that runs.
+  /// Stubs an active k3s service, and a `k3s` program that matches its arguments against these `case` branches.
   private func k3s(_ cases: String) throws {
     try host.program("systemctl", #"printf '%s\n' Id=k3s.service ActiveState=active ''"#)
     try host.program("k3s", "case \"$*\" in\n\(cases)\nesac")
@@ -314,7 +313,7 @@ extension StatusFactsTests {
 }
 
 extension String {
-  /// In lines of 64, as certificates stand in files.
+  /// The text wrapped at 64 characters, as in a PEM file.
   fileprivate var folded: String {
     stride(from: 0, to: count, by: 64).map { String(dropFirst($0).prefix(64)) }
       .joined(separator: "\r\n")

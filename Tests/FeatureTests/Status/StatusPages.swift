@@ -1,6 +1,6 @@
-/// What k3s, kubectl and etcd say, as the facts of `status` meet it.
+/// Sample output of k3s, kubectl and etcd for the facts of `status`.
 enum StatusPages {
-  /// Certificates that end on 1 November 2024, on 10 November 2023 and on 8 November 2052.
+  /// Certificates that expire on 1 November 2024, 10 November 2023 and 8 November 2052.
   static let year =
     "MIIBSDCB7gIBATAKBggqhkjOPQQDAjAwMRUwEwYDVQQDDAxzeXN0ZW06YWRtaW4xFzAVBgNVBAoMDnN5c3Rl"
     + "bTptYXN0ZXJzMB4XDTIzMTEwMTAwMDAwMFoXDTI0MTEwMTAwMDAwMFowMDEVMBMGA1UEAwwMc3lzdGVtOmFk"
@@ -22,7 +22,7 @@ enum StatusPages {
     + "xsF0iCjHRZ7vtknAQ0S4eX9uZSDxDOFcsLYX9ne2hdswCgYIKoZIzj0EAwIDRwAwRAIgfJ05MaInTvTaLq7E"
     + "qQWFDVZRXAhlefJ5coKkq8LyOtcCIEsW9StPDXskXxHQr0kyYxpEsjzwfwXKidKzQtaA9TQT"
 
-  /// A part of what etcd 3.5 prints under /metrics.
+  /// An excerpt from the /metrics endpoint of etcd 3.5.
   static let etcd = """
     # HELP etcd_cluster_version Which version is running. 1 for 'cluster_version' label.
     # TYPE etcd_cluster_version gauge
@@ -73,7 +73,7 @@ enum StatusPages {
     "kube-system   new         0/1   ContainerCreating   0             31s   <none>      <none>     <none>   <none>",
   ]
 
-  /// With the label that the Job controller sets in the last column.
+  /// Pod rows whose last column is the `job-name` label that the Job controller sets.
   static let podsOfJobs = [
     "system-upgrade apply-agents-on-a-x 0/1 Error 1 (2m ago) 3m 10.42.1.7 worker-1 <none> <none> apply-agents-on-a",
     "system-upgrade apply-agents-on-b-x 0/1 Error 0 3m 10.42.2.7 worker-2 <none> <none> apply-agents-on-b",

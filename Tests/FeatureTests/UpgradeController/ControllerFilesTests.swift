@@ -6,8 +6,8 @@ import Testing
 @testable import HelixKubernetes
 @testable import HelixUpgradeController
 
-/// The controller from a folder of manifests, as where there is no internet.
-@Suite("the controller's manifests from a folder")
+/// Covers installing the controller from a directory of manifests, as in an air-gapped cluster.
+@Suite("upgrade controller manifests from a directory")
 struct ControllerFilesTests {
   private static let part = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
   private static let written = SourceLocation(file: "inventory/cluster.yaml", line: 10, column: 18)
@@ -21,12 +21,12 @@ struct ControllerFilesTests {
       image.map { image in
         ["template": ["spec": ["containers": [["name": "c", "image": .text(image)]]]]]
       } ?? .absent
-    let isOurs = kind != "Namespace" && kind != "CustomResourceDefinition"
+    let isNamespaced = kind != "Namespace" && kind != "CustomResourceDefinition"
     return ManifestValue.fields([("spec", spec)]).object(
-      group, kind, name, in: isOurs ? "system-upgrade" : nil, at: own)
+      group, kind, name, in: isNamespaced ? "system-upgrade" : nil, at: own)
   }
 
-  /// As in a release's own files: the definition stands last there.
+  /// Returns the controller's objects with the CRD last, as in the upstream manifests.
   private static func objects(
     image: String = "rancher/system-upgrade-controller:v0.16.3"
   ) -> [ManifestObject] {
@@ -76,7 +76,7 @@ struct ControllerFilesTests {
     }
   }
 
-  @Test("its objects replace the generated ones, dependencies first")
+  @Test("the directory's objects replace the generated objects, in dependency order")
   func order() throws {
     let kinds = try Self.resources(Self.objects()).map(\.address.description).prefix(5)
     #expect(
@@ -89,14 +89,14 @@ struct ControllerFilesTests {
       ])
   }
 
-  @Test("without a definition in the folder the generated one is taken")
-  func definition() throws {
+  @Test("uses the generated CRD if the directory has none")
+  func generatedCRD() throws {
     let objects = Self.objects().filter { $0.kind != "CustomResourceDefinition" }
     let first = try Self.resources(objects).first?.address.description
     #expect(first?.hasSuffix("/plans.upgrade.cattle.io") == true)
   }
 
-  @Test("a folder without the controller is refused where it is named")
+  @Test("rejects a directory without the controller's Deployment, and points to the setting")
   func noController() {
     let problem = Self.refusal(Self.objects().filter { $0.kind != "Deployment" })
     #expect(
@@ -107,8 +107,8 @@ struct ControllerFilesTests {
     #expect(problem?.remedy?.contains("system-upgrade-controller.yaml") == true)
   }
 
-  @Test("an UpgradePlan among them is refused where it stands")
-  func planAmongThem() {
+  @Test("rejects an UpgradePlan in the directory, and points to its manifest")
+  func planInManifests() {
     let plan = Self.object("Plan", "server-plan", group: UpgradePlanObject.apiVersion)
     let problem = Self.refusal(Self.objects() + [plan])
     #expect(
@@ -116,7 +116,7 @@ struct ControllerFilesTests {
     #expect(problem?.place == .source(Self.own))
   }
 
-  @Test("only the version of the folder's manifests is accepted")
+  @Test("rejects a controller version that differs from the manifests")
   func otherVersion() {
     let problem = Self.refusal(Self.objects(), version: "v0.13.4")
     #expect(
@@ -128,7 +128,7 @@ struct ControllerFilesTests {
   }
 
   @Test(
-    "what UpgradePlans may say goes by the image's release, or by version where it has none",
+    "UpgradePlan features depend on the image tag, or on the version setting if there is no tag",
     arguments: [
       ("rancher/system-upgrade-controller:v0.13.4", nil, false),
       ("rancher/system-upgrade-controller:v0.16.3@sha256:12ab", nil, true),

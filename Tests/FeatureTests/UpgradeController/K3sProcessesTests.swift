@@ -5,14 +5,14 @@ import Testing
 
 @testable import HelixUpgradeController
 
-/// What k3s-upgrade would find on a host, searched by a real shell in a made-up /proc.
-@Suite("the k3s that k3s-upgrade would find")
+/// Searches a fake /proc, in a real shell, for the process that k3s-upgrade would select.
+@Suite("k3s process detection for k3s-upgrade")
 struct K3sProcessesTests {
   private let proc = FileManager.default.temporaryDirectory
     .appending(path: "helix-proc-\(UUID().uuidString)")
 
   private func process(
-    _ pid: Int, _ line: String, space: String = "pid:[1]",
+    _ pid: Int, _ line: String, namespace: String = "pid:[1]",
     cgroup: String = "0::/system.slice/k3s.service"
   ) throws {
     let folder = proc.appending(path: "\(pid)")
@@ -22,7 +22,7 @@ struct K3sProcessesTests {
       .write(to: folder.appending(path: "cmdline"))
     try Data("\(cgroup)\n".utf8).write(to: folder.appending(path: "cgroup"))
     try FileManager.default.createSymbolicLink(
-      atPath: folder.appending(path: "ns/pid").path, withDestinationPath: space)
+      atPath: folder.appending(path: "ns/pid").path, withDestinationPath: namespace)
   }
 
   private func found() throws -> K3sProcesses {
@@ -34,7 +34,7 @@ struct K3sProcessesTests {
     return try ShellHost().ask(moved)
   }
 
-  @Test("the service's process is chosen, whatever else has k3s in its command line")
+  @Test("selects the service's process, and ignores other command lines that mention k3s")
   func server() throws {
     try process(1, "/sbin/init|")
     try process(700, "/bin/sh server|||")
@@ -51,45 +51,45 @@ struct K3sProcessesTests {
     }
   }
 
-  @Test("k3s in a container counts only when it is the only one")
+  @Test("selects a containerized k3s only if there is no other k3s process")
   func containers() throws {
     try process(1, "/sbin/init|")
-    try process(900, "/bin/sh/k3s agent|", space: "pid:[9]", cgroup: "0::/docker/abc")
+    try process(900, "/bin/sh/k3s agent|", namespace: "pid:[9]", cgroup: "0::/docker/abc")
     let alone = try found()
     #expect(alone.chosen.map(\.pid) == [900] && alone.chosen.map(\.programExists) == [false])
     try process(1, "/sbin/init|")
-    try process(900, "/bin/sh/k3s agent|", space: "pid:[9]", cgroup: "0::/docker/abc")
+    try process(900, "/bin/sh/k3s agent|", namespace: "pid:[9]", cgroup: "0::/docker/abc")
     try process(812, "/bin/k3s agent|", cgroup: "1:name=systemd:/system.slice/k3s-agent.service")
     let both = try found()
     #expect(both.found.count == 2 && both.chosen.map(\.pid) == [812])
     #expect(both.chosen.map(\.unit) == ["k3s-agent.service"])
   }
 
-  @Test("a program without its path is not there; what was started by hand is in a session")
-  func byHand() throws {
+  @Test("reports a missing binary and a session scope for k3s started manually without a path")
+  func startedManually() throws {
     try process(1, "/sbin/init|")
     try process(812, "k3s server|", cgroup: "0::/user.slice/user-0.slice/session-3.scope")
     let k3s = try #require(try found().chosen.first)
     #expect(k3s.program == "k3s" && !k3s.programExists && k3s.unit == "session-3.scope")
   }
 
-  @Test("what an interpreter runs is the program, not the interpreter")
+  @Test("reports the script as the program, not its interpreter")
   func interpreter() throws {
     try process(1, "/sbin/init|")
     try process(812, "/usr/bin/python3|/usr/local/bin/k3s|server|")
     #expect(try found().chosen.map(\.program) == ["/usr/local/bin/k3s"])
   }
 
-  @Test("an incomplete answer is refused, and a restart alone changes no fact")
+  @Test("rejects incomplete output, and omits the PID from the summary")
   func parse() throws {
     #expect(throws: Diagnostic.self) {
       try K3sProcesses.fact.parse(FactAnswer(status: 0, output: "k3s 1 host there /k3s"))
     }
-    let told = try ["812", "944"].map { pid in
+    let summaries = try ["812", "944"].map { pid in
       try K3sProcesses.fact.summary(
         K3sProcesses.fact.parse(
           FactAnswer(status: 0, output: "k3s \(pid) host there /k3s k3s.service\nsearched")))
     }
-    #expect(Set(told) == ["/k3s k3s.service"])
+    #expect(Set(summaries) == ["/k3s k3s.service"])
   }
 }

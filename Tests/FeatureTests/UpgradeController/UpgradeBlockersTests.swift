@@ -5,8 +5,8 @@ import Testing
 
 @testable import HelixUpgradeController
 
-/// What is asked about jobs that do not get on, by a real shell of a k3s with many failed pods.
-@Suite("problems of upgrade jobs, in a shell")
+/// Runs the diagnosis of stuck upgrade Jobs in a real shell, with a k3s stub that lists many failed pods.
+@Suite("diagnosis of stuck upgrade Jobs")
 struct UpgradeBlockersTests {
   private static let count = 70
   private let host: ShellHost
@@ -20,13 +20,13 @@ struct UpgradeBlockersTests {
     "2026-03-01T10:\(10 + number / 60):\(10 + number % 50)Z"
   }
 
-  /// The names do not tell which pod is the newest: that of number 41.
+  /// Returns the pod rows; pod 41 is the newest, so sorting by name does not find it.
   private static func pods(_ row: (String, String) -> String) -> String {
     (0..<count).map { row("apply-m1-\($0)", $0 == 41 ? "2026-03-01T11:00:00Z" : date($0)) }
       .joined(separator: "\n")
   }
 
-  /// What kubectl says of pods and of the logs of one.
+  /// Stubs the output of `kubectl get pods` and `kubectl logs`.
   private func kubectl(pods: String, log: String) throws {
     try host.write("\(pods)\n", to: "etc/rancher/k3s/pods")
     try host.program(
@@ -40,7 +40,7 @@ struct UpgradeBlockersTests {
   }
 
   @Test(
-    "a wait looks at the newest pod of each job, however many have failed",
+    "diagnoses only the newest pod of each Job, however many have failed",
     arguments: [true, false])
   func diagnosis(_ hasMessage: Bool) throws {
     let why = "the build is more recent than the new one"
@@ -49,13 +49,13 @@ struct UpgradeBlockersTests {
     }
     try kubectl(pods: rows, log: hasMessage ? "" : why)
     let result = try host.run(.run(script: UpgradeDiagnosis.diagnosis.script))
-    let signs = result.output.split(separator: "\n").compactMap { line in
+    let knownErrors = result.output.split(separator: "\n").compactMap { line in
       UpgradeDiagnosis.knownError(in: String(line))
     }
     #expect(
-      signs.filter(\.isFatal).map(\.pattern) == ["is more recent than"],
+      knownErrors.filter(\.isFatal).map(\.pattern) == ["is more recent than"],
       "\(result.output)\(result.errors)")
-    #expect(signs.last?.isFatal == true)
+    #expect(knownErrors.last?.isFatal == true)
     let calls = try host.calls
     #expect(calls.count <= 8, "\(calls)")
     #expect(calls.filter { $0.contains(" logs ") }.count == 1)
@@ -74,7 +74,7 @@ struct UpgradeBlockersTests {
     #expect(!result.output.contains("pids"), "\(result.output)")
   }
 
-  /// What kubectl says of jobs, pods and UpgradePlans, where several have failed; it minds selectors.
+  /// Stubs a kubectl that lists several failed Jobs, pods and UpgradePlans, and honors label selectors.
   private func troubledCluster() throws {
     let jobs = [
       ("server-plan", "master-1", ""), ("server-plan", "master-3", "DeadlineExceeded"),
@@ -112,7 +112,7 @@ struct UpgradeBlockersTests {
   }
 
   @Test(
-    "a wait hears of the jobs of its own UpgradePlan and node alone",
+    "a wait diagnoses only the Jobs of its own UpgradePlan and node",
     arguments: [
       (["server-plan", "master-1"], []),
       (["server-plan", "master-3"], ["failed: DeadlineExceeded", "failed: DeadlineExceeded"]),
@@ -123,17 +123,17 @@ struct UpgradeBlockersTests {
   func subjects(_ subject: [String], _ expected: [String]) throws {
     try troubledCluster()
     let result = try host.run(.run(script: UpgradeDiagnosis.diagnosis.script(of: subject)))
-    let signs = result.output.split(separator: "\n").compactMap { line in
+    let knownErrors = result.output.split(separator: "\n").compactMap { line in
       UpgradeDiagnosis.knownError(in: String(line))?.pattern
     }
     #expect(
-      signs.filter { $0 != "controller available: none" } == expected,
+      knownErrors.filter { $0 != "controller available: none" } == expected,
       "\(result.output)\(result.errors)")
     let isNamed = result.output.contains("said by") && !result.output.contains("pod-os-")
     #expect(isNamed == (subject != ["agent-plan", "worker-1"]), "\(result.output)")
   }
 
-  @Test("a container runtime that is slow for a moment is no job that ran out of time")
+  @Test("does not mistake a container runtime timeout for an exceeded Job deadline")
   func slowRuntime() throws {
     try host.program(
       "k3s",
@@ -146,20 +146,21 @@ struct UpgradeBlockersTests {
       esac
       """#)
     let result = try host.run(.run(script: UpgradeDiagnosis.diagnosis.script(of: ["server-plan"])))
-    let signs = result.output.split(separator: "\n").compactMap { line in
+    let knownErrors = result.output.split(separator: "\n").compactMap { line in
       UpgradeDiagnosis.knownError(in: String(line))
     }
     #expect(result.output.contains("FailedCreatePodSandBox"), "\(result.all)")
-    #expect(signs.filter(\.isFatal).isEmpty, "\(result.all)")
-    #expect(signs.contains { $0.pattern == "ErrImagePull" }, "\(result.all)")
+    #expect(knownErrors.filter(\.isFatal).isEmpty, "\(result.all)")
+    #expect(knownErrors.contains { $0.pattern == "ErrImagePull" }, "\(result.all)")
   }
 
-  @Test("each wait of an upgrade has the subject that its diagnosis is of")
+  @Test("each wait passes its UpgradePlan and node to the diagnosis")
   func waits() throws {
-    let place = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
+    let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
     let scripts = UpgradeScripts(
       plan: UpgradePlanObject(
-        role: .server, target: .channel("https://example.org/v1.30"), spec: .init(location: place),
+        role: .server, target: .channel("https://example.org/v1.30"),
+        spec: .init(location: location),
         registry: nil, release: nil, taints: []))
     #expect(scripts.untilProcessed.subject == ["server-plan"])
     #expect(scripts.untilUpgraded("master-1", within: 9).subject == ["server-plan", "master-1"])
@@ -168,7 +169,7 @@ struct UpgradeBlockersTests {
   }
 
   @Test("the status reads the last log lines of the newest failed pod")
-  func trouble() throws {
+  func newestFailedPodLog() throws {
     let state = #"{"terminated":{"exitCode":1,"reason":"Error"}}"#
     let rows = Self.pods { name, created in
       "pod \(name)\tapply-m1\tmaster-1\tFailed\t\(created)\tupgrade\timage\t\(state)\t"

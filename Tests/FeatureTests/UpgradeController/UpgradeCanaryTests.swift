@@ -45,7 +45,7 @@ struct UpgradeCanaryTests {
     #expect(try !plan.runs(id("worker-3", "upgrade"), after: id("worker-2", "upgrade")))
   }
 
-  @Test("announces the container restart and the missing rollback, and names the version")
+  @Test("warns that containers restart and that there is no rollback, and reports the version")
   func announcements() throws {
     let plan = try planned()
     let disruptions = plan.changes.compactMap(\.disruption)

@@ -6,13 +6,12 @@ import Testing
 
 @testable import HelixUpgradeController
 
-/// What is done before a server is let go to where a channel leads, by a real shell with a k3s that
-/// answers what a test says.
-@Suite("channels in a shell")
+/// Runs the scripts that precede a server's upgrade to a channel's version, in a real shell with a k3s stub.
+@Suite("upgrade channel scripts")
 struct UpgradeChannelTests {
   private static let channel = "https://example.org/v1.30"
   private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
-  /// What an UpgradePlan says that has asked the channel, before the release.
+  /// The status row of an UpgradePlan that has resolved the channel, without the trailing version.
   private static let asked = "\(channel)||True|Channel|"
   private let host: ShellHost
 
@@ -26,7 +25,7 @@ struct UpgradeChannelTests {
   }
 
   @Test(
-    "a channel that leads down or past a minor stops the run, and so does not knowing",
+    "fails if the channel's version is a downgrade, skips a minor version or cannot be checked",
     arguments: [
       ("v1.30.4-k3s1", "master-1 v1.29.15+k3s1", nil),
       ("v1.30.4-k3s1", "master-1 v1.30.4+k3s1", nil),
@@ -44,7 +43,7 @@ struct UpgradeChannelTests {
       ("v1.30.4-k3s1", "", "returned no nodes"),
       ("v1.30.4-k3s1", "fails", "cannot read the k3s versions"),
     ] as [(String, String, String?)])
-  func guards(_ latest: String, _ nodes: String, _ words: String?) throws {
+  func validatesVersion(_ latest: String, _ nodes: String, _ expectedError: String?) throws {
     let answer = nodes == "fails" ? "exit 1" : "printf '%s\\n' '\(nodes)'"
     try host.program(
       "k3s",
@@ -55,11 +54,11 @@ struct UpgradeChannelTests {
       esac
       """)
     let result = try host.run(scripts().checkChannel)
-    #expect((result.status == 0) == (words == nil), "\(result.errors)")
-    #expect(result.errors.contains(words ?? ""), "\(result.errors)")
+    #expect((result.status == 0) == (expectedError == nil), "\(result.errors)")
+    #expect(result.errors.contains(expectedError ?? ""), "\(result.errors)")
   }
 
-  /// What the cluster was told, without what it was asked.
+  /// Runs an instruction, and returns its kubectl calls other than `get`.
   private func told(_ instruction: Instruction, status: Int32 = 0) throws -> [String] {
     let result = try host.run(instruction)
     #expect(result.status == status, "\(result.errors)")
@@ -68,7 +67,7 @@ struct UpgradeChannelTests {
     }
   }
 
-  /// What an UpgradePlan says when it does not know yet where the channel leads.
+  /// Status rows of an UpgradePlan that has not resolved the channel yet.
   static let unknown = [
     "", "https://example.org/v1.29||True|Channel|v1.29.15-k3s1", "||True|Version|v1.29.15-k3s1",
     "\(channel)|true|True|Channel|v1.29.15-k3s1", "\(channel)||True|Version|v1.29.15-k3s1",
@@ -77,7 +76,7 @@ struct UpgradeChannelTests {
   ]
 
   @Test(
-    "a status that is not the channel's answer lets nobody go and is waited for", arguments: unknown
+    "holds all servers and waits until the channel is resolved", arguments: unknown
   )
   func waits(_ row: String) throws {
     try host.program(
@@ -89,7 +88,7 @@ struct UpgradeChannelTests {
         'master-2|v1.29.1+k3s2|old||True|master-2||' ;;
       esac
       """)
-    // Also the server that runs the stale release: nobody knows that it is done.
+    // master-1 matches the stale version but is also held, because the target version is unknown.
     let held = try told(scripts().mark).filter { $0.hasPrefix("label") }
     #expect(
       held
@@ -101,8 +100,8 @@ struct UpgradeChannelTests {
     #expect(try host.run(scripts().checkChannel).status == 1)
   }
 
-  @Test("servers that run the channel's release already are released again when it is known")
-  func letsGo() throws {
+  @Test("releases servers that already run the channel's version once it is resolved")
+  func releasesUpgradedServers() throws {
     try host.program(
       "k3s",
       """
@@ -122,9 +121,9 @@ struct UpgradeChannelTests {
   }
 
   @Test(
-    "a server that the controller never had may stay cordoned, one that it had may not",
+    "waits for a server to be uncordoned only if the controller cordoned it",
     arguments: [("", true), ("open", false)])
-  func ends(_ before: String, _ isDone: Bool) throws {
+  func waitsForUncordon(_ before: String, _ isDone: Bool) throws {
     try host.program(
       "k3s",
       """
@@ -138,16 +137,16 @@ struct UpgradeChannelTests {
   }
 
   @Test(
-    "a new channel is asked at once, and until that has been done whoever comes next does it",
+    "polls a new channel immediately, and only then removes the pending-poll annotation",
     arguments: [true, false])
-  func asksAnew(_ isUnasked: Bool) throws {
+  func pollsNewChannel(_ isPollPending: Bool) throws {
     try host.program(
-      "k3s", "case \"$*\" in *' get plans.'*) printf %s '\(isUnasked ? "true" : "")' ;; esac")
+      "k3s", "case \"$*\" in *' get plans.'*) printf %s '\(isPollPending ? "true" : "")' ;; esac")
     let calls = try told(scripts().pollChannel)
     let plan = "-n system-upgrade"
     #expect(
       calls
-        == (isUnasked
+        == (isPollPending
           ? [
             "\(plan) patch plans.upgrade.cattle.io server-plan --subresource=status --type=merge -p"
               + #" {"status":{"conditions":[]}}"#,

@@ -16,7 +16,7 @@ struct UpgradeFixtureTests {
     }
     let plan = try Planner.plan(
       desired, observation: observation, fingerprints: PlainFingerprints())
-    // What the k3s role does has fixtures of its own.
+    // The k3s role's changes are omitted, because they have their own fixtures.
     return Plan(
       changes: plan.changes.filter { !$0.address.kind.hasPrefix("k3s-") },
       graph: try StepGraph(
@@ -28,15 +28,15 @@ struct UpgradeFixtureTests {
         }), warnings: plan.warnings)
   }
 
-  @Test("a cluster in a given state gives the recorded plan", arguments: UpgradeCase.all)
+  @Test("each fixture produces its recorded plan", arguments: UpgradeCase.all)
   func recordedPlan(_ fixture: UpgradeCase) throws {
     let plan = try plan(fixture)
-    let quiet = plan.changes.allSatisfy { $0.action == .none && $0.status == .planned }
-    let told = Plan(
+    let isUnchanged = plan.changes.allSatisfy { $0.action == .none && $0.status == .planned }
+    let filtered = Plan(
       changes: plan.changes.filter { $0.address.kind != "object" || $0.action != .none },
       graph: plan.graph, warnings: plan.warnings)
     try expectRecorded(
-      fixtureText(of: told) + (quiet ? "no changes\n" : ""),
+      fixtureText(of: filtered) + (isUnchanged ? "no changes\n" : ""),
       at: fixture.folder.appending(path: "plan.txt"))
     let refused = fixture.folder.appending(path: "refused.txt")
     if plan.refusals.isEmpty {
@@ -50,7 +50,7 @@ struct UpgradeFixtureTests {
     }
   }
 
-  @Test("a cluster in a given state has the recorded status", arguments: UpgradeCase.all)
+  @Test("each fixture produces its recorded status", arguments: UpgradeCase.all)
   func recordedStatus(_ fixture: UpgradeCase) throws {
     let file = fixture.folder.appending(path: "status.txt")
     guard case .answered(let status) = try fixture.status() else {
@@ -77,12 +77,12 @@ struct UpgradeFixtureTests {
     #expect(try unreadable(scripts + facts) == "")
   }
 
-  @Test("the same facts give the same bytes", arguments: sampled(UpgradeCase.all))
-  func sameBytes(_ fixture: UpgradeCase) throws {
+  @Test("the same facts produce a byte-identical plan", arguments: sampled(UpgradeCase.all))
+  func deterministicPlan(_ fixture: UpgradeCase) throws {
     #expect(try json(plan(fixture)) == json(plan(fixture)))
   }
 
-  @Test("there are cases for every way an upgrade goes")
+  @Test("finds the fixtures")
   func cases() { #expect(UpgradeCase.all.count >= 15) }
 
   private func json(_ value: some Encodable) throws -> String {

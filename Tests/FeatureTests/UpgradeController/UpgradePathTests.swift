@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixK3s
 
-@Suite("the upgrade path between two releases")
+@Suite("the upgrade path between two k3s versions")
 struct UpgradePathTests {
   private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 3, column: 12)
 
@@ -35,7 +35,7 @@ struct UpgradePathTests {
   }
 
   @Test(
-    "every hop begins where the lowest node is",
+    "each hop starts from the oldest node version",
     arguments: [
       (["v1.29.15+k3s1"], ["v1.29.15+k3s1"], [], "v1.29.15+k3s1", "arrived"),
       (["v1.29.1+k3s2"], [], [], "v1.29.15+k3s1", "v1.29.1+k3s2 to v1.29.15+k3s1, hop 1 of 1"),
@@ -43,12 +43,12 @@ struct UpgradePathTests {
         ["v1.28.5+k3s1", "v1.28.5+k3s1"], ["v1.28.5+k3s1"], ["v1.29.15+k3s1"], "v1.30.14+k3s2",
         "v1.28.5+k3s1 to v1.29.15+k3s1, hop 1 of 2"
       ),
-      // Cut short: the servers are done, an agent is not.
+      // An interrupted upgrade: the servers are upgraded, but one agent is not.
       (
         ["v1.29.15+k3s1"], ["v1.28.5+k3s1", "v1.29.15+k3s1"], ["v1.29.15+k3s1"], "v1.30.14+k3s2",
         "v1.28.5+k3s1 to v1.29.15+k3s1, hop 1 of 2"
       ),
-      // Cut short between two servers.
+      // An upgrade that was interrupted between two servers.
       (
         ["v1.29.15+k3s1", "v1.28.5+k3s1"], [], ["v1.29.15+k3s1"], "v1.30.14+k3s2",
         "v1.28.5+k3s1 to v1.29.15+k3s1, hop 1 of 2"
@@ -57,7 +57,7 @@ struct UpgradePathTests {
         ["v1.29.15+k3s1"], ["v1.29.15+k3s1"], ["v1.29.15+k3s1"], "v1.30.14+k3s2",
         "v1.29.15+k3s1 to v1.30.14+k3s2, hop 1 of 1"
       ),
-      // A stop that everybody is past is none.
+      // An intermediate version that all nodes have passed is ignored.
       (
         ["v1.29.15+k3s1"], [], ["v1.29.1+k3s2"], "v1.30.14+k3s2",
         "v1.29.15+k3s1 to v1.30.14+k3s2, hop 1 of 1"
@@ -65,10 +65,10 @@ struct UpgradePathTests {
       ([], [], [], "v1.30.14+k3s2", "arrived"),
     ] as [([String], [String], [String], String, String)])
   func hops(
-    servers: [String], agents: [String], through: [String], wanted: String, words: String
+    servers: [String], agents: [String], through: [String], wanted: String, expected: String
   ) throws {
     let next = try Self.next(servers: servers, agents: agents, wanted: wanted, through: through)
-    #expect(Self.words(next) == words)
+    #expect(Self.words(next) == expected)
   }
 
   @Test("no node is downgraded, not even an agent")
@@ -84,7 +84,7 @@ struct UpgradePathTests {
   }
 
   @Test(
-    "a minor that is left out is refused with the releases to stop at",
+    "refuses to skip a minor version, and suggests intermediate versions",
     arguments: [
       (["v1.28.5+k3s1"], [], [], "v1.30.14+k3s2", "through: [v1.29.15+k3s1]"),
       (["v1.27.5+k3s1"], [], [], "v1.30.14+k3s2", "through: [v1.28.15+k3s1, v1.29.15+k3s1]"),
@@ -93,11 +93,11 @@ struct UpgradePathTests {
         "through: [v1.29.15+k3s1, v1.30.14+k3s2]"
       ),
       (["v1.33.1+k3s1"], [], [], "v1.35.4+k3s1", "through: [v1.33.10+k3s1, v1.34.13+k3s1]"),
-      // The servers' own release is the one to name.
+      // The fix suggests the version that the servers already run.
       (["v1.29.9+k3s1"], ["v1.28.5+k3s1"], [], "v1.30.14+k3s2", "through: [v1.29.9+k3s1]"),
       (["v1.30.9+k3s1"], ["v1.28.5+k3s1"], [], "v1.30.14+k3s2", "k3s-agent-uninstall.sh"),
     ] as [([String], [String], [String], String, String)])
-  func skips(
+  func skippedMinorVersion(
     servers: [String], agents: [String], through: [String], wanted: String, fix: String
   ) throws {
     let next = try Self.next(servers: servers, agents: agents, wanted: wanted, through: through)
@@ -113,8 +113,8 @@ struct UpgradePathTests {
     "v1.35.10+k3s1", "v1.36.6+k3s1",
   ]
 
-  @Test("the way from v1.29 to the newest release is named whole, and each hop of it is allowed")
-  func wholeWay() throws {
+  @Test("suggests the full path from v1.29 to the newest version, and allows each hop")
+  func fullPath() throws {
     let newest = "v1.37.2+k3s1"
     let first = try Self.next(servers: ["v1.29.15+k3s1"], wanted: newest)
     #expect(Self.words(first).contains("through: [\(Self.ladder.joined(separator: ", "))]"))
@@ -125,7 +125,7 @@ struct UpgradePathTests {
   }
 
   @Test(
-    "no server starts an etcd for which the others are too old",
+    "refuses an etcd upgrade if the current members are too old for it",
     arguments: [
       ("v1.32.3+k3s1", "v1.33.13+k3s2", "through: [v1.32.13+k3s1]"),
       ("v1.33.1+k3s1", "v1.34.13+k3s1", "through: [v1.33.10+k3s1]"),
@@ -134,9 +134,9 @@ struct UpgradePathTests {
   func etcd(from: String, to: String, fix: String) throws {
     let refused = Self.words(try Self.next(servers: [from, from], wanted: to))
     #expect(refused.contains("includes etcd 3.") && refused.contains(fix), "\(refused)")
-    // One server has it already: there is nothing left to be careful of.
-    let underWay = Self.words(try Self.next(servers: [to, from], wanted: to))
-    #expect(underWay == "\(from) to \(to), hop 1 of 1")
+    // The check no longer applies once a server runs the new etcd.
+    let inProgress = Self.words(try Self.next(servers: [to, from], wanted: to))
+    #expect(inProgress == "\(from) to \(to), hop 1 of 1")
   }
 
   @Test("etcd 3.6 starts with v1.33.11", arguments: [(8, 5), (9, 5), (10, 5), (11, 6)])
@@ -145,8 +145,8 @@ struct UpgradePathTests {
     #expect(KnownReleases.etcd(of: version).minor == etcdMinor)
   }
 
-  @Test("random ways up never start an etcd before every server is ready for it")
-  func anyWay() throws {
+  @Test("random upgrade paths never upgrade etcd from an unsupported patch version")
+  func randomPaths() throws {
     var random = SeededGenerator(seed: 11)
     for _ in 0..<2000 {
       let start = K3sVersion(
@@ -157,11 +157,11 @@ struct UpgradePathTests {
         major: 1, minor: .random(in: start.minor...38, using: &random),
         patch: .random(in: 0...14, using: &random), build: 1)
       guard start < end else { continue }
-      let place = Self.place
+      let location = Self.place
       let stops = KnownReleases.stops(from: start, to: end)
       let next = UpgradePath.next(
-        servers: [.init("a", start)], agents: [], wanted: Located(end, at: place),
-        by: .inventory(through: stops.map { Located($0, at: place) }))
+        servers: [.init("a", start)], agents: [], wanted: Located(end, at: location),
+        by: .inventory(through: stops.map { Located($0, at: location) }))
       guard case .hop(let hop) = next else { continue }
       for (from, to) in zip([start, hop.to] + hop.then, [hop.to] + hop.then) {
         #expect(UpgradePath.isOneHop(from: from, to: to), "\(start) to \(end)")
@@ -174,12 +174,12 @@ struct UpgradePathTests {
     }
   }
 
-  /// etcd's rules, whatever happens: versions one minor apart at most, and a new minor only beside members that
-  /// forget for good who was removed (etcd's upgrade guides, and its blog on "zombie members").
+  /// Members may differ by at most one etcd minor version, and a new minor version requires that all members have
+  /// the fix for removed members that reappear (etcd's upgrade guides, and its blog on "zombie members").
   @Test(
-    "runs that end half-way, servers that are replaced and changed minds break none of etcd's rules"
+    "etcd's upgrade rules hold across interrupted runs, replaced servers and changed targets"
   )
-  func crashes() throws {
+  func interruptedUpgrades() throws {
     var random = SeededGenerator(seed: 28)
     for _ in 0..<400 {
       var servers = [K3sVersion](
@@ -196,9 +196,9 @@ struct UpgradePathTests {
           wanted: Located(end, at: Self.place),
           by: .inventory(through: through.map { Located($0, at: Self.place) }))
         guard case .hop(let hop) = next else { continue }
-        // The run ends, or the power does, after some of them.
-        for place in servers.indices.prefix(.random(in: 0...servers.count, using: &random))
-        where servers[place] < hop.to {
+        // Simulate an interruption or power loss after some servers are upgraded.
+        for index in servers.indices.prefix(.random(in: 0...servers.count, using: &random))
+        where servers[index] < hop.to {
           let new = KnownReleases.etcd(of: hop.to)
           for other in servers.map(KnownReleases.etcd) where other.minor < new.minor {
             #expect(new.minor - other.minor == 1, "\(servers) to \(hop.to)")
@@ -209,9 +209,9 @@ struct UpgradePathTests {
               isSafe || servers.contains { KnownReleases.etcd(of: $0).minor >= new.minor },
               "\(servers)")
           }
-          servers[place] = hop.to
+          servers[index] = hop.to
         }
-        // A new machine joins with a release that one of the others has.
+        // A replacement server joins with the version of an existing server.
         if let release = servers.randomElement(using: &random) {
           servers[servers.indices.randomElement(using: &random)!] = release
         }

@@ -7,7 +7,7 @@ import Testing
 @testable import HelixK3s
 @testable import HelixUpgradeController
 
-/// Programs that know Kubernetes' schemas, when they are on this machine.
+/// The Kubernetes schema validators, which may not be installed on this machine.
 private enum Schemas {
   static let python = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map {
     "\($0)/bin/python"
@@ -24,7 +24,7 @@ private enum Schemas {
     "python with kubernetes-validate, jsonschema and PyYAML is not in $HELIX_ORACLES"
 }
 
-@Suite("generated manifests and the schemas of Kubernetes")
+@Suite("schema validation of generated manifests")
 struct UpgradeSchemaTests {
   private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
 
@@ -62,20 +62,20 @@ struct UpgradeSchemaTests {
     return [UpgradePlanCRD.object(at: place)] + controller.all + (try plans(release))
   }
 
-  /// As they are applied: what steers us is no part of them.
+  /// Returns the objects as the JSON that is applied, without helix-infra's option annotations.
   private static func json(_ objects: [ManifestObject]) -> String {
     let bodies = objects.map { JSONText.write(.mapping(ManifestOptions.stripped($0.body))) }
     return "[\(bodies.joined(separator: ",\n"))]\n"
   }
 
   @Test(
-    "objects of the controller's releases pass their schemas",
+    "the objects for each controller version pass schema validation",
     .enabled(if: Schemas.canValidate, Schemas.whyNot))
   func schemas() throws {
     let folder = try ScratchFolder()
     var arguments = [Schemas.folder.appending(path: "check.py").path]
     let known = ControllerRelease.known
-    // The oldest and the newest have one form of the Plans' definition each.
+    // The oldest and newest versions cover both forms of the Plan CRD.
     let releases = isLongRun ? known : [known.first, known.last].compactMap(\.self)
     for release in releases {
       try folder.write(Self.json(Self.objects(release)), to: release.tag)
@@ -85,14 +85,14 @@ struct UpgradeSchemaTests {
         Schemas.folder.appending(path: "plan-crd-\(definition).yaml").path,
       ]
     }
-    let ran = try run(try #require(Schemas.python), arguments)
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try run(try #require(Schemas.python), arguments)
+    #expect(result.status == 0, "\(result.all)")
     let count = try releases.map { try Self.objects($0).count }.reduce(0, +)
-    #expect(ran.output.split(separator: "\n").count { $0.hasPrefix("good ") } == count)
+    #expect(result.output.split(separator: "\n").count { $0.hasPrefix("good ") } == count)
   }
 
   @Test(
-    "kubectl apply --dry-run=client takes every object",
+    "kubectl apply --dry-run=client accepts every object",
     .needsKubectl)
   func kubectl() throws {
     let release = try #require(ControllerRelease.known.last)
@@ -102,18 +102,19 @@ struct UpgradeSchemaTests {
       .appending(path: "helix-kubectl-\(UUID().uuidString).yaml")
     defer { try? FileManager.default.removeItem(at: file) }
     try text.write(to: file, atomically: true, encoding: .utf8)
-    // Even then kubectl asks a server which kinds there are.
-    let ran = try run(
+    // Even a client-side dry run needs a server for API discovery.
+    let result = try run(
       "python3",
       [
         Schemas.folder.appending(path: "discovery.py").path, "kubectl",
         file.path,
       ])
-    #expect(ran.status == 0, "\(ran.all)")
-    #expect(ran.output.split(separator: "\n").count { $0.hasSuffix("(dry run)") } == objects.count)
+    #expect(result.status == 0, "\(result.all)")
+    #expect(
+      result.output.split(separator: "\n").count { $0.hasSuffix("(dry run)") } == objects.count)
   }
 
-  @Test("a drain's timeout is a number of nanoseconds where a text would stop the controller")
+  @Test("writes the drain timeout in nanoseconds for controllers that cannot parse a string")
   func drainTimeout() throws {
     let timeout = { (tag: String) throws -> Value? in
       let body = try Self.plans(ControllerRelease(tag))[1].body
@@ -122,11 +123,11 @@ struct UpgradeSchemaTests {
     #expect(try timeout("v0.13.4") == .integer(90_000_000_000))
     #expect(try timeout("v0.16.2") == .integer(90_000_000_000))
     #expect(try timeout("v0.16.3") == .text("90s"))
-    // An image of one's own: a new one reads an integer in 32 bits.
+    // A custom image is assumed to be recent, and recent versions decode an integer as 32 bits.
     #expect(try timeout("nightly") == .text("90s"))
   }
 
-  @Test("the controller's objects are the recorded ones", arguments: ["v0.13.4", "v0.16.3"])
+  @Test("the controller's objects match the golden files", arguments: ["v0.13.4", "v0.16.3"])
   func recorded(tag: String) throws {
     let release = try #require(ControllerRelease(tag))
     let controller = ControllerObjects(

@@ -8,9 +8,8 @@ import Testing
 @testable import HelixK3s
 @testable import HelixUpgradeController
 
-/// What is said to the cluster around an UpgradePlan, run by a real shell with a k3s that answers what
-/// a test says.
-@Suite("scripts around UpgradePlans in a shell")
+/// Runs the scripts that manage an UpgradePlan and its nodes in a real shell, with a k3s stub.
+@Suite("UpgradePlan scripts")
 struct UpgradeScriptTests {
   private let host: ShellHost
 
@@ -19,19 +18,19 @@ struct UpgradeScriptTests {
   private func scripts(
     _ role: K3sNodeRole, blocked: [String] = []
   ) throws -> UpgradeScripts {
-    let place = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
+    let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
     let release = try #require(K3sVersion("v1.29.15+k3s1"))
     return UpgradeScripts(
       plan: UpgradePlanObject(
-        role: role, target: .release(release), spec: UpgradeSpec.PlanSpec(location: place),
+        role: role, target: .release(release), spec: UpgradeSpec.PlanSpec(location: location),
         registry: nil, release: nil, taints: []),
       blocked: blocked)
   }
 
-  /// What kubectl says of plans, jobs, nodes and one node; it obeys everything else.
+  /// Stubs the kubectl output for UpgradePlans, Jobs and nodes; all other commands succeed.
   private func kubectl(
     plan: String = "", jobs: String = "", nodes: String = "", node: String = "",
-    givenUp: String = "", names: String = ""
+    obsoleteJobs: String = "", names: String = ""
   ) throws {
     try host.program(
       "k3s",
@@ -39,7 +38,7 @@ struct UpgradeScriptTests {
       case "$*" in
       *' get plans.'*) printf '%s' '\(plan)' ;;
       *' get jobs '*version!=*metadata.name*) printf '%s\\n' '\(names)' ;;
-      *' get jobs '*version!=*) printf '%s\\n' '\(givenUp)' ;;
+      *' get jobs '*version!=*) printf '%s\\n' '\(obsoleteJobs)' ;;
       *' get jobs '*) printf '%s\\n' '\(jobs)' ;;
       *' get nodes '*) printf '%s\\n' '\(nodes)' ;;
       *' get node '*) printf '%s' '\(node)' ;;
@@ -47,7 +46,7 @@ struct UpgradeScriptTests {
       """)
   }
 
-  /// What the cluster was told, without what it was asked.
+  /// Runs a script, and returns its kubectl calls other than `get`.
   private func told(_ script: Instruction) throws -> [String] {
     let result = try host.run(script)
     #expect(result.status == 0, "\(result.errors)")
@@ -56,7 +55,7 @@ struct UpgradeScriptTests {
     }
   }
 
-  @Test("k3s-upgrade does not mistake the polls on a node for a second k3s")
+  @Test("k3s-upgrade does not mistake polling commands for a second k3s process")
   func pollsAreNotK3s() throws {
     try host.program("k3s", "true")
     try host.program("timeout", "true")
@@ -78,7 +77,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "one call tells whether the controller is done with a node",
+    "detects in a single call whether the controller has finished a node",
     arguments: [
       ("abc|abc||", true), ("abc|old||", false), ("|||", false), ("abc|abc|true|open", false),
       ("abc|abc|true|", true), ("abc|abc||open", true), ("", false),
@@ -110,7 +109,7 @@ struct UpgradeScriptTests {
     }
   }
 
-  @Test("every server that waits for its turn is held, except one whose job is running")
+  @Test("holds every outdated server unless its Job is running")
   func marksServers() throws {
     let old = "v1.29.1+k3s2"
     try kubectl(
@@ -118,29 +117,29 @@ struct UpgradeScriptTests {
       jobs: "master-1|True|\nmaster-2||\nmaster-4||\nmaster-5||True",
       nodes: (1...5).map { "master-\($0)|\(old)|||True|master-\($0)||" }
         .joined(separator: "\n"))
-    // 1: its job has failed. 2: at work. 3: nothing of it yet. 4: not taken up. 5: its job is complete.
+    // master-1's Job failed, 2's is running, 3 has no Job yet, 4 is not in `applying`, and 5's Job is complete.
     #expect(
       try held(told(scripts(.server).mark)) == ["master-1", "master-3", "master-4", "master-5"])
   }
 
-  @Test("a failed job is deleted when its server's turn has come, before the server is released")
-  func freesAfterFailure() throws {
+  @Test("deletes a server's failed Job before releasing the server")
+  func releasesAfterFailure() throws {
     try kubectl(jobs: "apply-m1|True\napply-m1-old|", node: "server-plan||")
     let calls = try told(scripts(.server).release("master-1"))
     let words = ["delete job", "server-plan=due", "holds-plan-", "helix.infra/retried="]
-    let places = words.map { word in calls.firstIndex { $0.contains(word) } }
-    #expect(!places.contains(nil), "\(calls)")
-    #expect(places.compactMap(\.self) == places.compactMap(\.self).sorted(), "\(calls)")
+    let indices = words.map { word in calls.firstIndex { $0.contains(word) } }
+    #expect(!indices.contains(nil), "\(calls)")
+    #expect(indices.compactMap(\.self) == indices.compactMap(\.self).sorted(), "\(calls)")
     #expect(calls[0].hasSuffix("--ignore-not-found apply-m1"))
   }
 
   @Test(
-    "how a server stood is noted when the controller gets it, and once",
+    "records a server's cordon state once, when it is released to the controller",
     arguments: [
       ("server-plan||", "open"), ("server-plan||true", "cordoned"), ("server-plan|open|true", nil),
       ("server-plan|cordoned|", nil), ("||true", nil), ("server-plan||trueupgrade", "open"),
     ])
-  func notesServers(_ node: String, _ note: String?) throws {
+  func recordsServerCordon(_ node: String, _ note: String?) throws {
     try kubectl(node: node)
     let notes = try told(scripts(.server).release("master-1")).filter {
       $0.contains("before-upgrade")
@@ -152,38 +151,40 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "an agent's cordon is an operator's when no job can have left it",
+    "attributes an agent's cordon to a user if no Job can have set it",
     arguments: [
-      // Before the UpgradePlan leads there, unless a job is or was at it.
+      // Before the UpgradePlan targets the new version, a cordon is a user's unless the controller selected the node.
       ("[]|v1.29.1+k3s2", "", "", true), ("", "", "", true),
       ("[]|v1.29.1+k3s2", "worker-1|True|", "", false),
       ("[]|v1.29.1+k3s2", "worker-1||", "", false),
       (#"["worker-1"]|"#, "", "", false),
-      // Once it does, a failed job may be gone; not from one that was held all along.
+      // Afterwards, a deleted Job may have left the cordon, unless the node was held the whole time.
       ("[]|v1.29.15+k3s1", "", "", false), ("[]|v1.29.15+k3s1", "", "disabled|agent-plan", true),
     ])
-  func notesAgents(_ plan: String, _ jobs: String, _ hold: String, _ isNoted: Bool) throws {
+  func recordsAgentCordon(_ plan: String, _ jobs: String, _ hold: String, _ isRecorded: Bool) throws
+  {
     let marks = hold.isEmpty ? "|" : hold
     try kubectl(
       plan: plan, jobs: jobs, nodes: "worker-1|v1.29.1+k3s2|\(marks)|True|worker-1|true|")
     let calls = try told(scripts(.agent).mark)
     #expect(
       calls.contains("annotate node worker-1 --overwrite helix.infra/before-upgrade=cordoned")
-        == isNoted, "\(calls)")
+        == isRecorded, "\(calls)")
   }
 
   @Test(
-    "a note is acted on at the end, also when a run was interrupted before",
+    "restores the recorded cordon state after the upgrade, even after an interrupted run",
     arguments: [true, false])
-  func settles(_ isCutShort: Bool) throws {
+  func restoresCordons(_ wasInterrupted: Bool) throws {
     let release = "v1.29.15+k3s1"
     let notes = [("worker-1", "cordoned"), ("worker-2", "open"), ("worker-3", "")]
     let rows = notes.map { node, note in
-      isCutShort ? "\(node)|\(release)|hash||True|\(node)||\(note)" : "\(node)|\(note)"
+      wasInterrupted ? "\(node)|\(release)|hash||True|\(node)||\(note)" : "\(node)|\(note)"
     }
     try kubectl(nodes: rows.joined(separator: "\n"))
     let names = ["worker-1", "worker-2", "worker-3"]
-    let script = try isCutShort ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: names)
+    let script =
+      try wasInterrupted ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: names)
     let calls = try told(script).filter { !$0.hasPrefix("label") }
     #expect(
       calls == [
@@ -193,25 +194,25 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "a job that is complete goes before its node is cordoned, or the controller would open it again",
+    "deletes a completed Job before cordoning its node, so that the controller cannot uncordon it",
     arguments: [true, false])
-  func forgetsJobs(_ isCutShort: Bool) throws {
+  func deletesCompletedJobs(_ wasInterrupted: Bool) throws {
     let row =
-      isCutShort ? "worker-1|v1.29.15+k3s1|hash||True|worker-1||cordoned" : "worker-1|cordoned"
+      wasInterrupted ? "worker-1|v1.29.15+k3s1|hash||True|worker-1||cordoned" : "worker-1|cordoned"
     try kubectl(jobs: "apply-w1|True\napply-w1-new|", nodes: row)
     let script =
-      try isCutShort ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: ["worker-1"])
+      try wasInterrupted ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: ["worker-1"])
     let calls = try told(script).filter { !$0.hasPrefix("label") }
     try #require(calls.count == 3, "\(calls)")
     #expect(calls[0].hasSuffix("delete job --ignore-not-found apply-w1"), "\(calls)")
     #expect(calls[1] == "cordon worker-1", "\(calls)")
   }
 
-  @Test("a node whose job is for a cancelled release is held until the job is gone")
-  func givesUp() throws {
+  @Test("holds a node until its Job for a cancelled version is deleted")
+  func cancelsJobs() throws {
     let row = "master-1|v1.29.15+k3s1|||True|master-1|true|"
     try kubectl(
-      jobs: "master-1||", nodes: row, givenUp: "master-1||",
+      jobs: "master-1||", nodes: row, obsoleteJobs: "master-1||",
       names: "apply-m1|master-1\napply-m2|master-2")
     let calls = try told(scripts(.server).cancelJobs(on: ["master-1"]))
     #expect(
@@ -227,22 +228,22 @@ struct UpgradeScriptTests {
     "a node that an unfinished job left cordoned is uncordoned",
     arguments: [
       ("disabled|server-plan", "open", "", true), ("|", "open", "", true),
-      // Whoever cordons a node that is done is an operator; so it is when nothing is noted.
+      // A cordon is attributed to a user if the node is done, or was not recorded as schedulable.
       (Self.hash + "|", "open", "", false), ("|", "", "", false), ("|", "cordoned", "", false),
-      // The controller opens it itself when its job is over.
+      // The controller uncordons the node itself when the running Job completes.
       ("|", "open", "master-1||", false),
     ])
-  func opensWhatJobsCordoned(
-    _ marks: String, _ before: String, _ jobs: String, _ isOpened: Bool
+  func uncordonsAfterUnfinishedJob(
+    _ marks: String, _ before: String, _ jobs: String, _ isUncordoned: Bool
   ) throws {
     try kubectl(
       jobs: jobs, nodes: "master-1|v1.29.15+k3s1|\(marks)|True|master-1|true|\(before)")
     let calls = try told(scripts(.server).mark)
-    #expect(calls.contains("uncordon master-1") == isOpened, "\(calls)")
-    #expect(!isOpened || calls.contains("annotate node master-1 helix.infra/before-upgrade-"))
+    #expect(calls.contains("uncordon master-1") == isUncordoned, "\(calls)")
+    #expect(!isUncordoned || calls.contains("annotate node master-1 helix.infra/before-upgrade-"))
   }
 
-  /// The mark of a node that is done with v1.29.15-k3s1.
+  /// The label value of a node that has been upgraded to v1.29.15-k3s1.
   private static let hash = "59d1797a56ad1e8f6fdd848c413812b6040ff19b489588930a0e545a"
 
   @Test("an agent that cannot be drained is held despite its Job, until its own step releases it")

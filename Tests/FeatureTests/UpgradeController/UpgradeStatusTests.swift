@@ -3,7 +3,7 @@ import Testing
 
 @testable import HelixUpgradeController
 
-@Suite("the upgrade's status")
+@Suite("upgrade status")
 struct UpgradeStatusTests {
   private static let one = """
     node master-1 v1.29.1+k3s2 server
@@ -13,20 +13,20 @@ struct UpgradeStatusTests {
 
   private func status(_ text: String) throws -> UpgradeStatus {
     guard case .answered(let status) = try UpgradeCase(name: "status", text: text).status() else {
-      throw Diagnostic("nobody answered")
+      throw Diagnostic("the status is unavailable")
     }
     return status
   }
 
-  @Test("without an upgrade part nodes are upgraded over SSH, and need no controller")
-  func withoutUpgradePart() throws {
+  @Test("without an upgrade section, nodes are upgraded over SSH and need no controller")
+  func withoutUpgradeSection() throws {
     let status = try status("strategy none\ncontroller absent\n" + Self.one)
     #expect(status.strategy == "ssh")
     #expect(status.problems.isEmpty, "\(status.problems)")
     #expect(status.state == .underWay)
   }
 
-  @Test("an upgrade is not over while a cordon of our own is there")
+  @Test("an upgrade is in progress while a node is cordoned by helix-infra")
   func ownCordon() throws {
     let nodes = """
       node master-1 v1.29.15+k3s1 server
@@ -39,7 +39,7 @@ struct UpgradeStatusTests {
     #expect(status.state == .underWay)
   }
 
-  @Test("a server's drain follows the servers' plan", arguments: ["servers", "agents"])
+  @Test("reports a blocking budget only if servers are drained", arguments: ["servers", "agents"])
   func drains(_ role: String) throws {
     let status = try status(
       """
@@ -51,12 +51,12 @@ struct UpgradeStatusTests {
       budget shop/web
 
       """)
-    let blames = status.problems.contains { $0.summary.contains("shop/web") }
-    #expect(blames == (role == "servers"), "\(status.problems)")
+    let reportsBudget = status.problems.contains { $0.summary.contains("shop/web") }
+    #expect(reportsBudget == (role == "servers"), "\(status.problems)")
   }
 
-  @Test("a server that cannot be reached is a problem, also while the cluster considers it healthy")
-  func deadServer() throws {
+  @Test("reports an unreachable server, even if the cluster considers it healthy")
+  func unreachableServer() throws {
     let text = """
       node master-1 v1.29.15+k3s1 server done
       node master-2 v1.29.15+k3s1 server done
@@ -65,7 +65,7 @@ struct UpgradeStatusTests {
       """
     let fixture = UpgradeCase(name: "dead", text: text)
     guard case .answered(let status) = try fixture.status(without: ["master-2"]) else {
-      throw Diagnostic("nobody answered")
+      throw Diagnostic("the status is unavailable")
     }
     #expect(try self.status(text).state == .done)
     #expect(status.state == .stuck)
@@ -73,7 +73,7 @@ struct UpgradeStatusTests {
     #expect(status.problems.first?.reason == "cannot connect")
   }
 
-  @Test("a job to another release is ignored for this hop")
+  @Test("ignores a Job for the version of an earlier hop")
   func earlierHop() throws {
     let status = try status(
       """
@@ -87,8 +87,8 @@ struct UpgradeStatusTests {
     #expect(!status.hasStarted)
   }
 
-  @Test("an incomplete answer counts as no answer")
-  func halfAnAnswer() throws {
+  @Test("reports the status as unavailable if the response is incomplete")
+  func incompleteResponse() throws {
     let fixture = UpgradeCase(name: "half", text: Self.one)
     let broken = try UpgradeStatus.read(
       fixture.observation(answering: "node master-1"), inventory: fixture.inventory)

@@ -88,9 +88,9 @@ extension K3sCaseCluster {
       created: Self.now - (Int(words[2]) ?? 0))
   }
 
-  /// The time that the servers' clocks show.
+  /// The current Unix time on the servers.
   private static let now = 1_700_000_000
-  /// The digest of the template of these pools.
+  /// The digest of the pools' current machine template.
   private static let template = "763d618a309fb04e"
 
   private func answer(

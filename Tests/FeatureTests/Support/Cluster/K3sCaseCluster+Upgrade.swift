@@ -12,7 +12,9 @@ extension K3sCaseCluster {
     case "upgrade": spec.strategy = UpgradeSpec.Strategy(rawValue: rest[0]) ?? .ssh
     case "through":
       spec.through = try rest.map { text in
-        guard let version = K3sVersion(text) else { throw Diagnostic("no release \"\(text)\"") }
+        guard let version = K3sVersion(text) else {
+          throw Diagnostic("invalid k3s version \"\(text)\"")
+        }
         return Located(version, at: here)
       }
     case "upgrade-servers": spec.servers = plan(rest)

@@ -5,7 +5,7 @@ import TestSupport
 
 @testable import HelixK3s
 
-/// A cluster whose hosts have given files, which the real fact scripts read.
+/// A test cluster whose facts come from running the real fact scripts on prepared host files.
 struct K3sScenario {
   var cluster: K3sCaseCluster
   /// The values of secrets; any other secret has its name as its value.
@@ -17,7 +17,7 @@ struct K3sScenario {
     cluster = try K3sCaseCluster(lines.joined(separator: "\n"))
   }
 
-  /// Sets a host's config to the one that helix-infra writes on every node, followed by `lines`.
+  /// Sets a host's config to the settings that helix-infra writes on every node, followed by `lines`.
   mutating func setConfig(of name: String, adding lines: String...) throws {
     let isAgent = cluster.hosts.contains { $0.name.rawValue == name && !$0.isServer }
     let base = [
@@ -64,7 +64,7 @@ struct K3sScenario {
       + found.map { "\($0)\n" }.joined()
   }
 
-  /// The redaction with which a plan for this cluster reads the settings.
+  /// The redaction rules that a plan for this cluster uses when it reads host settings.
   var redaction: HostRedaction {
     let inventory = cluster.inventory
     let valid = inventory.cluster.flatMap { try? K3sCluster($0, inventory: inventory, managed: []) }

@@ -18,9 +18,9 @@ struct ObservedHost {
   var version = "v1.31.12+k3s1"
   var addresses = ""
   var machineID: String?
-  /// The name of its Node; by default its hostname in lower case.
+  /// The Kubernetes node name; nil means the lowercase hostname.
   var node: String?
-  /// Further lines of the facts `K3sHostState` and `NodeFiles`.
+  /// Additional output lines for the facts `K3sHostState` and `NodeFiles`.
   var state: [String] = []
   var files: [String] = []
   var reportsState = true

@@ -46,7 +46,7 @@ struct RestartScenario {
       try host.write(text, to: path)
     }
     try report(before, afterRestart: 0)
-    // One call takes at least five seconds, so that long waits need few processes.
+    // Each `sleep` advances the clock by five extra seconds, so that long waits start few processes.
     try host.program(
       "sleep",
       #"read -r now _ <"$ROOT/uptime"; echo "$((${now%.*} + ${1%.*} + 5)).00 0" >"$ROOT/uptime""#)

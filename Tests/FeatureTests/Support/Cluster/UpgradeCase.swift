@@ -81,7 +81,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       for node in nodes(true) { text += "server \(node[0]) \(isFresh ? "fresh" : "server")\n" }
       for node in nodes(false) { text += "agent \(node[0]) \(isFresh ? "fresh" : "agent")\n" }
       for taint in rows("node-taint") { text += "server-config node-taint [\(taint[0])]\n" }
-      for turns in rows("turns") { text += "turns \(turns.joined(separator: " "))\n" }
+      for hooks in rows("turns") { text += "turns \(hooks.joined(separator: " "))\n" }
       return try K3sCaseCluster(text)
     }
   }
@@ -105,7 +105,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
           "key": .text(taint[0]), "operator": "Exists", "effect": .text(taint[1]),
         ]
         plan.tolerations = (plan.tolerations ?? []) + [draft.node(at: here)]
-      default: Issue.record("no word \"\(word)\" of a plan")
+      default: Issue.record("unknown plan setting \"\(word)\"")
       }
     }
     return plan
@@ -222,7 +222,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     return (lines + ["searched"]).joined(separator: "\n")
   }
 
-  /// Budgets that allow no eviction, each with a pod on a node.
+  /// Rows for PodDisruptionBudgets that allow no eviction, each with a matching pod.
   private var evictions: String {
     let rows = rows("blocks").flatMap { words in
       let name = words[0].split(separator: "/").map(String.init)

@@ -8,7 +8,7 @@ import Testing
 struct FakeKubectl {
   let host: ShellHost
 
-  /// Installs the `k3s` whose source `program` returns for the host's root path.
+  /// Installs a `k3s` stub; `program` receives the host's root path and returns the stub's source.
   init(program: (String) -> String = Self.program) throws {
     // Scripts contain manifests, whose mount paths in /etc must reach the API unchanged.
     host = try ShellHost(relocating: ShellHost.systemDirectories.filter { $0 != "/etc/" })

@@ -15,7 +15,7 @@ import Testing
 struct RealAPI {
   static let versions = cases(["1.34.3"], long: ["1.29.4"])
 
-  /// Skips a test whose programs are not downloaded, except where `scripts/test` has to download them.
+  /// Skips a test if the Kubernetes binaries are missing, unless `scripts/test` should have downloaded them.
   static var required: ConditionTrait {
     let names = ControlPlane.components(versions)
     let scope = ProcessInfo.processInfo.environment["HELIX_TESTS"]
@@ -86,7 +86,7 @@ struct RealAPI {
 
   /// Plans resources.
   ///
-  /// The facts about k3s itself are recorded ones; all others come from the API.
+  /// The facts about k3s itself come from fixtures; all others come from the API.
   func plan(_ resources: [any Resource]) throws -> Plan {
     let desired = DesiredState(stages: [
       Stage(title: "objects", items: [Stage.Item(resources: resources)])
@@ -121,7 +121,7 @@ struct RealAPI {
         var result: ProcessResult?
         _ = try waited {
           result = try server.perform(wait.script, stopping: false)
-          // No controller would create the object again.
+          // Stop waiting if the object is missing, because no controller would recreate it.
           return result?.status == 0 || result?.errors.contains("(NotFound)") == true
         }
         guard result?.status == 0 else {
@@ -151,7 +151,7 @@ struct RealAPI {
 
 /// etcd, kube-apiserver and kube-controller-manager on loopback, until the test process exits.
 private struct ControlPlane: Sendable {
-  /// Contains `run PROGRAM…`, which runs kubectl or helm as the cluster's administrator.
+  /// The directory of the `run` script, which runs kubectl or helm as the cluster's administrator.
   let directory: String
 
   private static let lock = NSLock()

@@ -6,12 +6,11 @@ import Testing
 
 @testable import HelixUpgradeController
 
-/// What nodes are told before and after an UpgradePlan changes, by a real shell with a k3s that only
-/// writes down what it is asked.
-@Suite("marks of upgrades in a shell")
-struct UpgradeMarkTests {
+/// Runs the scripts that label nodes before and after an UpgradePlan changes, with a k3s stub that records its calls.
+@Suite("node labels during an upgrade")
+struct UpgradeNodeLabelTests {
   private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
-  /// Of v1.29.15-k3s1 and the account, as the controller makes it.
+  /// The hash that the controller computes from v1.29.15-k3s1 and the service account.
   private static let hash = "59d1797a56ad1e8f6fdd848c413812b6040ff19b489588930a0e545a"
 
   private func plan(
@@ -23,7 +22,7 @@ struct UpgradeMarkTests {
       registry: nil, release: nil, taints: [])
   }
 
-  /// What is said to nodes when they are as in `rows`: name, release, mark, hold, ready, hostname.
+  /// Returns a script's label and annotate calls; each node row has name, version, label, hold, ready and hostname.
   private func said(
     _ script: Instruction, _ rows: [String], applying: String = "", latest: String = ""
   ) throws -> [String] {
@@ -47,7 +46,7 @@ struct UpgradeMarkTests {
     }
   }
 
-  @Test("agents: upgraded ones are marked as done, and all others are held")
+  @Test("labels upgraded agents as done, and holds all other agents")
   func markAgents() throws {
     let rows = [
       "done|v1.29.15+k3s1|\(Self.hash)||True|done", "fresh|v1.29.15+k3s1|||True|fresh",
@@ -69,7 +68,7 @@ struct UpgradeMarkTests {
       ])
   }
 
-  @Test("servers: all are held but the one that is under way, which keeps its turn")
+  @Test("holds outdated servers, except those whose upgrade is in progress")
   func markServers() throws {
     let rows = [
       "master-1|v1.29.15+k3s1|||True|master-1", "master-2|v1.29.1+k3s2|||True|master-2",
@@ -86,8 +85,8 @@ struct UpgradeMarkTests {
       ])
   }
 
-  @Test("a node whose turn has come is marked, or the controller would skip it")
-  func free() throws {
+  @Test("labels a released node, so that the controller does not skip it")
+  func releasesNode() throws {
     #expect(
       try said(UpgradeScripts(plan: plan(.agent)).release("worker-1"), []) == [
         "label node worker-1 --overwrite agent-plan=due", "annotate node worker-1 holds-plan-",
@@ -104,14 +103,16 @@ struct UpgradeMarkTests {
         == "label node worker-1 --overwrite agent-plan=disabled")
   }
 
-  @Test("only nodes with a mark are selected; a channel is for every node")
+  @Test("an UpgradePlan selects only labelled nodes, unless it follows a channel")
   func selector() throws {
     for role in K3sNodeRole.allCases {
       let keys = { (target: UpgradePlanObject.Target?) in
         let spec = plan(role, target).object.body["spec"]?.mapping
         let selector = spec?["nodeSelector"]?.mapping?["matchExpressions"]?.list ?? []
-        return selector.compactMap { one -> String? in
-          guard let fields = one.mapping, fields["operator"]?.text == "Exists" else { return nil }
+        return selector.compactMap { expression -> String? in
+          guard let fields = expression.mapping, fields["operator"]?.text == "Exists" else {
+            return nil
+          }
           return fields["key"]?.text
         }
       }

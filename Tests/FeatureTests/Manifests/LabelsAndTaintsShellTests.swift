@@ -6,9 +6,9 @@ import Testing
 
 @testable import HelixK3s
 
-/// What labels and taints nodes, run by a real shell with a kubectl of the test's own.
-@Suite("scripts about labels and taints, in a shell")
-struct NodeMarksShellTests {
+/// Runs the scripts that label and taint nodes in a real shell, with a fake kubectl.
+@Suite("node label and taint scripts")
+struct LabelsAndTaintsShellTests {
   private let kubectl = try? FakeKubectl()
 
   private func marks(_ name: String) throws -> [String] {
@@ -21,7 +21,7 @@ struct NodeMarksShellTests {
   }
 
   @Test(
-    "records new names first, except those of NoExecute taints, and drops old names last",
+    "tracks labels and taints before adding them, except NoExecute, and untracks them last",
     arguments: ["sh", "busybox sh"])
   func order(shell: String) throws {
     let kubectl = try #require(kubectl)
@@ -50,8 +50,8 @@ struct NodeMarksShellTests {
     #expect(!kubectl.calls.contains { $0.hasSuffix("gone:NoSchedule-") })
   }
 
-  @Test("removing the last label removes the record of them")
-  func nothingLeft() throws {
+  @Test("removing the last label also removes the tracking annotation")
+  func removesLastLabel() throws {
     let kubectl = try #require(kubectl)
     _ = try kubectl.perform(try #require(try marks("node-marks-no-longer-said").first))
     #expect(
@@ -61,8 +61,8 @@ struct NodeMarksShellTests {
       ])
   }
 
-  @Test("marks are read in every form that k3s takes")
-  func forms() {
+  @Test("parses labels and taints in every form that k3s accepts")
+  func settingFormats() {
     var settings = K3sSettings()
     settings["node-label"] = .list(["a=1,b=", "c"])
     settings["node-taint"] = .text("k=v:NoSchedule,e:NoExecute")
@@ -74,8 +74,8 @@ struct NodeMarksShellTests {
       ])
   }
 
-  @Test("only managed labels and taints are read, and an incomplete answer is refused")
-  func reading() throws {
+  @Test("reads only managed labels and taints, and rejects incomplete output")
+  func parsesLiveState() throws {
     var settings = K3sSettings()
     settings["node-label"] = .text("a=1")
     let fact = LiveLabelsAndTaints.fact(["n": LabelsAndTaints(settings)])

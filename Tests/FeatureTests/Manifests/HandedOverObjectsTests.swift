@@ -3,9 +3,9 @@ import HelixPlan
 import HelixSpec
 import Testing
 
-/// Objects that a phase only begins, and that others go on with.
-@Suite("objects that are left to others")
-struct OthersObjectsTests {
+/// Covers objects that a phase creates once and then hands over to another manager.
+@Suite("objects handed over to other managers")
+struct HandedOverObjectsTests {
   private static let chart = "cluster/object:helmchart.helm.cattle.io/kube-system/cilium"
   private static let entry = "helmchart.helm.cattle.io__kube-system__cilium"
   private static let hers = live("kustomize-controller", version: "2.0.0")
@@ -17,7 +17,7 @@ struct OthersObjectsTests {
       + #""fieldsV1":{"f:spec":{"f:version":{}}}}]},"spec":{"version":"\#(version)"}}"#
   }
 
-  /// The reasons of a plan, where the cluster says this of the chart, of its phase, and of what was applied.
+  /// Returns the reason for each change by address, given the facts for the chart, phases and applied objects.
   private func reasons(
     object: String, phases: String = "", applied: String = "", phase: [[String]],
     isListed: Bool = true
@@ -49,20 +49,20 @@ struct OthersObjectsTests {
   }
 
   @Test(
-    "are not compared with their files again",
+    "does not compare a handed-over object with its manifest",
     arguments: [
-      // It was left by an earlier run, and stays so without phases, too.
+      // An earlier run handed the chart over, which still applies after the phases are removed.
       ("same", "left \(entry)\n", [[String]]()),
       ("live\n\(hers)\nafter\n\(ours)", "", [["network", "1", "once"]]),
       ("live\n\(hers)\nrefused\nApply failed with 1 conflict", "", [["network", "1", "once"]]),
       ("absent", "release kube-system/cilium\n", [["network", "1", "once"]]),
     ])
-  func left(object: String, phases: String, phase: [[String]]) throws {
+  func skipsComparison(object: String, phases: String, phase: [[String]]) throws {
     let reasons = try reasons(object: object, phases: phases, phase: phase)
     #expect(reasons[Self.chart] == "object was handed over to another manager")
   }
 
-  @Test("an install of ours that failed is still ours")
+  @Test("keeps managing a chart whose installation by helix-infra failed")
   func failedInstall() throws {
     let reasons = try reasons(
       object: "live\n\(Self.ours)\nafter\n\(Self.live("helix-infra", version: "1.0.0"))",
@@ -70,8 +70,8 @@ struct OthersObjectsTests {
     #expect(reasons[Self.chart] == "object differs from the manifest")
   }
 
-  @Test("what joins a phase later is waited for, and left")
-  func joined() throws {
+  @Test("waits for an object that is added to a ready phase, and then hands it over")
+  func addedToReadyPhase() throws {
     let reasons = try reasons(
       object: "absent", phases: "ready network\n", phase: [["network", "1", "once"]])
     #expect(
@@ -80,7 +80,7 @@ struct OthersObjectsTests {
     )
   }
 
-  @Test("they are not deleted when their files and phases are gone")
+  @Test("does not prune a handed-over object when its manifest and phase are removed")
   func removed() throws {
     let applied =
       "entry \(Self.entry) helm.cattle.io/v1 HelmChart kube-system cilium\nstale \(Self.entry) ours\n"
