@@ -256,21 +256,24 @@ extension SSHSettings {
 
 extension AlgorithmMismatch {
   fileprivate var message: SSHError.Message {
-    if ours.isEmpty {
+    if let ours, ours.isEmpty {
       return SSHError.Message(
         summary: "no \(purpose) algorithm is available",
         reason: "the SSH configuration allows no algorithm that libssh2 supports",
         remedy: "check the output of ssh -G for the host, and enable an algorithm that libssh2"
           + " supports")
     }
+    let (clientSupport, clientRemedy) =
+      if let ours {
+        ("helix-infra supports \(ours.joined(separator: ", "))", "use a newer libssh2")
+      } else {
+        ("the OpenSSH client accepts none of them", "allow an offered algorithm in ssh_config")
+      }
     return SSHError.Message(
       summary: "no \(purpose) algorithm in common with the server",
-      reason: "the server offers \(offered.joined(separator: ", ")); "
-        + (ours.isEmpty
-          ? "the OpenSSH client accepts none of them"
-          : "helix-infra supports \(ours.joined(separator: ", "))"),
+      reason: "the server offers \(offered.joined(separator: ", ")); \(clientSupport)",
       remedy: purpose == Algorithms.Purpose.hostKey.rawValue
         ? "generate an ed25519 host key as root on the server, then restart sshd: ssh-keygen -A"
-        : "enable a supported algorithm in the host's sshd_config, or use a newer libssh2")
+        : "enable a supported algorithm in the host's sshd_config, or \(clientRemedy)")
   }
 }

@@ -73,6 +73,18 @@ struct OpenSSHFallbackTests {
     #expect(reasons(events) == ["libssh2 has no \(purpose) algorithm in common with the host"])
   }
 
+  @Test(
+    "lists the server's algorithms when OpenSSH accepts none of them",
+    arguments: [TransportChoice.auto, .ssh])
+  func noCommonAlgorithm(transport: TransportChoice) async throws {
+    let server = try SSHServer(config: ["Ciphers aes256-cbc"])
+    let host = try server.host(options: ["Ciphers=aes128-ctr"], transport: transport)
+    let error = try await refusal(server, host)
+    #expect(error.summary == "no cipher algorithm in common with the server")
+    #expect(error.reason == "the server offers aes256-cbc; the OpenSSH client accepts none of them")
+    #expect(error.remedy?.hasSuffix("or allow an offered algorithm in ssh_config") == true)
+  }
+
   @Test("falls back for Kerberos only if GSSAPIAuthentication is enabled")
   func ticket() async throws {
     let server = try SSHServer(config: ["GSSAPIAuthentication yes"])

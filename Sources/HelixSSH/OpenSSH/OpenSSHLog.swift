@@ -159,7 +159,7 @@ extension OpenSSHLog {
     let offered = line[end.upperBound...].split(separator: ",").map(String.init)
     return .noCommonAlgorithm(
       AlgorithmMismatch(
-        purpose: purposes[purpose]?.rawValue ?? purpose, offered: offered, ours: []))
+        purpose: purposes[purpose]?.rawValue ?? purpose, offered: offered, ours: nil))
   }
 
   /// The error parsed from `user@host: Permission denied (publickey,password).`.

@@ -81,7 +81,8 @@ extension Algorithms.Purpose {
 struct AlgorithmMismatch: Hashable, Sendable {
   let purpose: String
   let offered: [String]
-  let ours: [String]
+  /// The algorithms that libssh2 offered; nil for the system's `ssh`, which reports only the server's list.
+  let ours: [String]?
 }
 
 extension AlgorithmMismatch {
