@@ -63,6 +63,38 @@ struct LiveFailureTests {
     await link.close()
   }
 
+  /// A loopback address on which the test's sshd does not listen.
+  private let closedAddress = "127.0.0.5"
+
+  /// Returns a route to the server's port on `closedAddress`.
+  private func refusedRoute(_ server: SSHServer, attempts: Int) async throws -> Route {
+    let host = try server.host(options: ["ConnectionAttempts=\(attempts)"], address: closedAddress)
+    let settings = try SSHSettings(host, local: server.local, policy: .strict)
+    return try await Route(settings) { _ in throw SSHError.closed }
+  }
+
+  @Test("ConnectionAttempts retries a refused connection until the port opens")
+  func connectionRetry() async throws {
+    let server = try SSHServer()
+    let route = try await refusedRoute(server, attempts: 100)
+    async let opened = route.open()
+    try await Task.sleep(for: .milliseconds(500))
+    let listener = try Listener(on: closedAddress, port: server.port)
+    defer { listener.stop() }
+    close(try await opened.descriptor)
+  }
+
+  @Test("reports a refused connection after ConnectionAttempts attempts, one second apart")
+  func connectionAttemptsExhausted() async throws {
+    let server = try SSHServer()
+    let route = try await refusedRoute(server, attempts: 3)
+    let start = ContinuousClock.now
+    await #expect(
+      throws: SSHError.unreachable([.init(address: closedAddress, reason: "connection refused")])
+    ) { try await route.open() }
+    #expect(ContinuousClock.now - start >= .seconds(2))
+  }
+
   @Test("reports an error when sshd dies during a command, and reconnects for the next command")
   func killedServer() async throws {
     let server = try SSHServer()

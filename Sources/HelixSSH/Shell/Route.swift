@@ -44,10 +44,25 @@ struct Route: Sendable {
       return OpenRoute(
         descriptor: descriptor, address: "\(settings.address) through \(jumpHost.settings.host)")
     }
+    return try await openDirect()
+  }
+
+  /// Opens a TCP connection to the host, with up to `ConnectionAttempts` attempts.
+  ///
+  /// As in OpenSSH, the attempts are one second apart and the hostname is resolved only once.
+  private func openDirect() async throws -> OpenRoute {
     let dialer = Dialer(loop: loop)
     let addresses = try await dialer.resolve(settings)
-    let (descriptor, address) = try await dialer.dial(addresses, limit: settings.connectTimeout)
-    return OpenRoute(descriptor: descriptor, address: address.text)
+    var attempt = 1
+    while true {
+      do {
+        let (descriptor, address) = try await dialer.dial(addresses, limit: settings.connectTimeout)
+        return OpenRoute(descriptor: descriptor, address: address.text)
+      } catch SSHError.unreachable where attempt < settings.connectionAttempts {
+        attempt += 1
+        try await Task.sleep(for: .seconds(1))
+      }
+    }
   }
 
   /// Runs `body` and attributes any `SSHError` to the jump host.
