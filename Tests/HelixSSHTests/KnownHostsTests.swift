@@ -103,6 +103,8 @@ struct KnownHostsTests {
     known.add(line, file: "f")
     let name = String(repeating: "a", count: 2000)
     #expect(!ConfigPattern.matches(String(line.prefix(401)), name))
+    #expect(known.answer(for: name, portless: nil).keys.isEmpty)
+    #expect(known.answer(for: name + "b", portless: nil).keys.map(\.place.line) == [1])
   }
 
   @Test("base64 round-trips, and invalid input is refused")
