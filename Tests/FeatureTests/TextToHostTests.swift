@@ -7,13 +7,13 @@ import Testing
 
 @testable import HelixK3s
 
-/// Whatever a user's file holds arrives on the host as the same bytes, and none of it is run.
-@Suite("text stays text on its way to a host")
+/// Checks that user text reaches the host byte for byte and is never executed.
+@Suite("quoting of text sent to hosts")
 struct TextToHostTests {
-  @Test("a quoted word is one word to every shell", arguments: ["sh", "bash", "busybox sh"])
+  @Test("every shell parses a quoted string as a single unchanged argument", arguments: ["sh", "bash", "busybox sh"])
   func words(shell: String) throws {
     let texts = awkwardTexts(2000, seed: 1)
-    // In a folder of its own, where a command that got out would leave its file.
+    // Run in an empty directory, so that a file created by an injected command is detected.
     let folder = try ScratchFolder()
     let script =
       "cd \(folder.path)\n" + texts.map { "printf '%s\\0' \(shellQuoted($0))\n" }.joined()
@@ -27,7 +27,7 @@ struct TextToHostTests {
   }
 
   @Test(
-    "a file has the name and the bytes that a task gives it", .needsRootOrUserNamespace
+    "the copy task preserves file names and content byte for byte", .needsRootOrUserNamespace
   )
   func files() async throws {
     let host = LocalTaskRunner()
@@ -45,22 +45,22 @@ struct TextToHostTests {
     #expect(try folder.names.count == 40)
   }
 
-  @Test("k3s reads the words of its config as they are", .needsKubectl)
+  @Test("config values round-trip through the YAML parser of k3s", .needsKubectl)
   func config() throws {
     let texts = awkwardTexts(tries(300), seed: 4)
     let settings = K3sSettings(["node-label": .list(texts), "node-name": .text(texts[1])])
     let written = try #require(settings.rendered.plain)
     let read = try data(ofYAML: written)["node-label"]
     #expect(read == .texts(texts.map { ExactText($0) }))
-    // helix-infra's own reader, on what an editor of Windows made of the file.
+    // helix-infra's own parser must agree, with both LF and CRLF line endings.
     for text in [written, written.replacing("\n", with: "\r\n")] {
       let own = K3sConfigReader.entries(text)?["node-label"]?.texts.map { ExactText($0) }
-      // Like k3s, it trims each value.
+      // Like k3s, the parser trims each value.
       #expect(own == texts.map { ExactText($0.trimmingBlanks) })
     }
   }
 
-  /// A cluster of one server, from the text below `server-config` in cluster.yaml.
+  /// Returns a single-server cluster with `config` as the `server-config` section of cluster.yaml.
   private func cluster(_ config: String, host: String = "{}") throws -> K3sCluster {
     let inventory = try InventoryReader.read(
       folder: "inventory",
@@ -80,7 +80,7 @@ struct TextToHostTests {
     return try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
   }
 
-  @Test("a mode, a folder, a region and a version reach k3s as they were written")
+  @Test("settings such as 0640, 1.10 and 2024_01 reach k3s verbatim")
   func written() throws {
     let settings = try cluster(
       """
@@ -98,12 +98,12 @@ struct TextToHostTests {
       "resolv-conf": "1e3", "node-ip": "0x7F",
     ]
     #expect(settings.values.mapValues(\.plain) == expected)
-    // Quoted where k3s's own reader would take them for something else.
+    // Values are quoted if k3s would otherwise parse them as another type.
     let file = try #require(settings.rendered.plain)
     #expect(file.contains("write-kubeconfig-mode: '0640'\n"), "\(file)")
   }
 
-  @Test("so does everything that looks like a number, a time or a truth value", .needsKubectl)
+  @Test("random scalars that resemble numbers, times or Booleans reach k3s verbatim", .needsKubectl)
   func anyScalar() throws {
     let parts = [
       "0", "7", "12", ".", "_", "e", "x", "o", "b", "+", ":", "-", "T", "Z", "yes", "on",
@@ -124,7 +124,7 @@ struct TextToHostTests {
     #expect(read == .texts(texts.map { ExactText($0) }))
   }
 
-  @Test("the name of a file is one snapshot at most")
+  @Test("a newline in a file name cannot add an entry to the snapshot list")
   func snapshots() throws {
     let host = try ShellHost()
     for name in ["first-s1-1", "a\nsnapshot matches 1 1 \\etc\\passwd"] {
@@ -134,7 +134,7 @@ struct TextToHostTests {
     #expect(list.snapshots.map(\.name) == ["first-s1-1"])
   }
 
-  @Test("registries.yaml has the names and passwords that were written", .needsKubectl)
+  @Test("registries.yaml preserves names and passwords exactly", .needsKubectl)
   func registries() throws {
     let texts = awkwardTexts(tries(200), seed: 5)
     let place = SourceLocation(file: "cluster.yaml", line: 1, column: 1)
@@ -162,7 +162,7 @@ struct TextToHostTests {
     }
   }
 
-  @Test("what is sent to the API is the JSON of the same text")
+  @Test("strings round-trip through the JSON sent to the API")
   func json() throws {
     let texts = awkwardTexts(2000, seed: 6)
     let place = SourceLocation(file: "a.yaml", line: 1, column: 1)
@@ -174,7 +174,7 @@ struct TextToHostTests {
   }
 
   @Test(
-    "a kubeconfig names a cluster that is called like a number or a truth value", .needsKubectl,
+    "a kubeconfig preserves a cluster name that resembles a number or a Boolean", .needsKubectl,
     arguments: ["2024", "yes", "1e3", "null", "home"])
   func kubeconfig(name: String) throws {
     let host = try ShellHost()
@@ -209,7 +209,7 @@ struct TextToHostTests {
     #expect(kept?.hasOwnEntry == true)
   }
 
-  /// A value as Go's YAML reads it, which is what k3s and kubectl are built with.
+  /// A value parsed by the Go YAML library that k3s and kubectl use.
   private enum Read: Equatable {
     case texts([ExactText])
     case other(String)
@@ -226,7 +226,7 @@ struct TextToHostTests {
     let entries = object?["data"]?.mapping?.entries ?? []
     return Dictionary(
       uniqueKeysWithValues: entries.map { entry in
-        // k3s makes words of numbers and truth values again.
+        // k3s converts numbers and Booleans back to strings.
         let texts = entry.value.list?.map {
           $0.scalarText ?? ($0.value == .bool(true) ? "true" : nil)
         }

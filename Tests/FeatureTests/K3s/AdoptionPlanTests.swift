@@ -48,7 +48,7 @@ struct AdoptionPlanTests {
   }
 
   @Test(
-    "a null causes no restart, also if a released version has imported it",
+    "a null setting causes no restart, even if a released helix-infra imported it",
     arguments: ["", "server-config pause-image ~", "server-config etcd-s3-secret-key {null}"])
   func nullValues(declared: String) throws {
     var server = Self.server
@@ -57,7 +57,7 @@ struct AdoptionPlanTests {
   }
 
   @Test(
-    "a value that a released version imported wrongly causes a warning, and no restart",
+    "a value that a released helix-infra imported incorrectly causes a warning and no restart",
     arguments: [
       ("debug: y", "debug true", "debug false"), ("debug: ' true'", "debug true", "debug false"),
       ("etcd-s3-folder: 1.10", "etcd-s3-folder 1.1", "etcd-s3-folder 1.10"),
@@ -92,7 +92,7 @@ struct AdoptionPlanTests {
     }
   }
 
-  @Test("links the drop-in that a released version wrote, without a restart")
+  @Test("replaces the drop-in of a released helix-infra with a link, without a restart")
   func releasedDropIn() throws {
     let path = String(dropIn("k3s-node").dropFirst())
     let text = "[Service]\nExecStart=\nExecStart=/usr/local/bin/k3s agent\n"
@@ -119,7 +119,7 @@ struct AdoptionPlanTests {
     #expect((try? host.read(path)) == nil)
   }
 
-  @Test("an upgrade migrates every node, and keeps the settings of the flags")
+  @Test("an upgrade migrates every node and preserves the settings from its flags")
   func upgrade() throws {
     let scenario = try scenario("runs v1.28.5+k3s1")
     #expect(try scenario.plan().restartedHosts == ["master-1", "worker-1"])
@@ -140,7 +140,7 @@ struct AdoptionPlanTests {
     }
   }
 
-  @Test("a stopped node is started with the files that it has")
+  @Test("a stopped node is started with its existing files")
   func stopped() throws {
     var scenario = try scenario()
     scenario.answers["worker-1/k3s-state"]?.replace("k3s-agent active", with: "k3s-agent inactive")
@@ -152,7 +152,7 @@ struct AdoptionPlanTests {
   }
 
   @Test(
-    "a unit that its installer has rewritten causes a restart only if the Node has other arguments")
+    "a unit rewritten by its installer causes a restart only if the running arguments differ")
   func rewritten() throws {
     for (running, restarted) in [("", [String]()), (#","--debug""#, ["worker-1"])] {
       var scenario = try scenario(
@@ -199,13 +199,13 @@ struct AdoptionPlanTests {
     let shown =
       try "\(declared.plan()) \(scenario(server: server).plan())"
       + unit.summary(server.makeHost().ask(unit))
-    // The fingerprints of a scenario contain their values.
+    // Test fingerprints contain the plain value, so remove them before checking for leaks.
     #expect(
       !shown.replacing("\(CredentialPatterns.hiddenMark)fp-\(url)", with: "").contains(":canary@"))
   }
 
   @Test(
-    "flags in a user's drop-in for the unit of helix-infra are left alone",
+    "preserves flags that a user's drop-in adds to the helix-infra unit",
     arguments: ["", "runs v1.28.5+k3s1"])
   func ownUnit(more: String) throws {
     var scenario = try K3sScenario("server master-1 server", more)
@@ -251,7 +251,7 @@ struct AdoptionPlanTests {
     #expect(ran.output.hasPrefix("<attic><server>") && ran.output.contains(flags), "\(ran.all)")
   }
 
-  @Test("a snapshot uses the S3 settings of a unit that is not migrated, without keys in arguments")
+  @Test("a snapshot uses the S3 settings of an unmigrated unit and keeps the keys out of argv")
   func snapshot() throws {
     let host = try K3sInstallation(
       command: "server --etcd-s3 --etcd-s3-bucket b --disable x --etcd-s3-secret-key=flag",
@@ -272,7 +272,7 @@ struct AdoptionPlanTests {
   }
 
   @Test(
-    "a migration that would lose something is refused by name",
+    "refuses a migration that would lose a setting, and names the cause",
     arguments: [
       Obstacle(testDescription: "snapshotter: native", flags: " --snapshotter native"),
       Obstacle(testDescription: "belongs to no flag", flags: " --debug true"),

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("a drain that a budget blocks")
+@Suite("drains blocked by a PodDisruptionBudget")
 struct BlockedDrainTests {
   static let upgrade = """
     runs v1.29.1+k3s2
@@ -39,7 +39,7 @@ struct BlockedDrainTests {
     return plan
   }
 
-  /// Returns the steps that succeed if the first wait for a budget exits with a status.
+  /// Returns the steps that succeed if the first wait for a disruption budget exits with `status`.
   private func completedSteps(of plan: Plan, status: Int) -> [Step] {
     let failure = Diagnostic("blocked", evidence: .init(command: "", status: status, lastLines: []))
     let first = plan.graph.steps.first(where: \.mayDefer)?.id
@@ -59,7 +59,7 @@ struct BlockedDrainTests {
       .sorted()
   }
 
-  @Test("defers only that agent, and watches the next", arguments: [Self.upgrade, "os-update"])
+  @Test("defers only the blocked agent and uses the next as the canary", arguments: [Self.upgrade, "os-update"])
   func agent(lines: String) throws {
     let blocked = try plan(lines, blocking: "worker-1")
     #expect(blocked.warnings.contains { $0.summary.hasPrefix("worker-1 may be deferred") })
@@ -70,14 +70,14 @@ struct BlockedDrainTests {
     #expect(steps.contains { $0.host == "worker-2" && $0.watch != nil })
   }
 
-  @Test("upgrades the other servers, and no agent")
+  @Test("a blocked server defers all agents, but the other servers are upgraded")
   func server() throws {
     let blocked = try plan(Self.upgrade, blocking: "master-2")
     let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
     #expect(restarted(steps) == ["master-1", "master-3"])
   }
 
-  @Test("leaves no hook pending", arguments: [Self.upgrade, "os-update"])
+  @Test("runs the after hooks even if a server is deferred", arguments: [Self.upgrade, "os-update"])
   func hooks(lines: String) throws {
     let hooks = "turns before-all: a | before: b | after: c | after-all: d"
     let blocked = try plan("\(lines)\n\(hooks)", blocking: "master-2")
@@ -91,7 +91,7 @@ struct BlockedDrainTests {
     #expect(restarted(steps) == ["master-1", "master-3"])
   }
 
-  @Test("the controller tries every blocked server, and its agents require all of them")
+  @Test("a controller upgrade tries every blocked server, and agents wait for all servers")
   func controller() throws {
     let fixture = UpgradeCase(
       name: "blocked",
@@ -117,7 +117,7 @@ struct BlockedDrainTests {
     #expect(upgraded(BackgroundScript.deferredStatus) == ["master-3", "master-2"])
   }
 
-  @Test("a removal waits for the budget too, and undoes its cordon")
+  @Test("a node removal waits for the budget and can undo its cordon")
   func removal() throws {
     let blocked = try plan("remove worker-1", blocking: "worker-1")
     #expect(blocked.refusals.isEmpty)
@@ -125,7 +125,7 @@ struct BlockedDrainTests {
   }
 
   @Test(
-    "the wait evicts nothing, and defers only for a budget",
+    "the wait uses a dry-run drain and defers the node only if a budget blocks it",
     arguments: [
       ("node/worker-1 drained (server dry run)", 0),
       ("error when evicting pods/db-1: global timeout reached: 2m0s", 75),

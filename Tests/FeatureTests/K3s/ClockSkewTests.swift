@@ -16,7 +16,7 @@ struct ClockSkewTests {
       "server master-1 fresh\nagent worker-1 fresh\nagent worker-2 fresh")
   }
 
-  /// The answer of a host that reads its clock `login` seconds after the query was sent.
+  /// Returns the fact output of a host that reads its clock `login` seconds after the query was sent.
   private func answer(offset: Int = 0, login: Int = 0) -> String {
     "\(Self.sent + login + offset) \(Self.sent)\n\(Self.sent + login)\n"
   }
@@ -38,7 +38,7 @@ struct ClockSkewTests {
   }
 
   @Test(
-    "slow logins are no skew, whatever the local clock shows",
+    "does not report slow logins as clock skew, regardless of the local clock",
     arguments: [0, 3600, -3600], [[0, 0, 35], [0, 35, 90]])
   func slowLogins(offset: Int, logins: [Int]) throws {
     let answers = logins.map { answer(offset: offset, login: $0) }
@@ -48,14 +48,14 @@ struct ClockSkewTests {
     #expect(report.clockReference == (offset == 0 ? nil : offset))
   }
 
-  @Test("slow logins on all hosts do not make the local clock wrong")
+  @Test("does not report the local clock as wrong when all logins are slow")
   func allSlow() throws {
     let report = try status([20, 21, 22].map { answer(login: $0) })
     #expect(report.clockReference == nil && report.nodes.map(\.clockOffset) == [0, 0, 0])
   }
 
   @Test(
-    "a wrong clock is found behind a slow login, by the offset that is certain",
+    "detects clock skew despite a slow login and reports the minimum offset",
     arguments: [(31, 31, "31 s ahead"), (-300, -265, "265 s behind")])
   func wrongClock(offset: Int, certain: Int, text: String) throws {
     let answers = [answer(), answer(login: 50), answer(offset: offset, login: 35)]

@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixK3s
 
-@Suite("init describes the clusters of other installers")
+@Suite("importing clusters from other installers with init")
 struct ClusterDescriptionTests {
   private let pair = "[master]\nm1 ansible_host=10.0.0.11\n[node]\nw1 ansible_host=10.0.0.21"
   private let three = "[master]\n10.0.0.11\n10.0.0.12\n10.0.0.13\n[node]\n10.0.0.21"
@@ -184,7 +184,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test(
-    "imports a join address only if it is shared and certified",
+    "imports a join address as the endpoint only if it is shared and in the certificate",
     arguments: [
       ("https://[FD00::10]:6443/", "fd00::10", 0),
       ("https://lb.example.org:6443", "lb.example.org", 0),
@@ -201,7 +201,7 @@ struct ClusterDescriptionTests {
     #expect(result.notes.count == notes)
   }
 
-  @Test("writes unusual settings so that they are valid, and names those that it omits")
+  @Test("normalizes unusual settings and reports the omitted settings")
   func unusualSettings() throws {
     let result = try ObservedCluster(
       inventory: pair,
@@ -231,7 +231,7 @@ struct ClusterDescriptionTests {
       ])
   }
 
-  @Test("declares one value of a key that servers must share, and warns only if they differ")
+  @Test("declares one value for a cluster-wide key and warns only if the servers differ")
   func sharedKeys() throws {
     let url = "https://10.0.0.11:6443"
     let same = ["--disable traefik,coredns", "--disable coredns --disable traefik"]
@@ -262,7 +262,7 @@ struct ClusterDescriptionTests {
       ])
   }
 
-  @Test("omits a host on which the script for the state does not work")
+  @Test("omits a host whose state cannot be read")
   func appliance() throws {
     let router = ObservedHost("router", "").with { $0.reportsState = false }
     let result = try ObservedCluster(
@@ -293,7 +293,7 @@ struct ClusterDescriptionTests {
     #expect(error?.summary == "m1 and w1 are not servers of the same cluster")
   }
 
-  @Test("reads the passwords of the tokens and the added manifests from a server")
+  @Test("reads the token passwords and user-added manifests from a server")
   func nodeFiles() throws {
     let host = try ShellHost()
     let server = "var/lib/rancher/k3s/server"

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixK3s
 
-@Suite("arguments of k3s's parts")
+@Suite("arguments of Kubernetes components")
 struct ComponentArgumentsTests {
   private func arguments(_ lines: String, _ role: K3sNodeRole = .server) throws
     -> ComponentArguments
@@ -19,17 +19,17 @@ struct ComponentArgumentsTests {
       K3sNode(cluster: k3s, member: member, role: role, location: cluster.here))
   }
 
-  /// Go lays texts out without anything between them.
+  /// A fake k3s binary; Go stores string constants without separators.
   private static let program =
     "\u{0}eviction-max-pod-grace-periodmax-openmax-podsmaximum-dead-containerseviction-hardeviction-softnode-labels\u{0}"
 
   @Test(
-    "a name that is not in the program that k3s has unpacked is told with the nearest that is",
+    "reports a flag that is not in the unpacked k3s binary and suggests the closest match",
     arguments: [
       ("max-pods=80", [:]), ("max-podz=80", ["max-podz": "max-pods"]),
       ("--eviction-hrad=x", ["eviction-hrad": "eviction-hard"]),
       ("node-lables=a=b", ["node-lables": "node-labels"]), ("quite-other=1", ["quite-other": ""]),
-      // The running k3s has taken it.
+      // The running k3s already accepts this flag.
       ("known-before=2", [:]),
     ])
   func unknown(_ argument: String, _ expected: [String: String]) throws {
@@ -44,12 +44,12 @@ struct ComponentArgumentsTests {
     if let near = expected.values.first, !near.isEmpty {
       #expect(warning?.remedy == "did you mean \(near)?")
     }
-    // A host without k3s has nothing to ask.
+    // A host without k3s has no binary to search.
     #expect(try ShellHost().ask(#require(arguments.unknown)).isEmpty)
   }
 
   @Test(
-    "an issuer changes in steps, in each of which every server accepts what every other signs",
+    "allows an issuer change only if old and new servers accept each other's tokens",
     arguments: [
       ("https://a", "https://b", false), ("https://a", "https://a,https://b", true),
       ("https://a,https://b", "https://b,https://a", true),
@@ -69,7 +69,7 @@ struct ComponentArgumentsTests {
     #expect((refusal == nil) == isFine, "\(String(describing: refusal))")
   }
 
-  @Test("the file with the keys of Secrets keeps its name, and a policy of the CPU is warned of")
+  @Test("refuses to change encryption-provider-config and warns about a new cpu-manager-policy")
   func others() throws {
     let encrypted = try arguments(
       "server-config kube-apiserver-arg [encryption-provider-config=/etc/keys.yaml]")

@@ -20,7 +20,7 @@ struct ComponentCheckTests {
     """
   private static let check = "master-2/k3s-components#check"
 
-  /// Plans a cluster in which the check of master-2 has failed, and only some hosts are not upgraded.
+  /// Plans a cluster in which the check of master-2 has failed and the hosts in `behind` run the old version.
   private func afterFailure(behind: [String], adding line: String = "") throws -> Plan {
     let old = "v1.29.1+k3s2"
     let nodes = behind.map {
@@ -39,7 +39,7 @@ struct ComponentCheckTests {
     return try planCluster(cluster, observation)
   }
 
-  @Test("records before the drain, and checks between the uncordon and the next node")
+  @Test("records the baseline before the drain, and checks after the uncordon and before the next node")
   func order() throws {
     let cluster = try K3sCaseCluster(Self.cluster + "\nruns v1.29.1+k3s2")
     let plan = try planCluster(cluster, cluster.observation { _, _ in nil })

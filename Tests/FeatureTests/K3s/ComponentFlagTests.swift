@@ -13,7 +13,7 @@ struct ComponentFlagTests {
     ].map { "audit-\(backend)-\($0)" }
   }
 
-  /// cAdvisor and the controller manager register these with underscores.
+  /// Flags that cAdvisor and the controller manager register with underscores.
   private static let underscored = [
     "application-metrics-count-limit", "boot-id-file", "container-hints", "enable-load-reader",
     "event-storage-age-limit", "event-storage-event-limit", "global-housekeeping-interval",

@@ -14,7 +14,7 @@ struct ConfigAccessTests {
   }
 
   @Test(
-    "follows the kubeconfig without a restart",
+    "follows write-kubeconfig-mode without a restart",
     arguments: [("644", "0644"), ("666", "0644"), ("640", "0640"), ("600", nil)])
   func follows(kubeconfig: String, mode: String?) throws {
     var scenario = try K3sScenario(
@@ -25,7 +25,7 @@ struct ConfigAccessTests {
     #expect(try scenario.plan().changedAddresses == [])
   }
 
-  @Test("gets the group of the kubeconfig")
+  @Test("config.yaml gets the group in write-kubeconfig-group")
   func group() throws {
     let plan = try K3sScenario(
       "server master-1 fresh", "server-config write-kubeconfig-mode 0640",
@@ -38,7 +38,7 @@ struct ConfigAccessTests {
   }
 
   @Test(
-    "stays private with a warning if the file has a credential",
+    "config.yaml stays private, with a warning, if it contains a credential",
     arguments: [
       "etcd-s3-secret-key {key}", "kubelet-arg {argument}", "etcd-s3-proxy http://u:hunter2@p",
       "etcd-s3-proxy u:hunter2@p", "etcd-arg [a-password=hunter2]",
@@ -54,7 +54,7 @@ struct ConfigAccessTests {
   }
 
   @Test(
-    "is kept on an adopted node, also after its migration",
+    "an adopted node keeps its config mode during and after migration",
     arguments: [("644", "600"), ("600", "644")])
   func adopted(mode: String, kubeconfig: String) throws {
     var scenario = try K3sScenario(

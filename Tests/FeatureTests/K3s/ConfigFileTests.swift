@@ -12,7 +12,7 @@ struct ConfigFileTests {
   private static let config = K3sInstallation.config
 
   @Test(
-    "reads every form that k3s reads",
+    "parses every YAML style that k3s accepts",
     arguments: [
       "data-dir: /old\ndisable: [x]\ndata-dir: /srv/k3s\ndisable: a\ndisable+: [b]\n",
       "  data-dir: /srv/k3s\n  disable:\n  - a\n  - b\n",
@@ -37,7 +37,7 @@ struct ConfigFileTests {
   }
 
   @Test(
-    "names an invalid line without quoting it, and still finds the data directory",
+    "reports the number of an invalid line without its text, and still finds the data directory",
     arguments: ["canary", "a: [canary", "b: \"canary"])
   func invalid(line: String) throws {
     let host = try K3sInstallation(
@@ -51,7 +51,9 @@ struct ConfigFileTests {
     #expect(try host.ask(K3sHostState.fact).dataDirectory.path == "/srv/k3s")
   }
 
-  /// Writes each list as a file of config.yaml.d, in a random style; PyYAML implements YAML 1.1, as k3s's library does.
+  /// A script that writes each list to a file in config.yaml.d, in a random style.
+  ///
+  /// PyYAML implements YAML 1.1, like the library that k3s uses.
   private static let writer = """
     import json, random, sys, yaml
     random.seed(sys.argv[2])

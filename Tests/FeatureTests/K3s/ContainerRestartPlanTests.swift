@@ -50,7 +50,7 @@ struct ContainerRestartPlanTests {
       plan.notes.goals.first?.next == "To update the local kubeconfig, run: helix-infra apply")
   }
 
-  @Test("a restore of several servers leaves the restart to the apply that rejoins them")
+  @Test("with several servers, a restore defers the container restart to the next apply")
   func severalServers() throws {
     let plan = try K3sScenario(
       "endpoint 192.0.2.10", "server master-1 server", "server master-2 server",
@@ -62,7 +62,7 @@ struct ContainerRestartPlanTests {
     #expect(plan.notes.goals.first?.incomplete == "The restore did not complete.")
   }
 
-  @Test("apply restarts only the nodes that a recorded restore missed", arguments: [true, false])
+  @Test("apply restarts containers only on nodes where they predate the recorded restore", arguments: [true, false])
   func pending(isRestored: Bool) throws {
     var scenario = try K3sScenario(
       Self.installedSettings,

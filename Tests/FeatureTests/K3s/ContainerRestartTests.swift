@@ -109,7 +109,7 @@ struct ContainerRestartTests {
     #expect(try stops().count == 8)
   }
 
-  @Test("keeps new containers, jobs, init containers and FUSE servers, but not unlisted pods")
+  @Test("skips new containers, jobs, init containers and FUSE servers, but restarts static pods")
   func selection() throws {
     try add("recent", "other", created: 1001)
     try add("job", "none", spec: "OnFailure")
@@ -138,7 +138,7 @@ struct ContainerRestartTests {
     #expect(try host.calls.contains("--no-block restart k3s-agent.service") == (year == 1970))
   }
 
-  @Test("names the containers that were not replaced, and remains pending")
+  @Test("reports containers that were not replaced and leaves the restart pending")
   func failure() throws {
     try add("stuck", "other")
     try add("broken", "other")
@@ -148,7 +148,7 @@ struct ContainerRestartTests {
     #expect(ran.output.contains("shop/broken did not start again"))
   }
 
-  @Test("stops nothing without the API, and remains pending", arguments: [true, false])
+  @Test("stops no container while the API is unavailable and leaves the restart pending", arguments: [true, false])
   func withoutAPI(mayDefer: Bool) throws {
     try add("dns", "other")
     try host.remove("specs")
@@ -200,7 +200,7 @@ struct ContainerRestartTests {
     #expect(ran.output == expected, "\(ran.all)")
   }
 
-  @Test("a later restore is pending again, even if the clock was set back")
+  @Test("a second restore requires another restart, even if the clock was set back")
   func laterRestore() throws {
     try host.write("password", to: "etc/rancher/node/password")
     try host.write("9000000000\n", to: "var/lib/helix-infra/k3s-restore")

@@ -7,7 +7,7 @@ import Testing
 @testable import HelixK3s
 @testable import HelixRun
 
-/// The messages of systemd have the wording and order of a recorded run of systemd 257.
+/// The systemd messages match the wording and order recorded from systemd 257.
 @Suite("crash loops")
 struct CrashLoopTests {
   private static let admission =
@@ -20,7 +20,7 @@ struct CrashLoopTests {
 
   init() throws { host = try ShellHost() }
 
-  /// Installs a systemd whose unit k3s has a history of `SECOND EVENT` pairs, and logs `output` before each exit.
+  /// Stubs systemd with a k3s unit whose `history` lists `SECOND EVENT` pairs and that logs `output` before each exit.
   private func setUp(
     _ history: String, state: String, now: Int, restarts: Int = 2,
     output: String = CrashLoopTests.admission
@@ -73,16 +73,16 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "two exits in a row are a crash loop until k3s gets further than in its last run",
+    "two consecutive exits count as a crash loop until k3s becomes ready or outlasts its last run",
     arguments: [
       ("0 start, 1 fail, 6 restart, 7 fail", "auto-restart", 8, true),
       (twoExits, "start", 13, true), (twoActiveRuns, "running", 65, true),
       ("0 start, 1 fail, 2 restart, 3 fail, 4 limit", "failed", 90_000, true),
-      // One exit, also with the count of earlier ones.
+      // A single exit is not a loop, even if the restart counter includes earlier exits.
       ("0 start, 1 fail", "auto-restart", 2, false),
       ("0 start, 1 fail, 6 restart", "auto-restart", 6, false),
       (twoExits + ", 20 ready, 200 fail, 205 restart", "start", 206, false),
-      // Starting or running for longer than before.
+      // k3s has made more progress than in its previous run.
       (twoExits, "start", 40, false), (twoExits + ", 14 ready", "running", 15, false),
       (twoActiveRuns, "running", 95, false),
       // Stopped or restarted by a user.
@@ -94,7 +94,7 @@ struct CrashLoopTests {
     #expect(try fatalLine == (isLoop ? Self.admission : nil))
   }
 
-  @Test("a k3s that has not exited costs no journal query")
+  @Test("does not query the journal if k3s has not exited")
   func healthy() throws {
     try setUp("0 start, 5 ready", state: "running", now: 9, restarts: 0)
     #expect(try fatalLine == nil)
@@ -102,7 +102,7 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "the fatal line is the cause of the exit, not its effect",
+    "selects the log line with the root cause of the exit",
     arguments: [
       ([admission, "F1222 00:28:30.1 1 controllermanager.go:234] leaderelection lost"], 0),
       ([#"level=info msg="Shutdown request received""#, #"level=fatal msg="Error: no cpu""#], 1),
@@ -123,7 +123,7 @@ struct CrashLoopTests {
     #expect(try fatalLine == "level=fatal <redacted> <redacted> mysql://<redacted>@tcp(db)/k3s")
   }
 
-  @Test("a saved plan does not become stale from one phase of the loop to the next")
+  @Test("a saved plan stays valid while a crash loop continues")
   func summary() throws {
     try setUp(Self.twoActiveRuns, state: "running", now: 65)
     let first = K3sHostState.fact.summary(try host.ask(K3sHostState.fact))
@@ -135,7 +135,7 @@ struct CrashLoopTests {
   // MARK: - Apply
 
   @Test(
-    "a wait reports the loop at once, and gives up only on a permanent cause",
+    "a wait reports a crash loop immediately and aborts only if the cause is permanent",
     arguments: [
       (admission, "kube-apiserver-arg", true),
       ("level=fatal cloud-controller-manager exited: x", "kube-cloud-controller-manager-arg", true),
@@ -160,7 +160,7 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "a restart reports the loop once, and stops waiting only after more exits than a slow start has",
+    "a restart reports a crash loop once and tolerates the exits of a slow start",
     arguments: [
       (admission, 2, 12), (admission, 3, 0),
       ("level=fatal something new", 3, 12), ("level=fatal something new", 4, 0),
@@ -192,7 +192,7 @@ struct CrashLoopTests {
     "a k3s that is active between two exits has not recovered",
     arguments: [(65, false), (95, true)])
   func recovery(now: Int, hasRecovered: Bool) throws {
-    // The step has reset the count.
+    // The step has already reset systemd's restart counter.
     try setUp(Self.twoActiveRuns, state: "running", now: now, restarts: 0)
     let result = try host.run(.wait(CrashLoop.recovery(of: "k3s", on: "master-1")))
     #expect((result.status == 0) == hasRecovered)
@@ -200,7 +200,7 @@ struct CrashLoopTests {
 
   // MARK: - Plan
 
-  /// The cluster that the profiles of the hosts run.
+  /// The cluster declaration that matches the host profiles.
   private static let declared = """
     endpoint 192.0.2.10
     config kubelet-arg [image-gc-high-threshold=55]
@@ -221,7 +221,7 @@ struct CrashLoopTests {
       cluster.observation { $0 == "worker-1" && $1.rawValue == "k3s-state" ? state : nil })
   }
 
-  @Test("the plan reports a loop of a node that is still ready, and waits for its end")
+  @Test("the plan reports a crash loop on a node that is still ready, and waits for recovery")
   func planned() throws {
     let result = try planWithLoopingAgent()
     let warning = result.warnings.first { $0.summary == "k3s is in a crash loop on worker-1" }
@@ -252,7 +252,7 @@ struct CrashLoopTests {
       "\(reasons)")
   }
 
-  @Test("the line is omitted if it may quote a secret that the host cannot recognize")
+  @Test("omits the fatal line if it may contain a secret that the host cannot redact")
   func secretSetting() throws {
     let warnings = try planWithLoopingAgent(config: "config kube-proxy-arg {argument}").warnings
     let reason = try #require(warnings.first { $0.summary.contains("crash loop") }?.reason)

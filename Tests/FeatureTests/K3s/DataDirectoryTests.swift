@@ -10,7 +10,7 @@ import Testing
 struct DataDirectoryTests {
   private static let config = "etc/rancher/k3s/config.yaml"
 
-  /// One server that declares /srv/k3s; `state` is added to what its profile reports.
+  /// Returns a scenario with one server and data-dir /srv/k3s; `state` is appended to its state fact.
   private func scenario(
     _ profile: String, state: String = "", directory: String = "", _ more: String = ""
   ) throws -> K3sScenario {
@@ -22,7 +22,7 @@ struct DataDirectoryTests {
   }
 
   @Test(
-    "a path that the scripts cannot carry is invalid",
+    "rejects a path that is unsafe to use in scripts",
     arguments: ["", "/", "//", "k3s", "~/k3s", "/srv/..", "/my disk", "/a*", "/a'b", "/a\n", "/é"])
   func invalidPath(path: String) {
     #expect(K3sDataDirectory(path).problem != nil)
@@ -64,7 +64,7 @@ struct DataDirectoryTests {
     #expect(try host.ask(fact).hasData)
   }
 
-  @Test("a new host gets the setting, and scripts for that directory")
+  @Test("a new host gets data-dir in its config and in its kill and uninstall scripts")
   func newHost() throws {
     let scenario = try scenario("fresh")
     #expect(try scenario.plan().refusals == [])
@@ -99,7 +99,7 @@ struct DataDirectoryTests {
     #expect(!plan.graph.steps.contains { ["restart", "uninstall"].contains($0.id.name) })
   }
 
-  @Test("no cluster is started next to data that a server's settings no longer select")
+  @Test("refuses to create a cluster if a server has unused k3s data in the declared directory")
   func unselectedData() throws {
     var scenario = try scenario("fresh", "server master-2 fresh\nlimit master-1")
     scenario.answers["master-2/k3s-data-dir"] = "has-data\nend\n"

@@ -23,7 +23,7 @@ struct DeniedAccessTests {
     #expect(!"\(refusals)".contains("--lost") && !"\(refusals)".contains("is unreachable"))
   }
 
-  @Test("a server that does not respond is refused with the --lost command")
+  @Test("suggests --lost for an unreachable server")
   func unreachable() throws {
     let name = "ssh-upgrade-while-a-server-is-silent"
     let fixture = try #require(K3sCase.all.first { $0.name == name })

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("requests to the cluster on a host with a proxy")
 struct DirectRequestTests {
-  /// A server that is also the proxy: a request through a proxy has the whole URL as its path.
+  /// An HTTP server that also acts as the proxy; a proxied request has the full URL as its path.
   private static let server = """
     import http.server
     class Handler(http.server.BaseHTTPRequestHandler):
@@ -27,7 +27,7 @@ struct DirectRequestTests {
     FileManager.default.isExecutableFile(atPath: "/usr/bin/\($0)")
   }
 
-  @Test("HTTP clients ignore the proxy of the environment and of their files", arguments: clients)
+  @Test("HTTP clients ignore proxies set in the environment or their config files", arguments: clients)
   func http(client: String) throws {
     let host = try ShellHost()
     let script = """
@@ -53,7 +53,7 @@ struct DirectRequestTests {
   func kubectl() throws {
     let sources = repository.appending(path: "Sources")
     let call = #/(/k3s|binary\)|binary") kubectl |/kubectl "/#
-    // The active-site check is stored on hosts, and runs under systemd.
+    // The active-site check is exempt because it is stored on hosts and runs under systemd.
     for path in try FileManager.default.subpathsOfDirectory(atPath: sources.path)
     where (path.hasSuffix(".sh") || path.hasSuffix(".swift")) && !path.hasSuffix("/site-check.sh") {
       let text = try String(contentsOf: sources.appending(path: path), encoding: .utf8)

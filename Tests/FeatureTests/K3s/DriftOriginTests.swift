@@ -21,7 +21,7 @@ struct DriftOriginTests {
     plan.pending.map(\.address).filter { !plan.notes.consequences.contains($0) }.map { "\($0)" }
   }
 
-  @Test("hooks, restarts, drains and snapshots are consequences of the changed files")
+  @Test("hooks, restarts, drains and snapshots caused by changed files are not counted as drift")
   func consequences() throws {
     #expect(
       drift(try fixture("turns-around-agents")) == (1...3).map { "worker-\($0)/k3s-config" })
@@ -29,13 +29,13 @@ struct DriftOriginTests {
     #expect(!upgrade.isEmpty && upgrade.allSatisfy { $0.hasSuffix("/k3s-artifact") }, "\(upgrade)")
   }
 
-  @Test("pending hooks and a restart without a changed file are differences of their own")
+  @Test("pending hooks and a restart without a changed file count as drift")
   func leftovers() throws {
     #expect(drift(try fixture("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
     #expect(drift(try fixture("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
   }
 
-  @Test("the plan notes an unreachable host")
+  @Test("the plan records an unreachable host")
   func notes() throws {
     let notes = try fixture("server-unreachable").notes
     #expect(Array(notes.unreachable.keys) == ["master-2"])
@@ -52,7 +52,7 @@ struct DriftOriginTests {
       ]))
   }
 
-  /// Returns a plan that writes a file, which it shows by its digest or as a diff.
+  /// Returns a plan that writes a file and shows the change as a digest or as a diff.
   private func writing(_ text: String, over current: String, asDiff: Bool) throws -> Plan {
     let field =
       asDiff
@@ -85,7 +85,7 @@ struct DriftOriginTests {
   }
 
   @Test(
-    "the host is not blamed for a difference that a new value of a secret explains",
+    "does not attribute drift to the host if a changed secret could explain it",
     arguments: [
       (FieldChange("password", before: "‹different value›", after: "‹secret a›"), "unknown"),
       (FieldChange("HTTP_PROXY", after: "‹secret a›"), "unknown"),
@@ -105,7 +105,7 @@ struct DriftOriginTests {
   }
 
   @Test(
-    "after an apply by another build, the host is blamed only for a change of what was applied",
+    "after an apply by another build, attributes drift to the host only if the applied content was edited",
     arguments: [true, false], ["1234", nil] as [String?])
   func newerVersion(asDiff: Bool, recordedBuild: String?) throws {
     var records = applying(try writing("one", over: "", asDiff: asDiff), sources: "files")
@@ -119,7 +119,7 @@ struct DriftOriginTests {
     }
   }
 
-  @Test("a resource without a record is blamed on the host only after an apply by this build")
+  @Test("attributes an unrecorded resource to the host only after an apply by this build")
   func noRecord() throws {
     let added = try writing("one", over: "", asDiff: true)
     let earlier: Records = [Self.host: ["sources": "files"]]
@@ -138,7 +138,7 @@ struct DriftOriginTests {
     #expect(change.origin == nil)
   }
 
-  @Test("after a restore, an edit is attributed again once a run has repaired the host")
+  @Test("after a restore, the origin of drift is unknown until the next run")
   func afterRestore() throws {
     let created = try writing("one", over: "", asDiff: true)
     let edited = try writing("one", over: "edited", asDiff: true)

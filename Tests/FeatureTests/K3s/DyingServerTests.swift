@@ -3,8 +3,8 @@ import HelixPlan
 import HelixRun
 import Testing
 
-/// Real plans, and a server that goes away at each of their steps.
-@Suite("a server fails during a run")
+/// Simulates a server failure at each step of real plans.
+@Suite("server failures during a run")
 struct DyingServerTests {
   struct Death: CustomTestStringConvertible, Sendable {
     let plan: String
@@ -19,7 +19,7 @@ struct DyingServerTests {
   }
 
   @Test(
-    "no voter is stopped while another is down, and a run that cannot go on says why",
+    "never stops a voting member while another is down, and reports quorum as the reason",
     arguments: deaths)
   func everyPoint(death: Death) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == death.plan })
@@ -42,7 +42,7 @@ struct DyingServerTests {
         }
       }
     }
-    // One that comes back, after a few minutes at most, is waited for; one that is gone is not.
+    // A run waits a few minutes for a rebooting server, but stops if the server stays down.
     #expect(ended > 0, "\(stopped) stopped")
     #expect(death.kind == .reboot || refused > 0, "\(ended) ended, \(stopped) stopped")
   }

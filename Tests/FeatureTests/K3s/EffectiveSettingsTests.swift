@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixK3s
 
-/// The expected values follow k3s's pkg/configfilearg/parser.go and its tests, with real flags for their sample keys.
+/// Expected values follow k3s's pkg/configfilearg/parser.go and its tests, with real flags replacing the sample keys.
 @Suite("settings spread over flags, environment and config files")
 struct EffectiveSettingsTests {
   private static let config = K3sInstallation.config
@@ -16,7 +16,7 @@ struct EffectiveSettingsTests {
     try #require(try host.settings(role)).all.values.mapValues(\.texts)
   }
 
-  /// `Test_UnitParser_Parse`, "read config file when not specified".
+  /// Based on `Test_UnitParser_Parse`, "read config file when not specified".
   @Test("files of config.yaml.d replace keys in the order of their names, and `key+` appends")
   func dropIns() throws {
     let host = K3sInstallation(
@@ -39,7 +39,7 @@ struct EffectiveSettingsTests {
     #expect(declarable["disable"]?.texts == ["x", "y"] && declarable["node-label"] == nil)
   }
 
-  /// `Test_UnitMustParse`: the config's keys are inserted before the flags.
+  /// Based on `Test_UnitMustParse`: config keys are inserted before the flags.
   @Test("flags append to the lists of the config and override its other values")
   func flags() throws {
     let host = K3sInstallation(
@@ -98,7 +98,7 @@ struct EffectiveSettingsTests {
     #expect(state.dataDirectory.path == "/srv/k3s")
   }
 
-  /// `Test_UnitParser_Parse`, "read config file", has words before the subcommand.
+  /// Based on `Test_UnitParser_Parse`, "read config file", which has arguments before the subcommand.
   @Test("before the subcommand, --debug applies and --data-dir does not")
   func globalFlags() throws {
     let host = K3sInstallation(
@@ -112,7 +112,7 @@ struct EffectiveSettingsTests {
     #expect(K3sCommandLine(annotation: ["--debug", "true", "server"]).role == .server)
   }
 
-  @Test("a wrapper script is not taken for k3s")
+  @Test("a wrapper script is not mistaken for k3s")
   func wrapper() {
     #expect(K3sCommandLine(command: ["/usr/local/bin/k3s-start.sh", "server"]).role == nil)
     #expect(K3sCommandLine(command: ["/opt/k3s-v1.31.2+k3s1", "server"]).role == .server)

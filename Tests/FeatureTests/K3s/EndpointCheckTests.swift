@@ -8,7 +8,7 @@ import Testing
 struct EndpointCheckTests {
   private static let ca = K3sCaseCluster.ca
 
-  /// Returns the warning if each of two servers gets one result from the endpoint and `own` from the first server.
+  /// Returns the warning, given each server's probe result for the endpoint and `own` for the first server's address.
   private func warning(_ results: [String], own: String = Self.ca) throws -> Diagnostic? {
     let scenario = try K3sScenario("endpoint 192.0.2.10", "server s1 server", "server s2 server")
     let check = try #require(EndpointCheck(scenario.cluster.inventory))
@@ -21,17 +21,17 @@ struct EndpointCheckTests {
     return check.warning(observation)
   }
 
-  @Test("an endpoint that no server reaches is a warning that names the virtual IP")
+  @Test("warns and suggests a virtual IP if no server reaches the endpoint")
   func unanswered() throws {
     let found = try #require(try warning(["nothing", "nothing"]))
     #expect(found.severity == .warning)
     #expect(found.remedy?.hasSuffix("endpoint: { address: 192.0.2.10 }") == true)
   }
 
-  @Test("one server that reaches the endpoint is enough")
+  @Test("does not warn if at least one server reaches the endpoint")
   func answered() throws { #expect(try warning(["nothing", Self.ca]) == nil) }
 
-  @Test("the endpoint is not blamed if the servers are down or cannot be probed")
+  @Test("does not warn if the servers are down or cannot be probed")
   func inconclusive() throws {
     #expect(try warning(["nothing", "nothing"], own: "nothing") == nil)
     #expect(try warning(["unknown", "unknown"], own: "unknown") == nil)

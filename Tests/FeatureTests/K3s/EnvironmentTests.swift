@@ -12,7 +12,7 @@ struct EnvironmentTests {
   private static let proxy = #""HTTPS_PROXY":"http://proxy.example:3128""#
   private static let cluster = "10.42.0.0/16,10.43.0.0/16,.svc,.cluster.local"
 
-  /// A server and an agent in 192.0.2.0/24, on which the environment is not installed yet.
+  /// Returns a server and an agent in 192.0.2.0/24 that do not have the environment file yet.
   private func scenario(_ variables: String?, _ more: String = "") throws -> K3sScenario {
     var scenario = try K3sScenario(
       "server master-1 server", "agent worker-1 agent",
@@ -48,7 +48,7 @@ struct EnvironmentTests {
         .first?.script)
   }
 
-  @Test("is staged with its drop-in, restarts every node, and leaves the unit unchanged")
+  @Test("adding variables stages a file and a drop-in, restarts every node and leaves the unit unchanged")
   func added() throws {
     let scenario = try scenario(#""GOGC":"50""#)
     let plan = try scenario.plan()
@@ -59,7 +59,7 @@ struct EnvironmentTests {
     #expect(try scenario.written(Self.path, on: "worker-1")?.contains("NO_PROXY") == false)
   }
 
-  @Test("plans no change once it is installed, also when a node is added")
+  @Test("an installed environment file is unchanged when a node is added")
   func installed() throws {
     let first = try scenario(Self.proxy)
     var next = try scenario(Self.proxy, "agent worker-2 fresh")
@@ -103,7 +103,7 @@ struct EnvironmentTests {
     #expect(scenario.cluster.inventory.cluster?.k3s.secrets.contains(SecretName("hidden")) == true)
   }
 
-  @Test("is deleted by the restart once the setting is removed")
+  @Test("the restart deletes the environment files after the setting is removed")
   func removed() throws {
     var scenario = try scenario(nil)
     let files = [Self.path, K3sPaths.environmentDropIn("k3s-agent")]
@@ -115,7 +115,7 @@ struct EnvironmentTests {
     #expect(try restartScript(plan).contains("\nremoved='\(files.joined(separator: " "))'\n"))
   }
 
-  @Test("is deleted when the node is uninstalled", .needsRootOrUserNamespace)
+  @Test("uninstalling a node deletes the environment files", .needsRootOrUserNamespace)
   func uninstalled() throws {
     let host = try ShellHost.withSystemd()
     let files = [
@@ -126,7 +126,7 @@ struct EnvironmentTests {
     #expect(ran.status == 0 && files.allSatisfy { host.root.text(of: $0) != "text" }, "\(ran.all)")
   }
 
-  @Test("extends an adopted unit under its own name")
+  @Test("writes the drop-in under the name of an adopted unit")
   func adopted() throws {
     var scenario = try scenario(Self.proxy)
     try scenario.adopt(
@@ -149,7 +149,7 @@ struct EnvironmentTests {
   }
 
   @Test(
-    "refuses what systemd would ignore, k3s settings and passwords",
+    "rejects invalid variables, k3s settings and plain-text passwords",
     arguments: [
       (#""A-B":"1""#, "invalid environment variable name"), (#""A":["1"]"#, "must be a string"),
       (#""A":null"#, "must be a string"), (#""K3S_DATA_DIR":"/srv""#, "is a k3s setting"),

@@ -9,10 +9,10 @@ import Testing
 
 /// Runs the scripts that call etcd against a curl that replays recorded responses.
 ///
-/// Fixtures/etcd was recorded from master-1, the leader of three members of etcd 3.4.23.
+/// Fixtures/etcd was recorded on master-1, the leader of a three-member etcd 3.4.23 cluster.
 @Suite("calls to etcd")
 struct EtcdAPITests {
-  /// How etcd formats JSON, and where it listens.
+  /// A variation in etcd's JSON format or listen address.
   enum Variant: CaseIterable {
     case compact
     /// From etcd 3.6, a build may add a space after each comma (protobuf-go internal/encoding/json/encode.go).
@@ -26,7 +26,7 @@ struct EtcdAPITests {
   private static let list = "cluster-member-list"
   private static let leaderMark = "run/helix-infra-etcd-leader"
 
-  /// A server whose etcd answers a call with the file `etcd/CALL`, and then copies `after/CALL/*` to `etcd`.
+  /// A server with a fake etcd that responds with the file `etcd/CALL` and then copies `after/CALL/*` to `etcd`.
   private struct Server {
     let host: ShellHost
     let variant: Variant
@@ -87,7 +87,7 @@ struct EtcdAPITests {
     func has(_ path: String) -> Bool { FileManager.default.fileExists(atPath: host.path(path)) }
   }
 
-  @Test("removes a dead member, once", arguments: Variant.allCases)
+  @Test("removing a dead member is idempotent", arguments: Variant.allCases)
   func removal(_ variant: Variant) throws {
     let server = try Server(variant)
     try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
@@ -115,7 +115,7 @@ struct EtcdAPITests {
     #expect(ran.status == 1 && ran.errors.contains("still an etcd member"), "\(ran.all)")
   }
 
-  @Test("repeats a removal that etcd has rejected")
+  @Test("retries a removal that etcd has rejected")
   func repeatedRemoval() throws {
     let server = try Server()
     try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
@@ -141,7 +141,7 @@ struct EtcdAPITests {
     #expect(try server.calls(with: Self.master2) == 0 && !server.has(Self.leaderMark))
   }
 
-  @Test("a leader tries every other member, and records that it is still the leader")
+  @Test("if every leadership transfer fails, the member records that it is still the leader")
   func ineffectiveTransfer() throws {
     let server = try Server()
     #expect(try server.run(EtcdLeadership.handOver).status == 0)
@@ -204,14 +204,14 @@ struct EtcdAPITests {
     #expect(try server.host.apply(try #require(steps.last).instructions).status == 1)
   }
 
-  @Test("reads the key of the cluster's token", arguments: Variant.allCases)
+  @Test("reads the bootstrap key of the cluster token", arguments: Variant.allCases)
   func tokenKey(_ variant: Variant) throws {
     let ran = try Server(variant).run(
       "\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.tokenKey)\nhelix_token_in_etcd")
     #expect(ran.output == "0123456789ab", "\(ran.all)")
   }
 
-  @Test("reads a revision above 2^31 exactly, with mawk too")
+  @Test("reads a revision above 2^31 exactly, even with mawk")
   func revision() throws {
     let inventory = try K3sCaseCluster("server master-1 server").inventory
     let cluster = try K3sCluster(

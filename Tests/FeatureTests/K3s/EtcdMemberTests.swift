@@ -6,11 +6,11 @@ import Testing
 
 @Suite("etcd membership as k3s reports it")
 struct EtcdMemberTests {
-  /// Conditions as people have pasted them, with what they mean for the majority.
+  /// The arguments pair published node conditions with the membership that they imply.
   @Test(
-    "a member that does not answer counts for the majority, and one that left does not",
+    "an unhealthy member counts toward quorum size, but a removed member does not",
     arguments: [
-      // rke2 and k3s share the code: rancher's forum, 2025-05, of two servers of one cluster.
+      // From two servers of one cluster (Rancher forum, 2025-05); RKE2 and k3s share this code.
       ("False:NotAMember", nil), ("True:MemberNotLearner", .voter(answers: true)),
       // k3s pkg/etcd/etcd.go, setEtcdStatusCondition.
       ("False:Unhealthy", .voter(answers: false)), ("False:MemberIsLearner", .learner),
@@ -21,9 +21,9 @@ struct EtcdMemberTests {
     #expect(EtcdMember(cell: cell) == member)
   }
 
-  @Test("a server that is said to vote and whose kubelet is silent gives no vote")
+  @Test("a voting member whose kubelet status is unknown is marked as not reporting")
   func deadServer() throws {
-    // k3s v1.31.13: a server whose k3s had ended nine hours before.
+    // Observed with k3s v1.31.13, nine hours after k3s exited on a server.
     let rows = """
       node\tserver-1\tid1\tv1.31.13+k3s1\tTrue\tTrue:MemberNotLearner\t\t
       node\tserver-2\tid2\tv1.31.13+k3s1\tUnknown\tTrue:MemberNotLearner\t\t

@@ -2,12 +2,12 @@ import Testing
 
 @testable import HelixKubernetes
 
-@Suite("which pods a disruption budget keeps on a node")
+@Suite("evictions blocked by a disruption budget")
 struct EvictionRulesTests {
-  // Each row is what kubectl 1.29.4 prints for the selector, policy, current and desired healthy pods
-  // of a budget. The expected pods are those for which its API server refused a dry-run eviction.
+  // Each row is kubectl 1.29.4 output for a budget: selector, policy, current and desired healthy pods.
+  // The expected pods are the pods whose dry-run eviction the API server refused.
   @Test(
-    "follows the eviction API",
+    "reports the same blocked pods as the eviction API",
     arguments: [
       ("{}\tAlwaysAllow\t1\t2", ["ready"]),
       ("{}\t\t1\t1", ["ready"]),

@@ -21,7 +21,7 @@ struct EvictionThresholdTests {
   }
 
   @Test(
-    "an install needs its space above the configured threshold",
+    "an installation requires free space above the configured eviction threshold",
     arguments: [
       ("max-pods=50", true), ("eviction-hard=nodefs.available<1%", false),
       ("eviction-hard=imagefs.available<1.5Gi", true),
@@ -43,7 +43,7 @@ struct EvictionThresholdTests {
   }
 
   @Test(
-    "with other nodes, an upgrade is refused only if it would cross the threshold",
+    "in a multi-node cluster, an upgrade is refused only if it would cross the threshold",
     arguments: [("5%", false), ("1900Mi", true)])
   func crossing(threshold: String, isRefused: Bool) throws {
     let lines = """

@@ -60,7 +60,7 @@ struct FirewallTests {
     #expect(try scenario(Self.nodes, firewall).plan().preflight == expected)
   }
 
-  @Test("the commands of the fix open every port", arguments: ["ufw", "firewalld", "nftables"])
+  @Test("the suggested commands open every required port", arguments: ["ufw", "firewalld", "nftables"])
   func fix(name: String) throws {
     func plan(_ state: String) throws -> Plan {
       var scenario = try scenario("endpoint 192.0.2.10\n\(Self.nodes)", "\(name)-\(state)")
@@ -73,14 +73,14 @@ struct FirewallTests {
     #expect(try plan("fixed").preflight == [])
   }
 
-  @Test("the fix names the zone of firewalld that the traffic is in")
+  @Test("the fix uses the firewalld zone that matches the traffic")
   func zone() throws {
     #expect(
       try scenario(Self.nodes, "firewalld-zones").plan().preflightRemedy.contains(
         "--zone=internal "))
   }
 
-  @Test("the fix names the subnet of many nodes")
+  @Test("the fix uses a subnet instead of addresses if there are many nodes")
   func subnet() throws {
     let agents = (1...17).map { "agent worker-\($0) fresh" }.joined(separator: "\n")
     let remedy = try scenario("server master-1 fresh\n\(agents)", "ufw-default").plan()
@@ -125,7 +125,7 @@ struct FirewallTests {
     #expect(try joining.plan().preflight == ["refused: \(blocks)"])
   }
 
-  @Test("a single node gets a warning about its pods")
+  @Test("warns if the firewall of a single node may block pod traffic")
   func pods() throws {
     #expect(
       try scenario("server master-1 fresh", "ufw-default").plan().preflight == [
@@ -134,7 +134,7 @@ struct FirewallTests {
   }
 
   @Test(
-    "rules that accept another subnet are no proof behind a router, which may translate addresses")
+    "only warns about peers behind a router, because NAT may change their addresses")
   func router() throws {
     var scenario = try scenario(Self.nodes, "nftables-set")
     try scenario.setMachine(of: "master-1", adding: "interface eth0 {address}/32")
@@ -142,7 +142,7 @@ struct FirewallTests {
   }
 
   @Test(
-    "rules that cannot be read are no proof",
+    "only warns if the rules cannot be parsed",
     arguments: ["ufw-default", "nftables-default", "firewalld-default"])
   func truncated(name: String) throws {
     var scenario = try scenario(Self.nodes, name)

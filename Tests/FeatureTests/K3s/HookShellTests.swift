@@ -3,10 +3,10 @@ import Testing
 
 @testable import HelixK3s
 
-@Suite("annotations of hooks, on a host")
+@Suite("hook annotations in a shell")
 struct HookShellTests {
   @Test(
-    "a node that has left needs no mark, and an API that fails is no such node", arguments: [0, 1])
+    "setting a hook annotation ignores a deleted node but fails on an API error", arguments: [0, 1])
   func mark(status: Int) throws {
     let host = try ShellHost()
     try host.program("k3s", "exit \(status)")
@@ -14,7 +14,7 @@ struct HookShellTests {
   }
 
   @Test(
-    "after-all waits for a node between its hooks that is not Ready or still cordoned",
+    "after-all waits for a node with a pending after hook until it is Ready and uncordoned",
     arguments: [
       ("restart True worker-1 ", 0), (" False worker-1 ", 0), ("restart Unknown worker-1 ", 1),
       ("update True worker-1 update", 1),

@@ -17,7 +17,7 @@ struct HostConflictTests {
   }
 
   @Test(
-    "plan refuses and status reports a SQLite server next to etcd servers",
+    "a mix of SQLite and etcd servers is refused by plan and reported by status",
     arguments: ["master-1", "master-3"], ["active", "inactive"])
   func split(host: String, activity: String) throws {
     var scenario = try K3sScenario(
@@ -50,7 +50,7 @@ struct HostConflictTests {
   }
 
   @Test(
-    "advises to disable a leftover server unit on an agent",
+    "suggests disabling a leftover server unit on an agent",
     arguments: ["inactive", "activating"], ["active", "inactive"])
   func leftoverUnit(server: String, agent: String) throws {
     var scenario = try K3sScenario("server master-1 server", "agent worker-1 agent")

@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixK3s
 
-@Suite("init accepts the values that running nodes use")
+@Suite("values that init imports from running nodes")
 struct ImportedValuesTests {
   private func observe(_ hosts: ObservedHost...) throws -> ObservedCluster {
     let lines = hosts.enumerated().map { "\($1.name) ansible_host=10.0.0.1\($0)" }
@@ -85,7 +85,7 @@ struct ImportedValuesTests {
     #expect(result.cluster.serverSettings[key]?.plain == expected)
   }
 
-  @Test("imports a secret that looks like a number as written, like its fingerprint")
+  @Test("imports a number-like secret verbatim, so that it matches its fingerprint")
   func numericSecret() throws {
     let server = ObservedHost("m1", "server").with { $0.config = "etcd-s3-secret-key: 12345e67" }
     #expect(try observe(server).secrets.contains("etcd-s3-secret-key=12345e67"))

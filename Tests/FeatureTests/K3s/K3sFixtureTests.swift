@@ -6,13 +6,13 @@ import Testing
 
 @Suite("k3s fixtures")
 struct K3sFixtureTests {
-  /// Planned once for all tests.
+  /// The plan of each fixture, computed once for all tests.
   private static let plans = Dictionary(
     uniqueKeysWithValues: K3sCase.all.map { fixture in
       (fixture.name, Result { try planCluster(fixture.cluster, fixture.observation()) })
     })
 
-  @Test("a cluster in a given state gives the recorded plan", arguments: K3sCase.all)
+  @Test("each fixture produces its recorded plan", arguments: K3sCase.all)
   func recordedPlan(_ fixture: K3sCase) throws {
     let plan = try #require(Self.plans[fixture.name]).get()
     try expectRecorded(fixtureText(of: plan), at: fixture.folder.appending(path: "plan.txt"))
@@ -28,7 +28,7 @@ struct K3sFixtureTests {
     }
   }
 
-  @Test("the same facts give the same bytes", arguments: sampled(K3sCase.all))
+  @Test("planning is deterministic", arguments: sampled(K3sCase.all))
   func sameBytes(_ fixture: K3sCase) throws {
     let first = try #require(Self.plans[fixture.name]).get()
     #expect(try json(first) == json(planCluster(fixture.cluster, fixture.observation())))
@@ -42,7 +42,7 @@ struct K3sFixtureTests {
     #expect(try unreadable(scripts) == "")
   }
 
-  @Test("every case has a plan of its own")
+  @Test("finds the fixture directories")
   func thereAreCases() {
     #expect(K3sCase.all.count >= 17)
   }

@@ -3,14 +3,14 @@ import HelixPlan
 import TestSupport
 import Testing
 
-/// What must hold for every state the hosts of a cluster can be in.
-@Suite("k3s laws")
+/// Checks properties that must hold for every combination of host states.
+@Suite("invariants of k3s plans")
 struct K3sLawTests {
   static let seeds = 0..<tries(150)
-  /// Planned once for all laws.
+  /// The random clusters, planned once for all tests.
   private static let clusters = seeds.map { RandomCluster(seed: UInt64($0 + 1)) }
 
-  @Test("at most one server starts a cluster, and none if one may exist", arguments: seeds)
+  @Test("at most one server initializes a cluster, and none does if a cluster may exist", arguments: seeds)
   func oneBeginning(seed: Int) throws {
     let hosts = Self.clusters[seed]
     let plan = try hosts.plan.get()
@@ -22,7 +22,7 @@ struct K3sLawTests {
     #expect(files.isEmpty || mayBegin || hosts.serverProfiles.count == 1)
   }
 
-  @Test("steps that may cost a vote never stand side by side", arguments: seeds)
+  @Test("server restarts never run concurrently", arguments: seeds)
   func oneVoteAtATime(seed: Int) throws {
     let hosts = Self.clusters[seed]
     let plan = try hosts.plan.get()
@@ -42,7 +42,7 @@ struct K3sLawTests {
     }
   }
 
-  @Test("no step of a server is planned while another server is unreachable", arguments: seeds)
+  @Test("no server step is planned while any server is unreachable", arguments: seeds)
   func silentServer(seed: Int) throws {
     let hosts = Self.clusters[seed]
     guard hosts.serverProfiles.contains("silent") else { return }
@@ -54,7 +54,7 @@ struct K3sLawTests {
     #expect(!plan.refusals.isEmpty)
   }
 
-  @Test("no member changes its release while no server answers", arguments: seeds)
+  @Test("no existing node is upgraded while all servers are down", arguments: seeds)
   func releasesStay(seed: Int) throws {
     let hosts = Self.clusters[seed]
     let isAsleep =
@@ -71,7 +71,7 @@ struct K3sLawTests {
     #expect(starts.count > 0 || !plan.refusals.isEmpty)
   }
 
-  @Test("a step lasts at least as long as its waits", arguments: seeds)
+  @Test("a step's timeout exceeds the sum of its instruction timeouts", arguments: seeds)
   func stepsOutlastWaits(seed: Int) throws {
     let hosts = Self.clusters[seed]
     for step in try hosts.plan.get().graph.steps {
@@ -90,7 +90,7 @@ struct K3sLawTests {
     }
   }
 
-  @Test("among them are upgrades, with drains")
+  @Test("the random clusters include upgrades with drains")
   func upgradesAmongThem() throws {
     let steps = try Self.clusters.flatMap { try $0.plan.get().graph.steps }
     let launches = steps.flatMap(\.instructions).filter { instruction in
@@ -101,7 +101,7 @@ struct K3sLawTests {
 }
 
 extension Instruction {
-  /// For how long it may go on by itself.
+  /// The instruction's own timeout in seconds, or 0 if it has none.
   fileprivate var seconds: Int {
     switch self {
     case .wait(let wait): wait.timeout
@@ -114,7 +114,7 @@ extension Instruction {
 }
 
 extension Step {
-  /// Only the step that begins a cluster finds out who it is.
+  /// Whether the step initializes a cluster; no other step has a `learn` instruction.
   fileprivate var beginsCluster: Bool {
     instructions.contains { if case .learn = $0 { true } else { false } }
   }
@@ -126,7 +126,7 @@ extension Step {
     }
   }
 
-  /// Whether every other restart of a server comes before or after this one.
+  /// Returns whether every other server restart is ordered before or after this step.
   fileprivate func disruptsAlone(in graph: StepGraph) -> Bool {
     let others = graph.steps.filter { $0.id != id && $0.title.hasPrefix("restart k3s on master") }
     return others.allSatisfy { $0.waits(for: id, in: graph) || waits(for: $0.id, in: graph) }
@@ -144,7 +144,7 @@ extension Step {
   }
 }
 
-/// A cluster of hosts in states drawn from a seed.
+/// A cluster with random host states generated from a seed.
 private struct RandomCluster {
   let cluster: K3sCaseCluster
   let serverProfiles: [String]
@@ -154,7 +154,7 @@ private struct RandomCluster {
     var random = SeededGenerator(seed: seed)
     let states = ["fresh", "fresh", "server", "server", "stopped-server", "silent"]
     let count = [1, 3, 3, 5][Int(random.next() % 4)]
-    // Half of the clusters are all fresh but for one server.
+    // In half of the clusters, most servers are fresh.
     let isMixed = random.next() % 2 == 0
     var profiles = [String](repeating: "fresh", count: count)
     for index in profiles.indices where isMixed || random.next() % 4 == 0 {
@@ -173,7 +173,7 @@ private struct RandomCluster {
       let states = ["fresh", "agent", "silent"]
       lines.append("agent worker-\(index) \(states[Int(random.next() % 3)])")
     }
-    // Half of the clusters come to another release.
+    // Half of the clusters are upgraded.
     if random.next() % 2 == 0 {
       lines += ["runs v1.28.5+k3s1", "upgrade-servers drain=60", "upgrade-agents drain=60"]
     }

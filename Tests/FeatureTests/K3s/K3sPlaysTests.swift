@@ -8,7 +8,7 @@ import Testing
 @testable import HelixFailover
 @testable import HelixK3s
 
-/// The role in several plays, on hosts that are no nodes, and in a narrowed plan.
+/// Tests the k3s role across several plays, on hosts outside the cluster, and in targeted plans.
 @Suite("k3s plays")
 struct K3sPlaysTests {
   private static let fresh = """
@@ -20,7 +20,7 @@ struct K3sPlaysTests {
     agent worker-1 fresh
     """
 
-  @Test("servers and agents in plays of their own come to the same steps as in one play")
+  @Test("separate plays for servers and agents produce the same steps as one play")
   func serversThenAgents() throws {
     let cluster = try K3sCaseCluster(Self.fresh)
     let together = try plan(cluster, [["master-1", "master-2", "master-3", "worker-1"]])
@@ -30,7 +30,7 @@ struct K3sPlaysTests {
     #expect(steps(apart) == steps(together))
   }
 
-  @Test("agents in a play before the servers wait for a later run, and servers join one by one")
+  @Test("defers agents whose play precedes the servers, and joins servers one at a time")
   func agentsThenServers() throws {
     let cluster = try K3sCaseCluster(Self.fresh)
     let plan = try plan(cluster, [["worker-1"], ["master-1", "master-2", "master-3"]])
@@ -42,7 +42,7 @@ struct K3sPlaysTests {
     }
   }
 
-  @Test("a host that is neither server nor agent is refused by name")
+  @Test("reports a host that is neither a server nor an agent")
   func stranger() throws {
     let cluster = try K3sCaseCluster(Self.fresh)
     let call = RoleCall(
@@ -53,7 +53,7 @@ struct K3sPlaysTests {
     #expect(problems?.all.first?.summary == "balancer-1: not a server or agent of cluster helix")
   }
 
-  @Test("a plan narrowed to an agent takes along the servers it joins through")
+  @Test("targeting an agent includes the servers that it joins through")
   func targetedAgent() throws {
     let cluster = try K3sCaseCluster(Self.fresh)
     let hosts: [HostName] = ["master-1", "master-2", "master-3", "worker-1"]
@@ -77,7 +77,7 @@ struct K3sPlaysTests {
     turns before-all: one | before: two | after: three | after-all: four
     """
 
-  @Test("commands around turns come along when a plan is narrowed, and before those of later plays")
+  @Test("targeted plans include hooks, and before-all and after-all run once across plays")
   func commands() throws {
     let cluster = try K3sCaseCluster(Self.withCommands)
     let narrowed = try plan(cluster, [["master-1", "worker-1"]], targets: ["worker-1/k3s-config"])
@@ -90,7 +90,7 @@ struct K3sPlaysTests {
     #expect(both.first == "before-all" && both.last == "after-all", "\(both)")
   }
 
-  @Test("a cluster that comes from a snapshot has no turns, whatever cluster.yaml says of them")
+  @Test("warns that hooks do not run during a restore from a snapshot")
   func fromSnapshot() throws {
     var cluster = try K3sCaseCluster(
       Self.withCommands.replacingOccurrences(of: "master-1 server", with: "master-1 fresh")

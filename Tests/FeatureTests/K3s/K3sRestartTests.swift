@@ -9,7 +9,7 @@ import Testing
 @testable import HelixK3s
 @testable import HelixRun
 
-/// What a restart with changed files does on a host: a real shell, and programs that play systemd and k3s.
+/// Runs the restart script in a real shell with stubs for systemd and k3s.
 @Suite("restarts with changed files, in a shell")
 struct K3sRestartTests {
   private static let config = "etc/rancher/k3s/config.yaml"
@@ -21,7 +21,7 @@ struct K3sRestartTests {
 
   init() throws {
     host = try ShellHost()
-    // It is healthy with whatever says nothing bad of itself.
+    // The service is active unless a config file contains "bad".
     try host.program(
       "systemctl",
       """
@@ -65,7 +65,7 @@ struct K3sRestartTests {
     ).instruction
   }
 
-  /// Runs it with `set -eu`, as a host does.
+  /// Runs the instruction with `set -eu`, as on a real host.
   private func run(_ instruction: Instruction) throws -> ProcessResult {
     try host.apply([instruction])
   }
@@ -78,7 +78,7 @@ struct K3sRestartTests {
     try host.program("k3s", Self.healthy.replacing("ready=True", with: status))
   }
 
-  /// Every file that has to do with k3s, as the script left it.
+  /// The contents of the k3s and helix-infra files on the host, by path.
   private var files: [String: String] {
     get throws {
       try host.files(below: ["etc/rancher/k3s", "usr/local/bin", "var/lib/helix-infra"])
@@ -109,7 +109,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "skips the restart of a healthy node only if it has waited for an interrupted run that did the same",
+    "skips a restart only after waiting for an identical, successful restart by an interrupted run",
     arguments: EarlierRun.allCases)
   func afterEarlierLaunch(earlier: EarlierRun) throws {
     try host.write("", to: "run/exists")
@@ -134,7 +134,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "the time limit follows the last start only where that start is a fair measure",
+    "derives the timeout from the last start only for a notify unit without new images",
     arguments: [
       ("notify", "", "120"), ("exec", "", "600"), ("simple", "", "600"),
       ("notify", "2001-01-01", "600"), ("notify", "2101-01-01", "120"),
@@ -157,7 +157,7 @@ struct K3sRestartTests {
     #expect(ran.output == "\(seconds)\n", "\(ran.all)")
   }
 
-  @Test("new files that are good stay, and nothing is left of the old ones")
+  @Test("a successful restart keeps the new files and deletes the backups")
   func good() throws {
     let ran = try run(
       restart(with: [Self.config: "good\n", Self.registries: "mirrors\n"], watch: 2))
@@ -169,7 +169,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "a binary that is a link, as xanmanning.k3s installs it, is restored as a link and its target is kept",
+    "preserves a symlinked binary (as in xanmanning.k3s) and its target for a rollback",
     arguments: ["good\n", "bad\n"])
   func linkedBinary(config: String) throws {
     let (old, target) = (try host.read(Self.binary), "\(Self.binary)-v1")
@@ -184,7 +184,7 @@ struct K3sRestartTests {
     #expect(link.output == "k3s-v1\n")
   }
 
-  @Test("new files that are bad are rolled back with their cause, and need approval from then on")
+  @Test("rolls back a failed change, records the cause and requires approval to retry it")
   func bad() throws {
     let restart = try restart(with: [Self.config: "bad\n", Self.registries: "mirrors\n"])
     let ran = try run(restart)
@@ -219,7 +219,7 @@ struct K3sRestartTests {
       try files.filter { $0.key.hasPrefix(file) } == (config == "good\n" ? [:] : [file: "A=1\n"]))
   }
 
-  @Test("a host that is not healthy with its old files either is distinguished from a bad change")
+  @Test("reports a failed rollback if the host is also unhealthy with its old files")
   func badHost() throws {
     try host.write("bad, too\n", to: Self.config)
     let ran = try run(restart(with: [Self.registries: "mirrors\n"]))
@@ -228,7 +228,7 @@ struct K3sRestartTests {
     #expect(try host.ask(K3sHostState.fact).rolledBack == nil)
   }
 
-  @Test("nothing is rolled back if no file changes or the data does not allow it")
+  @Test("does not roll back if no file changed or rollback is disabled")
   func noRollback() throws {
     let ran = try run(restart(with: [Self.config: "bad\n"], canRollBack: false))
     #expect(ran.status == 84, "\(ran.all)")
@@ -237,7 +237,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "the k3s that ran before stays as k3s.prev, and comes back from where an older helix-infra kept it"
+    "keeps the previous binary as k3s.prev and restores it after an older helix-infra was interrupted"
   )
   func binary() throws {
     let old = try host.read(Self.binary)
@@ -248,7 +248,7 @@ struct K3sRestartTests {
     let good = try run(restart)
     #expect(good.status == 0, "\(good.all)")
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) == new)
-    // It put the release there, noted its name, and was killed.
+    // Simulate an older helix-infra that was killed after installing the binary and recording its version.
     try host.write("v1.29.15+k3s1\n", to: Self.trial)
     #expect(try host.ask(K3sHostState.fact).hasUnverifiedFiles)
     try host.write("bad\n", to: Self.config)
@@ -267,7 +267,7 @@ struct K3sRestartTests {
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) != old)
   }
 
-  @Test("syncs the decision to roll back before the rollback, and its record before the commit")
+  @Test("syncs the rollback marker, the restored file and the rollback record in order")
   func durableRollback() throws {
     try host.program(
       "sync",
@@ -280,7 +280,7 @@ struct K3sRestartTests {
       try host.read("synced").hasPrefix("k3s-trial bad\nconfig.yaml old\nk3s-taken-back.new old\n"))
   }
 
-  @Test("diagnoses programs of k3s that a power loss has emptied, but not those of containers")
+  @Test("diagnoses an exec format error in k3s binaries, but not in containers")
   func emptiedPrograms() {
     let line = "exec /var/lib/rancher/k3s/data/9de9bfcf/bin/k3s-server failed: exec format error"
     #expect(JoinDiagnosis.diagnosis.newestSign(in: [line])?.sign.isFatal == true)
@@ -288,7 +288,7 @@ struct K3sRestartTests {
       JoinDiagnosis.diagnosis.newestSign(in: ["exec /app: exec format error"])?.sign.cause == nil)
   }
 
-  @Test("an unhealthy version is rolled back to one that reports its own version")
+  @Test("rolls back an unhealthy upgrade without expecting the new version from the old binary")
   func release() throws {
     let old = try host.read(Self.binary)
     let restart = try restart(with: [Self.binary: "new"], release: K3sVersion("v1.30.8+k3s1"))
@@ -298,7 +298,7 @@ struct K3sRestartTests {
     #expect(try host.read(Self.binary) == old)
   }
 
-  @Test("an interrupted rollback is finished first, whatever the next plan stages")
+  @Test("completes an interrupted rollback before installing newly staged files")
   func interruptedRollback() throws {
     for (files, end, config) in [
       ([:], 81, "old\n"), ([Self.config: "good\n"], 0, "good\n"),
@@ -306,7 +306,7 @@ struct K3sRestartTests {
     ] as [([String: String], Int32, String)] {
       try host.write("bad\n", to: Self.config)
       try host.write("old\n", to: "\(Self.config).old")
-      // The script names whole paths, which the folder of this test comes before.
+      // The script records absolute paths, which include the test's root directory.
       try host.write("old \(host.path(Self.config))\nback\n", to: Self.trial)
       let ran = try run(restart(with: files))
       #expect(ran.status == end, "\(ran.all)")
@@ -333,7 +333,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "the readiness waits check the node and its version, and a server's also checks its vote",
+    "readiness checks require a Ready node at the target version, and a voting member on servers",
     arguments: [
       ("ready=True voter=True version=v1.30.8+k3s1", true, true),
       ("ready=True voter=False version=v1.30.8+k3s1", true, false),
@@ -348,7 +348,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "an unhealthy server keeps the change while it votes and the quorum is unknown",
+    "does not roll back a server with a healthy etcd member while quorum is unknown",
     arguments: [
       "ready=False voter=True version=v1.30.8+k3s1", "ready=True voter=False version=v1.30.8+k3s1",
       "ready=True voter=True version=v1.29.15+k3s1",
@@ -392,7 +392,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "only servers regenerate their serving certificate for new authorities",
+    "only servers regenerate their serving certificate during a CA rotation",
     arguments: K3sNodeRole.allCases)
   func authorities(_ role: K3sNodeRole) throws {
     try makeServer()
@@ -413,12 +413,12 @@ struct K3sRestartTests {
     #expect(try actions == [])
   }
 
-  /// The calls other than those with which each script looks up the data directory.
+  /// The recorded calls, excluding data directory lookups.
   private var actions: [String] {
     get throws { try host.calls.filter { !$0.hasPrefix("show -p ExecStart ") } }
   }
 
-  @Test("the watch of a canary fails when k3s exits")
+  @Test("the canary check fails when k3s exits")
   func canary() throws {
     let watch = ChangeVerification(node: try node(), watch: 2).aroundOSUpdate(service: "k3s-agent")
       .after
@@ -428,8 +428,8 @@ struct K3sRestartTests {
     #expect(ran.status == 1 && ran.output.hasSuffix("k3s exited on the canary\n"), "\(ran.all)")
   }
 
-  /// Kills the script with the n-th command that changes something, as a host does that loses its power.
-  @Test("a host that is switched off at any moment ends with all old files or with all new ones")
+  /// Simulates a power loss by killing the script after its nth file operation.
+  @Test("after a power loss at any point, the next run leaves either all old or all new files")
   func switchedOff() throws {
     for isGood in [true, false] {
       var isOver = false
@@ -459,7 +459,7 @@ struct K3sRestartTests {
         let cut = try run(restart)
         isOver = cut.status != 9 && cut.status != 137 && cut.status != -9
         for name in ["mv", "ln", "rm", "chmod"] { try host.remove("bin/\(name)") }
-        // The next plan brings what is not there yet.
+        // The next plan stages only the files that still differ.
         let missing = try files.filter { try host.read($0.key) != $0.value }
         if !isOver { _ = try run(self.restart(with: missing)) }
         let ends = try [host.read(Self.config), host.read(Self.registries)]

@@ -6,7 +6,7 @@ import Testing
 
 @testable import HelixK3s
 
-/// The scripts of facts and steps, run by a real shell in a folder that stands for a host's root.
+/// Runs fact and step scripts in a real shell, with a temporary directory as the host's root.
 @Suite("k3s scripts in a shell")
 struct K3sShellTests {
   private let host: ShellHost
@@ -18,7 +18,7 @@ struct K3sShellTests {
     ])
   }
 
-  @Test("a restore keeps the flags of the unit, unpacks the snapshot, and hears that it is done")
+  @Test("a restore keeps the unit's flags, decompresses the snapshot and detects completion")
   func restore() throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
     let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
@@ -29,7 +29,7 @@ struct K3sShellTests {
       "server: https://192.0.2.12:6443\nlog: /var/log/k3s.log\ndisable: [traefik]\n",
       to: "etc/rancher/k3s/config.yaml")
     try host.write("secret\n", to: "etc/rancher/k3s/token")
-    // k3s says what it was given, and that it is done.
+    // The k3s stub prints its config, the snapshot and the completion message.
     try host.program(
       "k3s",
       #"""
@@ -55,7 +55,7 @@ struct K3sShellTests {
     #expect(!call.contains("https://a") && !call.contains("cluster-init"))
   }
 
-  @Test("the scripts left on hosts are POSIX sh")
+  @Test("the scripts installed on hosts are POSIX sh")
   func leftScriptsParse() throws {
     let scripts = [
       NodeScripts.kill, NodeScripts.uninstall(.server), NodeScripts.uninstall(.agent),
@@ -64,7 +64,7 @@ struct K3sShellTests {
     #expect(try unreadable(scripts) == "")
   }
 
-  @Test("every fact is answered on a host without k3s, and its answer is understood")
+  @Test("every fact runs and parses on a host without k3s")
   func factsOnAnyHost() throws {
     #expect(try host.ask(InstalledBinary.fact) == nil)
     #expect(try host.ask(TokenFile.fact) == nil)
@@ -79,7 +79,7 @@ struct K3sShellTests {
   }
 
   @Test(
-    "the disk that k3s will write to is looked at, wherever it is mounted",
+    "measures free space on the file systems that k3s will write to",
     arguments: ["sh", "bash", "busybox sh"])
   func room(shell: String) throws {
     let disks = """
@@ -114,7 +114,7 @@ struct K3sShellTests {
   }
 
   @Test(
-    "what systemd says of both units is told apart, in whatever order it says it",
+    "parses the properties of both units in any order",
     arguments: ["sh", "bash", "busybox sh"])
   func units(shell: String) throws {
     let said = """
@@ -126,7 +126,7 @@ struct K3sShellTests {
       }
       """
     let state = try host.ask(K3sHostState.fact, after: said, in: shell)
-    // What stands on the disk counts, not what systemd remembers.
+    // `systemctl is-enabled` takes precedence over the cached UnitFileState.
     #expect(
       state.unit(.server) == K3sHostState.Unit(name: "k3s", activity: "failed", isEnabled: false))
     #expect(
@@ -137,7 +137,7 @@ struct K3sShellTests {
   }
 
   @Test(
-    "what a server says of etcd's votes is understood", arguments: ["sh", "bash", "busybox sh"])
+    "parses the etcd voting status that a server reports", arguments: ["sh", "bash", "busybox sh"])
   func votes(shell: String) throws {
     let none = try EtcdStatus(shellOutput(K3sQuorum.script, in: shell))
     #expect(none == EtcdStatus(etcd: .absent, isLearner: false, isReady: false, voters: nil))
@@ -165,7 +165,7 @@ struct K3sShellTests {
       voters: ["m1": true, "m2": false, "m4": false], upgrading: ["m2"])
     word.unhealthy = ["m4"]
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: said, in: shell)) == word)
-    // A job that nobody tells of may restart any server.
+    // If upgrade Jobs cannot be listed, the server is not ready, because a Job could restart any server.
     let hidden = "export HELIX_JOBS=hidden\n\(said)"
     let blind = try #require(EtcdStatus(shellOutput(K3sQuorum.script, after: hidden, in: shell)))
     #expect(!blind.isReady && blind.voters?.count == 3 && blind.upgrading.isEmpty)
@@ -176,12 +176,12 @@ struct K3sShellTests {
   }
 
   @Test(
-    "etcd's own list of members is understood, and silence is no cluster of one",
+    "parses the etcd member list and ignores the fallback that lists only the local server",
     arguments: ["sh", "bash", "busybox sh"])
   func members(shell: String) throws {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
     try host.write("m1-3a5f17c2", to: "var/lib/rancher/k3s/server/db/etcd/name")
-    // k3s pkg/etcd/etcd.go, `infoHandler`: etcd's MemberListResponse by Go's encoding/json.
+    // k3s pkg/etcd/etcd.go, `infoHandler`: etcd's MemberListResponse, encoded with Go's encoding/json.
     let said = { (answer: String) in
       """
       systemctl() { return 3; }
@@ -204,11 +204,11 @@ struct K3sShellTests {
     expected.members = ["m1-3a5f17c2": true, "m-2-0b1c2d3e": false, "unnamed": true]
     let three = said([m1, m2, m3].joined(separator: ","))
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: three, in: shell)) == expected)
-    // Where etcd does not answer, older releases list the server alone, without an ID.
+    // If etcd does not respond, older k3s versions list only the local server, without an ID.
     expected.members = nil
     let alone = said(#"{"name":"m1-3a5f17c2","clientURLs":["https://127.0.0.1:2379"]}"#)
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: alone, in: shell)) == expected)
-    // What was taken out of etcd while it ran rejoins.
+    // A tombstone means that the member was removed while running and will rejoin.
     expected.member = nil
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/tombstone")
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: alone, in: shell)) == expected)
@@ -233,7 +233,7 @@ struct K3sShellTests {
     }
   #endif
 
-  @Test("files that were saved on Windows are read the same")
+  @Test("parses files with CRLF line endings")
   func windowsLineEnds() throws {
     let config = "# by hand\ntoken: \(canary)\n\ntls-san:\n- 192.0.2.10\ndisable: [traefik]\n"
     let registries = "mirrors:\n  docker.io:\n    endpoint: [https://mirror.example]\n"
@@ -249,7 +249,7 @@ struct K3sShellTests {
     #expect(seen[0]?["token"] != nil && seen[0] == seen[1])
   }
 
-  @Test("`key+` adds to a list, in a file that has both as well")
+  @Test("`key+` appends to a list, even in the file that sets `key`")
   func additions() {
     let file = "node-label:\n  - a=b\nnode-label+:\n  - c=d\ntls-san+: [192.0.2.10]\n"
     let settings = K3sConfigReader.entries(file).map(K3sSettings().overlaid)
@@ -300,7 +300,7 @@ struct K3sShellTests {
     }
   }
 
-  @Test("a token file shows its CA and a fingerprint, in the short and the full form")
+  @Test("reports the CA hash and password fingerprint of short and full tokens")
   func tokenForms() throws {
     let hash = String(repeating: "ab", count: 32)
     let fingerprint = try fingerprint(of: canary)
@@ -334,7 +334,7 @@ struct K3sShellTests {
     #expect(answer.text == "[Service]\nEnvironment=‹redacted›\nExecStart=‹redacted›\n")
   }
 
-  @Test("our own unit and scripts are recognised")
+  @Test("recognizes the unit and scripts that helix-infra installed")
   func ownUnit() throws {
     try host.write(NodeScripts.unit(.agent), to: "etc/systemd/system/k3s-agent.service")
     try host.write(NodeScripts.kill, to: "usr/local/bin/k3s-killall.sh")
@@ -343,7 +343,7 @@ struct K3sShellTests {
     #expect(answer.scripts.count == 1 && answer.scripts.values.first?.count == 64)
   }
 
-  @Test("a kubeconfig gets its address and names, and nothing else changes")
+  @Test("rewrites only the server address and names in a kubeconfig")
   func kubeconfig() throws {
     try host.write(
       """
@@ -387,7 +387,7 @@ extension K3sShellTests {
 }
 
 #if os(Linux)
-  /// A socket that listens on a port of the loopback interface for as long as it lives.
+  /// A socket that listens on a loopback port until it is deinitialized.
   private final class Listener {
     let port: Int
     private let descriptor: Int32

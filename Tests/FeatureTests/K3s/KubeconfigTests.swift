@@ -20,7 +20,7 @@ struct KubeconfigTests {
     try host.write(Self.config(named: "default"), to: "etc/rancher/k3s/k3s.yaml")
   }
 
-  /// The layout of `WriteClientKubeConfig` in k3s's pkg/clientaccess/kubeconfig.go.
+  /// Returns a kubeconfig in the layout of `WriteClientKubeConfig` in k3s's pkg/clientaccess/kubeconfig.go.
   private static func config(
     named name: String, server: String = "https://127.0.0.1:6443", ca: String = "b3Vycw==",
     key: String = "a2V5"
@@ -139,7 +139,7 @@ struct KubeconfigTests {
   }
 
   @Test(
-    "a moved cluster, a rebuilt cluster and other names need no backup",
+    "makes no backup for a moved cluster, a rebuilt cluster or entries with another name",
     arguments: [
       config(named: "helix", server: "https://192.0.2.8:6443"),
       config(named: "helix", server: address, ca: "b3RoZXI="),
@@ -152,7 +152,7 @@ struct KubeconfigTests {
   }
 
   @Test(
-    "the context's namespace is no difference, and survives an update", .needsKubectl,
+    "ignores the context's namespace when comparing, and preserves it on update", .needsKubectl,
     arguments: [true, false])
   func keepsNamespace(merge: Bool) throws {
     try apply(merge: merge)
@@ -163,7 +163,7 @@ struct KubeconfigTests {
     #expect(try namespace() == "media")
   }
 
-  @Test("the same values in JSON are no difference", .needsKubectl)
+  @Test("plans no change for an equivalent kubeconfig in JSON", .needsKubectl)
   func json() throws {
     try apply()
     try folder.write(try kubectl("view", "--raw", "-o", "json"), to: "config")

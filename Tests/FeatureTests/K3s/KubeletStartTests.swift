@@ -3,9 +3,9 @@ import Testing
 
 @Suite("the start of the kubelet after a restart, in a shell")
 struct KubeletStartTests {
-  /// Restarts k3s, which starts in second 0, and returns the exit status.
+  /// Restarts k3s with a start time of second 0 and returns the exit status.
   ///
-  /// The API reports the renewals of the lease in turn and repeats the last. After a rollback, the kubelet is healthy.
+  /// The API returns the lease renewals in order and repeats the last. After a rollback, the kubelet is healthy.
   private func restart(renewals: [Int], ready: String, year: Int = 2001) throws -> Int32 {
     let scenario = try RestartScenario(before: RestartScenario.healthy)
     for restart in 1...2 { try scenario.report(RestartScenario.healthy, afterRestart: restart) }
@@ -35,7 +35,7 @@ struct KubeletStartTests {
     #expect(try restart(renewals: renewals, ready: ready) == 0)
   }
 
-  @Test("accepts only a lease that keeps changing after the clock was set back", arguments: [2, 3])
+  @Test("requires repeated lease renewals after the clock was set back", arguments: [2, 3])
   func clockStep(count: Int) throws {
     let status = try restart(
       renewals: Array(1...count), ready: "True 2000-01-01T00:00:01Z", year: 2000)

@@ -6,8 +6,7 @@ import Testing
 
 @testable import HelixK3s
 
-/// What steps do on a host that loses its data or its place in the cluster: a real shell, and programs that play
-/// systemd and k3s.
+/// Runs node removal and restore steps in a real shell with stubs for systemd and k3s.
 @Suite("removals and restores, in a shell")
 struct LeavingAndRestoreTests {
   private let host: ShellHost
@@ -23,7 +22,7 @@ struct LeavingAndRestoreTests {
     return try #require(steps.first { $0.id.name == name }, "\(steps.map(\.id))")
   }
 
-  @Test("k3s that leaves the cluster does not start again with the host")
+  @Test("removing a node disables its k3s service")
   func leftForGood() throws {
     for instruction in try step("stop", of: "remove-a-worker").instructions {
       #expect(try host.run(instruction).status == 0)
@@ -31,7 +30,7 @@ struct LeavingAndRestoreTests {
     #expect(try host.calls.contains("disable --quiet --now k3s-agent.service"))
   }
 
-  @Test("a node that is said to be lost is deleted only when the cluster hears nothing of it")
+  @Test("deletes a lost node only if its Ready status is Unknown")
   func silentBeforeItIsDeleted() throws {
     let first = try #require(try step("delete", of: "lost-server").instructions.first)
     try host.program("k3s", "echo True")
@@ -41,7 +40,7 @@ struct LeavingAndRestoreTests {
   }
 
   @Test(
-    "a restore sets the data of the other servers aside, so that they cannot begin the old cluster anew"
+    "a restore moves the other servers' etcd data aside so that they cannot restart the old cluster"
   )
   func dataAside() throws {
     let data = "var/lib/rancher/k3s/server/db"
@@ -72,7 +71,7 @@ struct LeavingAndRestoreTests {
     #expect(ran.output.contains("uninstalled") == !isMounted, "\(ran.all)")
   }
 
-  @Test("a restore that fails half-way puts the old data back")
+  @Test("a failed restore recovers the previous data")
   func failedRestore() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
     let data = "var/lib/rancher/k3s/server/db"
@@ -85,7 +84,7 @@ struct LeavingAndRestoreTests {
   }
 
   @Test(
-    "a server that joins the restored cluster sets aside the credentials that may be newer",
+    "a server that rejoins after a restore moves aside credentials that may be newer than the snapshot",
     arguments: ["encryption-config.json", "passwd"])
   func newerKey(file: String) throws {
     let server = "var/lib/rancher/k3s/server"
@@ -117,7 +116,7 @@ struct LeavingAndRestoreTests {
     #expect(files.keys.map { $0.contains("/before-restore-") } == [!isSameCluster])
   }
 
-  @Test("a restore deletes the nodes of replaced machines, and unreachable nodes of no inventory")
+  @Test("a restore deletes the Nodes of replaced machines and unreachable Nodes outside the inventory")
   func staleNodes() throws {
     let etcd = "var/lib/rancher/k3s/server/db/etcd"
     try host.write("", to: "\(etcd)/helix-restored")

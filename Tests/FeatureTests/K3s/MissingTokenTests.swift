@@ -5,7 +5,7 @@ import Testing
 @testable import HelixFailover
 @testable import HelixK3s
 
-@Suite("the secret of the token is missing")
+@Suite("a missing token secret")
 struct MissingTokenTests {
   private struct NoSecrets: Fingerprinter {
     let key = SecretValue("key")
@@ -20,7 +20,7 @@ struct MissingTokenTests {
   }
 
   @Test(
-    "a new cluster gets a new one, and one that is there has its own",
+    "suggests generating a token for a new cluster and copying the token of an existing cluster",
     arguments: [("fresh", "openssl rand"), ("server", "/var/lib/rancher/k3s/server/token")])
   func advice(profile: String, remedy: String) throws {
     let cluster = try K3sCaseCluster("server master-1 \(profile)")

@@ -9,7 +9,7 @@ import Testing
 struct NodeAddressTests {
   private static let dualStack = "server-config cluster-cidr 10.42.0.0/16,2001:db8:42::/56"
 
-  /// A running server and agent; the words follow the profile of each.
+  /// Returns a running server and agent; `server` and `agent` are appended to their host declarations.
   private func running(
     server: String = "", agent: String = "", _ more: String = ""
   ) throws -> K3sScenario {
@@ -21,7 +21,7 @@ struct NodeAddressTests {
   }
 
   @Test(
-    "a new node gets no node-ip where k3s has to choose it",
+    "a new node gets no node-ip with IPv6 or flannel-iface",
     arguments: [
       dualStack, "server-config cluster-cidr [10.42.0.0/16,2001:db8:42::/56]",
       "server-config cluster-cidr 2001:db8:42::/56", "config flannel-iface eth1",
@@ -35,7 +35,7 @@ struct NodeAddressTests {
     #expect(try scenario.writtenConfig(on: "master-1")?["tls-san"]?.texts == ["192.0.2.11"])
   }
 
-  @Test("flannel-iface and cluster-cidr also count in config.yaml.d")
+  @Test("honors flannel-iface and cluster-cidr in config.yaml.d")
   func settingsOnHosts() throws {
     let file = "etc/rancher/k3s/config.yaml.d/network.yaml"
     var scenario = try running("agent worker-2 fresh")
@@ -49,7 +49,7 @@ struct NodeAddressTests {
   }
 
   @Test(
-    "machines of a pool follow the same rule",
+    "pool machines get no node-ip with dual-stack or flannel-iface",
     arguments: [dualStack, "config flannel-iface eth1", ""])
   func pools(setting: String) throws {
     let declared = try K3sCaseCluster("server master-1 server\npool burst 1 1\n\(setting)")
@@ -62,7 +62,7 @@ struct NodeAddressTests {
   }
 
   @Test(
-    "adopted nodes that are reached at a second address stay at their first",
+    "adopted nodes keep their node address when the inventory uses a secondary address",
     arguments: ["server", "stopped-server"])
   func adoption(profile: String) throws {
     var scenario = try K3sScenario(
@@ -77,7 +77,7 @@ struct NodeAddressTests {
   }
 
   @Test(
-    "another ansible_host neither changes nor removes a node's node-ip",
+    "changing ansible_host neither changes nor removes node-ip",
     arguments: ["at=100.64.0.21 also=100.64.0.21", "at=worker-1.example.org", "at=203.0.113.21"])
   func inventoryChanges(agent: String) throws {
     #expect(try running(agent: agent).plan().changedAddresses == [])
@@ -85,7 +85,7 @@ struct NodeAddressTests {
     #expect(try changed.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "192.0.2.21")
   }
 
-  @Test("a lost config is written again with the address of the Node")
+  @Test("a missing config is recreated with the address of the Node")
   func lostConfig() throws {
     var scenario = try running(agent: "also=100.64.0.21", "node worker-1 ready ip=100.64.0.21")
     scenario.answers["worker-1/k3s-config"] = "absent\n"
@@ -99,7 +99,7 @@ struct NodeAddressTests {
     #expect(try scenario.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "192.0.2.21")
   }
 
-  @Test("an explicit node-ip moves an agent, and is refused where it would move an etcd member")
+  @Test("an explicit node-ip can change the address of an agent, but not of an etcd member")
   func explicit() throws {
     let agent = try running(agent: "also=100.64.0.21", "host-config worker-1 node-ip 100.64.0.21")
     #expect(try agent.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "100.64.0.21")
@@ -119,7 +119,7 @@ struct NodeAddressTests {
     scenario.answers["master-1/k3s-state"] = try K3sScenario.profile("server", "k3s-state")
       .replacing("k3s active", with: "k3s activating")
     #expect(try #require(try scenario.writtenConfig(on: "master-1"))["node-ip"] == nil)
-    // With the workaround of a drop-in, it runs and is left alone.
+    // A node whose drop-in already sets a dual-stack node-ip is not restarted.
     try scenario.setHostFiles(
       of: "master-1", ["etc/rancher/k3s/config.yaml.d/ip.yaml": "node-ip: 192.0.2.11,fd00::11\n"])
     #expect(try scenario.plan().restartedHosts == [])
@@ -133,14 +133,14 @@ struct NodeAddressTests {
       ("", ["192.0.2.10"]),
     ])
   func names(address: String, expected: [String]) throws {
-    // The second server rewrites the config of the first.
+    // Adding a second server causes the first server's config to be rewritten.
     let scenario = try K3sScenario(
       "endpoint 192.0.2.10", "server master-1 fresh \(address)", "server master-2 fresh")
     #expect(try scenario.writtenConfig(on: "master-1")?["tls-san"]?.texts == expected)
   }
 
   @Test(
-    "a running server is reported only if its certificate lacks its address",
+    "warns about a running server only if its certificate lacks its address",
     arguments: [(60, true), (0, false), (7, false)])
   func warning(curlStatus: Int, isReported: Bool) throws {
     var scenario = try running(server: "at=master-1.example.org")
@@ -162,14 +162,14 @@ struct NodeAddressTests {
     #expect(try scenario.plan().restartedHosts == ["master-1"])
   }
 
-  @Test("a config that is written without a restart does not get the name")
+  @Test("does not add tls-san when the config is written without a restart")
   func writtenWithoutRestart() throws {
     let scenario = try running(server: "at=master-1.example.org", "server-config node-label [a=b]")
     #expect(try scenario.plan().restartedHosts == [])
     #expect(try #require(try scenario.writtenConfig(on: "master-1"))["tls-san"] == nil)
   }
 
-  @Test("an adopted unit's --tls-san may be a part of the list that is written")
+  @Test("accepts an adopted unit whose --tls-san is a subset of the generated list")
   func unitFlag() throws {
     var scenario = try running(server: "at=master-1.example.org", "server-config tls-san [api]")
     scenario.answers["master-1/k3s-unit"] = try K3sScenario.profile("installed", "k3s-unit")

@@ -25,7 +25,7 @@ struct NodeCheckTests {
   func staysNotReady(status: String, watch: Int) throws {
     let scenario = try scenarioWithOwnPlugin()
     try scenario.report(healthy.replacing("Ready|True", with: "Ready|\(status)"), from: 5)
-    // A check that is still running by then would pass.
+    // The node recovers at 250 s, so a check that waits too long would pass.
     try scenario.report(healthy, from: 250)
     let ran = try scenario.change(watch: watch)
     #expect(ran.status == 81 && ran.output.contains("worker-1 is no longer Ready"), "\(ran.all)")
@@ -46,7 +46,7 @@ struct NodeCheckTests {
     #expect(try scenario.change().status == 82)
   }
 
-  @Test("does not require Ready from a node that leaves flannel")
+  @Test("does not require Ready from a node that migrates away from flannel")
   func migration() throws {
     let scenario = try scenarioWithOwnPlugin()
     let config = "var/lib/rancher/k3s/agent/etc/containerd/config.toml"
@@ -72,7 +72,7 @@ struct NodeCheckTests {
   }
 
   @Test(
-    "does not restart a server while a peer accepts connections but answers no read",
+    "does not restart a server while an etcd peer accepts connections but its reads time out",
     arguments: [
       ("printf 0.012; exit 28", true), ("printf 0.000000; exit 28", false), ("exit 2", false),
     ])

@@ -9,7 +9,7 @@ import Testing
 @Suite("labels in the k3s config")
 struct NodeLabelTests {
   @Test(
-    "splits an item that a released version wrote, without a restart",
+    "splits comma-separated labels written by a released helix-infra, without a restart",
     arguments: ["node-label:\n  - rack=a1,disk=ssd", "node-label: rack=a1,disk=ssd"])
   func released(written: String) throws {
     var scenario = try K3sScenario(
@@ -26,7 +26,7 @@ struct NodeLabelTests {
     }
   }
 
-  @Test("warns about an item that another tool wrote")
+  @Test("warns about comma-separated labels written by another tool")
   func adopted() throws {
     var scenario = try K3sScenario("server master-1 server")
     try scenario.adopt("master-1", K3sInstallation(command: "server --node-label a=1,b=2"))
@@ -35,7 +35,7 @@ struct NodeLabelTests {
       plan.restartedHosts == [] && plan.warnings.contains { $0.summary.hasSuffix("has a comma") })
   }
 
-  @Test("splits the items of a host, and sets a role label only through the API")
+  @Test("splits per-host labels and taints, and sets a role label only through the API")
   func role() throws {
     let scenario = try K3sScenario(
       "server master-1 fresh", "config node-label gpu",
@@ -63,7 +63,7 @@ struct NodeLabelTests {
     return try #require(pools.first).template(&facts)
   }
 
-  @Test("splits the items of pool machines, and keeps the digest of released versions")
+  @Test("splits the labels of pool machines without changing the template digest")
   func pool() throws {
     let split = try template("config node-label rack=a1,disk=ssd")
     #expect(split.script.settings.words(of: "node-label").starts(with: ["rack=a1", "disk=ssd"]))

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("node names that differ from host names")
 struct NodeNameTests {
-  /// The settings that the hosts' profiles have.
+  /// The settings that match the host profiles.
   private static let settings = """
     endpoint 192.0.2.10
     server-config disable [traefik,servicelb]
@@ -22,7 +22,7 @@ struct NodeNameTests {
     host-config 192.0.2.21 node-name w
     """
 
-  /// Three servers and an agent that the inventory lists by address; `third` is the last server's profile.
+  /// Returns three servers and an agent that the inventory lists by address; `third` is the last server's profile.
   private func scenario(third: String = "server", _ lines: String...) throws -> K3sScenario {
     try K3sScenario(
       Self.settings, "server 192.0.2.11 server as=a", "server 192.0.2.12 server as=b",
@@ -44,14 +44,14 @@ struct NodeNameTests {
     #expect(plan.warnings.map(\.summary) == [])
   }
 
-  @Test("quorum seats and snapshot names use the node name")
+  @Test("quorum checks and snapshot names use the node name")
   func derivedNames() throws {
     let cluster = try cluster(scenario(Self.names))
     #expect(cluster.quorumCheck.seats.map(\.node) == ["a", "b", "c"])
     #expect(SnapshotList.pathPrefix("daily", of: cluster, on: "192.0.2.12").hasSuffix("/daily-b-"))
   }
 
-  @Test("without node-name, the plan names the fix and offers no removal")
+  @Test("without node-name, the plan suggests setting it instead of removing the node")
   func missingName() throws {
     let plan = try scenario().plan()
     let remedies = (plan.refusals + plan.warnings).compactMap(\.remedy)
@@ -93,7 +93,7 @@ struct NodeNameTests {
   }
 
   @Test(
-    "a node that a host has left behind can be removed",
+    "a stale Node with a host's previous name can be removed",
     arguments: ["agent worker-1 fresh", "agent worker-1 agent"])
   func leftBehind(_ host: String) throws {
     let old = "node old ip=192.0.2.21 machine=\(K3sCaseCluster.machineID("worker-1"))"
@@ -102,7 +102,7 @@ struct NodeNameTests {
     #expect(titles(plan).contains { $0.hasPrefix("delete node old ") })
   }
 
-  @Test("cluster-wide settings in k3s_config count if all servers have them")
+  @Test("cluster-wide settings in k3s_config apply if all servers have them")
   func sharedSettings() throws {
     let lines = ["192.0.2.11", "192.0.2.12", "192.0.2.13"].flatMap { host in
       [

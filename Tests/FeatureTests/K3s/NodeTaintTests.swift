@@ -41,7 +41,7 @@ struct NodeTaintTests {
   }
 
   @Test(
-    "does not restore a NoExecute or startup taint that the annotation or the config has",
+    "does not restore a removed NoExecute or startup taint that was applied before",
     arguments: [
       "\(cilium):NoExecute", "\(cilium):NoSchedule", "example.org/starting:NoExecute",
       "node.cloudprovider.kubernetes.io/uninitialized:NoSchedule",
@@ -69,7 +69,7 @@ struct NodeTaintTests {
     }
   }
 
-  @Test("restores other taints, without one that is lost or may be lost before the apply")
+  @Test("restores a NoSchedule taint without reapplying NoExecute taints")
   func others() throws {
     let names = "taint/a:NoExecute,taint/b:NoExecute,taint/gpu:NoSchedule"
     let plan = try scenario(
@@ -79,7 +79,7 @@ struct NodeTaintTests {
     #expect(try calls(marks(plan).first) == ["taint node master-1 --overwrite gpu:NoSchedule"])
   }
 
-  @Test("only records the startup taint of a node that registers during the run")
+  @Test("records a new node's startup taint in the annotation without reapplying it")
   func registering() throws {
     let taint = "\(Self.cilium):NoExecute"
     let scenario = try K3sScenario("server master-1 fresh", "config node-taint [\(taint)]")
@@ -91,7 +91,7 @@ struct NodeTaintTests {
   }
 
   @Test(
-    "sets a new NoExecute taint node by node, before the annotation or the config has it",
+    "applies a new NoExecute taint one node at a time, before updating the annotation and config",
     arguments: ["", "config debug true", "runs v1.28.5+k3s1\nturns before: a | after: b"])
   func new(more: String) throws {
     let plan = try scenario("db:NoExecute", more).plan()

@@ -6,7 +6,7 @@ import Testing
 
 @testable import HelixK3s
 
-/// The rows have the format in which kubectl 1.34 prints the script's templates.
+/// The rows match the output of kubectl 1.34 for the script's templates.
 @Suite("the check of packaged components in a shell")
 struct PackagedComponentsTests {
   private static let manifests = "var/lib/rancher/k3s/server/manifests"
@@ -22,7 +22,7 @@ struct PackagedComponentsTests {
     host = try ShellHost()
     try host.write("1000.00 0\n", to: "uptime")
     try host.write("", to: "\(Self.manifests)/coredns.yaml")
-    // Each pause takes 100 seconds. After the second, the API reports the file `later`.
+    // Each sleep advances the clock by 100 seconds. After the second sleep, the API returns the file `later`.
     try host.program(
       "sleep",
       """
@@ -83,7 +83,7 @@ struct PackagedComponentsTests {
   }
 
   @Test(
-    "an old replica does not count",
+    "does not count an outdated replica as available",
     arguments: ["workload|coredns|2|1|1|1|1|1|", "workload|coredns|2|2|1|2|1|1|"])
   func oldReplica(row: String) throws {
     try record(Self.available)

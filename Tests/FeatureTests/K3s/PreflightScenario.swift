@@ -31,7 +31,7 @@ extension K3sScenario {
 }
 
 extension Plan {
-  /// What the preflight checks report, as `refused: …`, `deferred: …` or `warning: …`.
+  /// The preflight results, formatted as `refused: …`, `deferred: …` or `warning: …`.
   var preflight: [String] { preflightDiagnostics.map { "\($0.status): \($0.diagnostic.summary)" } }
 
   var preflightRemedy: String { preflightDiagnostics.first?.diagnostic.remedy ?? "" }

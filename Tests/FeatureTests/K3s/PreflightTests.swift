@@ -10,7 +10,7 @@ struct PreflightTests {
   private static let noRoute = "no-default-route IPv4\nno-default-route IPv6"
 
   @Test(
-    "a problem refuses a new node, and is a warning on a running one",
+    "a failed check is an error on a new node and a warning on a running node",
     arguments: [
       (noRoute, "worker-1 has no IPv4 default route", "ip route add default dev eth0 metric 50000"),
       (

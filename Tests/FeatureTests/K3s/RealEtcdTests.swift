@@ -7,17 +7,17 @@ import Testing
 @testable import HelixK3s
 @testable import HelixK3sOps
 
-/// What a server's own etcd is asked, said by a real one.
-@Suite("beside a real etcd", .needsComponent("etcd"))
+/// Runs the etcd scripts against real etcd processes.
+@Suite("scripts against a real etcd", .needsComponent("etcd"))
 struct RealEtcdTests {
   private static let program = component("etcd").map { "\($0)/etcd" }
 
-  @Test("two members have a majority, and one of two says that it has none")
+  @Test("a two-member cluster reports quorum loss after one member stops")
   func majority() throws {
     let host = try ShellHost()
     try host.program("systemctl", "exit 3")
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
-    // Nothing listens there: k3s is not what is tried out.
+    // The API address is a closed port because this test covers only etcd.
     try host.write("    server: https://127.0.0.1:1\n", to: "etc/rancher/k3s/k3s.yaml")
     let ran = try host.run(.run(script: try script()))
     let parts = ran.output.components(separatedBy: "---\n")
@@ -33,7 +33,7 @@ struct RealEtcdTests {
     #expect((metrics[0].databaseBytes ?? 0) > 0)
   }
 
-  @Test("a snapshot tells the release that wrote it, and a newer one is not restored")
+  @Test("rejects a snapshot from a newer k3s version or with a different token")
   func snapshot() throws {
     let host = try ShellHost()
     try host.program("k3s", "echo 'k3s version v1.29.1+k3s2 (57482a1c)'")
@@ -52,7 +52,7 @@ struct RealEtcdTests {
     }
   }
 
-  @Test("a leader lets another member lead before it stops")
+  @Test("a leader transfers leadership before it stops")
   func leadership() throws {
     let ran = try three(
       """
@@ -84,7 +84,7 @@ struct RealEtcdTests {
   }
 
   @Test(
-    "a member leaves that is dead, and none that answers; alarms, keys and defragmenting are understood"
+    "removes only dead members, reads alarms and the token key, and defragments"
   )
   func members() throws {
     let others = ["a", "b", "c"].map { name in
@@ -154,8 +154,8 @@ struct RealEtcdTests {
     #expect(ran.output == "fragmented\nfull\nstatus 0\nrecovered\n", "\(ran.all)")
   }
 
-  /// What `--lost` restores a server from that is left alone.
-  @Test("etcd restores a stopped member's own file with its checksum behind it")
+  /// `--lost` restores the last surviving server from this database file.
+  @Test("etcd restores a stopped member's database file with a checksum appended")
   func ownFile() throws {
     let host = try ShellHost()
     let saved = try host.run(.run(script: try saving("v1.29.1+k3s2")))
@@ -185,8 +185,9 @@ struct RealEtcdTests {
     script.replacing("2382 2379", with: "$clients").replacing("2381", with: "$metrics")
   }
 
-  /// Runs shell beside three members, called as k3s calls those of the nodes a, b and c; `clients` and
-  /// `metrics` are the ports of the one that leads.
+  /// Runs a script against three etcd members, named as k3s would name them for nodes a, b and c.
+  ///
+  /// The shell variables `clients` and `metrics` hold the leader's ports.
   private func three(_ script: String) throws -> ProcessResult {
     try ShellHost().run(
       .run(
@@ -240,7 +241,7 @@ struct RealEtcdTests {
           """))
   }
 
-  /// Writes to an etcd what k3s has there of a node and of itself, and keeps the file.
+  /// Returns a script that writes a Node and the k3s bootstrap key to etcd and copies the database as a snapshot.
   private func saving(_ release: String) throws -> String {
     """
     folder=$(mktemp -d)
@@ -274,7 +275,7 @@ struct RealEtcdTests {
     "0" + String(text.utf8.count, radix: 8)
   }
 
-  /// Starts two members, asks both, ends the second and asks the first again.
+  /// Returns a script that starts two members, queries both, stops the second and queries the first again.
   private func script() throws -> String {
     let asked = { (script: String, member: Int) in
       "(\(script.replacing("2381", with: "$metrics\(member)"))\n)"

@@ -11,13 +11,13 @@ import Testing
 @testable import HelixStatus
 @testable import HelixUpgradeController
 
-/// What real programs printed, in short, and what it must be understood as.
+/// An excerpt of real program output with its expected interpretation.
 ///
-/// Each file names where it was published and the release that said it. Words of k3s, etcd and kubectl that
-/// the product looks for belong here, and never come from the lab.
+/// Each file names its source and the program version. Messages of k3s, etcd and kubectl that helix-infra
+/// matches belong in these recordings, and must never be taken from the lab.
 struct Recording: Sendable, CustomTestStringConvertible {
   let name: String
-  /// What reads it: a case of `RecordingTests.understood`.
+  /// The name of the parser, which selects a case in `RecordingTests.interpretsRecording`.
   let reader: String
   let meaning: String
   let text: String
@@ -40,7 +40,7 @@ struct Recording: Sendable, CustomTestStringConvertible {
 
   var testDescription: String { name }
 
-  /// What a description or a piece of YAML says of one object, by the paths that our own queries ask for.
+  /// The fields of the object in `kubectl describe` or YAML output, keyed by the JSONPaths that helix-infra queries.
   var object: [String: String] {
     var object = [".metadata.name": "server-1"]
     var labels: [String] = []
@@ -62,7 +62,7 @@ struct Recording: Sendable, CustomTestStringConvertible {
       } else if cells.count == 6 {
         condition(cells[0], cells[1], cells[4])
       } else if cells[0] == "Warning" {
-        // The event of a job that has failed repeats the reason in its condition.
+        // A failed Job has the same reason in its event and its condition.
         condition("Failed", "True", cells[1])
       } else if label.count == 2 {
         labels.append(#""\#(label[0])":"\#(label[1])""#)
@@ -120,7 +120,7 @@ struct RecordingTests {
     #expect(meaning == recording.meaning)
   }
 
-  /// What a wait makes of what its diagnosis printed.
+  /// Returns the cause that a wait derives from the output of its diagnosis script.
   private func found(_ output: String, _ diagnosis: TimeoutDiagnosis) -> String {
     var watch = WaitPolicy(interval: .seconds(1), backsOff: false)
     watch.diagnosed(output, by: diagnosis)
@@ -135,7 +135,7 @@ struct RecordingTests {
       + " \(metrics.isLearner ? "learns" : "votes"); \(metrics.leaderChanges ?? 0) changes of the leader"
   }
 
-  /// What a Deployment's wait makes of an event as `kubectl describe` shows it: type, reason, age, source.
+  /// Returns the diagnosis of a pod event in `kubectl describe` format: type, reason, age, source and message.
   private func podEvents(_ recording: Recording) throws -> String {
     let words = recording.text.split(separator: " ")
     let event = "\(words[1]): \(words.dropFirst(4).joined(separator: " "))"
@@ -149,11 +149,11 @@ struct RecordingTests {
     return found(ran.output, PodDiagnosis.diagnosis)
   }
 
-  /// The API itself leaves out what a query does not ask for; all but the running ones have failed.
+  /// Summarizes the unhealthy pods, emulating field selectors and treating pods that are not running as failed.
   private func pods(_ recording: Recording) throws -> String {
     let rows = recording.text.split(separator: "\n").map { "default \($0)" }
     let running = rows.filter { $0.contains("Running") }
-    // A pod of a job is never restarted always, and so the controller's are told by their names.
+    // Job pods never have restartPolicy Always. The upgrade controller's Job pods are identified here by name.
     let ofJobs = rows.filter { $0.hasPrefix("default apply-") }
     let printed = { (rows: [String]) in
       rows.isEmpty ? ":" : "printf '%s\\n' \(rows.map(shellQuoted).joined(separator: " "))"
@@ -172,12 +172,12 @@ struct RecordingTests {
     return pods.count == 0 ? "none is in trouble" : "\(pods.count) are in trouble"
   }
 
-  /// Has kubectl answer our own queries about one object; what is not recorded of it stays empty.
+  /// Stubs kubectl to answer JSONPath queries for one object; fields that were not recorded are empty.
   private func kubectl(_ kind: String, _ object: [String: String]) throws {
     let values = object.map { path, value in
       "s|{\(path.replacingOccurrences(of: "[", with: #"\["#))}|\(value)|g"
     }
-    // Of a template for several kinds, only the part for nodes applies.
+    // If a template covers several kinds, keep only the part for Nodes.
     let edits =
       ["s|^jsonpath=||", #"/kind=="Node"/s|{end}.*||"#] + values + [
         #"s|{"\\t"}|\t|g"#, #"s|{"\\n"}|\n|g"#, "s|{[.re][^}]*}||g",
@@ -206,8 +206,9 @@ struct RecordingTests {
     ].compactMap(\.self).joined(separator: ", ")
   }
 
-  /// How a node counts for another server, whose etcd lists it by the name on record, or else, after a
-  /// reset, itself alone.
+  /// Describes the node's etcd membership as seen by another server.
+  ///
+  /// That server lists the recorded member name. If there is none, it lists only itself, as after a cluster reset.
   private func member(_ object: [String: String]) throws -> String {
     try kubectl("nodes", object)
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
@@ -241,7 +242,7 @@ struct RecordingTests {
       }.joined(separator: "; ")
   }
 
-  @Test("errors that a server sent to others or has recovered from are ignored")
+  @Test("ignores errors that a server returned to clients or has recovered from")
   func past() throws {
     try host.program("systemctl", "case \"$*\" in *LoadState*k3s.service) echo =loaded ;; esac")
     try host.program(
@@ -257,7 +258,7 @@ struct RecordingTests {
     #expect(found(try host.run(.run(script: diagnosis.script)).output, diagnosis) == "no fault")
   }
 
-  @Test("where a cluster has IPv6 alone, etcd is asked on [::1]")
+  @Test("queries etcd on [::1] in an IPv6-only cluster")
   func loopback() throws {
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
     try host.program(
@@ -272,7 +273,7 @@ struct RecordingTests {
     #expect(try host.run(.wait(HealthGate(node: server).etcdIsHealthy)).status == 0)
   }
 
-  @Test("there are recordings, and no advice uninstalls k3s")
+  @Test("loads the recordings, and no suggested fix uninstalls k3s")
   func advice() {
     #expect(Recording.all.count >= 47)
     for sign in JoinDiagnosis.afterRestart.knownErrors + UpgradeDiagnosis.diagnosis.knownErrors {
@@ -281,7 +282,7 @@ struct RecordingTests {
   }
 
   @Test(
-    "advice names the setting or command that helps",
+    "a suggested fix names the relevant setting or command",
     arguments: [
       ("CA cert validation failed", "tls-san"), ("not authorized", "agent-token"),
       ("etcdserver: no leader", "--lost"), ("sent MsgPreVote request to", "2380/tcp"),

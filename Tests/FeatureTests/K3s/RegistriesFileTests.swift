@@ -6,7 +6,7 @@ import Testing
 @Suite("registries in cluster.yaml")
 struct RegistriesFileTests {
   @Test(
-    "rejects a plain-text credential at its value, without repeating the value",
+    "rejects a plain-text credential and reports its location, but not its value",
     arguments: ["password", "auth", "identity_token"])
   func plainTextCredential(key: String) throws {
     let start = SourceLocation(file: "cluster.yaml", line: 1, column: 1)

@@ -6,8 +6,8 @@ import Testing
 
 /// Plans against the host files in Fixtures/built-by-4621a412.
 ///
-/// That version's plan for bare hosts produced them. Never regenerate them.
-@Suite("clusters that a released version built")
+/// That version of helix-infra generated the files for fresh hosts. Never regenerate them.
+@Suite("clusters built by a released helix-infra")
 struct ReleasedClusterTests {
   private static let names = ["dns-names", "nat", "flannel-iface", "agent-token"]
 
@@ -30,21 +30,21 @@ struct ReleasedClusterTests {
     return scenario
   }
 
-  @Test("plan no restart and write neither config nor token", arguments: names)
+  @Test("plans no restart and writes neither config nor token", arguments: names)
   func noRestart(name: String) throws {
     let plan = try scenario(name).plan()
     #expect(plan.refusals == [] && plan.restartedHosts == [])
     #expect(plan.changedAddresses == [])
   }
 
-  @Test("are reported where a certificate lacks a server's address", arguments: names)
+  @Test("warns if a certificate lacks a server's address", arguments: names)
   func warnings(name: String) throws {
     let warnings = try scenario(name).plan().warnings
     #expect(warnings.count == (["dns-names", "nat"].contains(name) ? 2 : 0))
   }
 
   @Test(
-    "get the corrected values with a restart that has another reason, and then plan no change",
+    "applies corrections during an unrelated restart and then plans no change",
     arguments: ["config debug true", "runs v1.28.5+k3s1", "rotate certificates", "newer file"])
   func corrected(reason: String) throws {
     for name in Self.names {
@@ -62,7 +62,7 @@ struct ReleasedClusterTests {
       switch name {
       case "dns-names": #expect(server?["tls-san"]?.texts == ["master-2.example.org"])
       case "nat": #expect(server?["tls-san"]?.texts == ["203.0.113.10", "203.0.113.12"])
-      // Without it the node would move to the address of the interface.
+      // Without node-ip, the node would switch to the address of the flannel interface.
       case "flannel-iface": #expect(server == nil || server?["node-ip"]?.plain == "192.0.2.12")
       default: #expect(token?.hasSuffix("::node:agent-secret\n") == true)
       }
@@ -79,7 +79,7 @@ struct ReleasedClusterTests {
     }
   }
 
-  @Test("keep a mode that was written in decimal until the next restart, with a warning")
+  @Test("keeps a mode that was written in decimal until the next restart, with a warning")
   func decimalMode() throws {
     for restarts in [false, true] {
       var scenario = try scenario(
@@ -101,7 +101,7 @@ struct ReleasedClusterTests {
     }
   }
 
-  @Test("correct only the node that restarts")
+  @Test("corrects only the node that restarts")
   func oneNode() throws {
     let scenario = try scenario("dns-names", "host-config master-2 debug true")
     #expect(

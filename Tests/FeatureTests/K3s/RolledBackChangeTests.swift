@@ -34,7 +34,7 @@ struct RolledBackChangeTests {
     }
   }
 
-  /// Adds the note that the restart's script leaves on its host after a rollback.
+  /// Adds the record that the restart script writes on its host after a rollback.
   private func rollingBack(_ restart: Step, in observation: Observation) throws -> Observation {
     let script = restart.instructions.compactMap(\.script).joined()
     let digest = try #require(script.firstMatch(of: /\ndigest=(\w+)\n/)).1

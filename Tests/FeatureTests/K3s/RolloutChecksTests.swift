@@ -8,7 +8,7 @@ import Testing
 
 @Suite("rollout.checks")
 struct RolloutChecksTests {
-  /// Takes the baseline with one list of checks, runs `change`, and polls with another list, by default the same.
+  /// Records a baseline with `checks`, runs `change`, and then polls with `polling`, which defaults to `checks`.
   private func run(
     _ checks: [String], change: String = ":", polling: [String]? = nil, timeout: Int = 20
   ) throws -> ProcessResult {
@@ -69,20 +69,20 @@ struct RolloutChecksTests {
         """)
   }
 
-  @Test("a check that was added after the baseline does not count, and the others still do")
+  @Test("ignores a check added after the baseline, but still runs the other checks")
   func edited() throws {
     let old = "test ! -e bad"
     #expect(try run([old], polling: ["false", old]).status == 0)
     #expect(try run([old], change: ": >bad", polling: ["true", old]).status == 1)
   }
 
-  @Test("a check that hangs fails")
+  @Test("a hanging check times out")
   func hangs() throws {
     let result = try run(["test ! -e bad || tail -f bad"], change: ": >bad", timeout: 2)
     #expect(result.status == 1 && result.output.contains("timed out after 2 s"), "\(result.all)")
   }
 
-  @Test("a check has the name of the node, an empty stdin and no access to the lock")
+  @Test("a check runs with HELIX_NODE set, an empty stdin and the lock descriptor closed")
   func environment() throws {
     let check = """
       test -e bad || exit 0
@@ -102,7 +102,7 @@ struct RolloutChecksTests {
     #expect(result.output.hasSuffix("\n\(text)\n"), "\(result.all)")
   }
 
-  @Test("without checks, nothing fails")
+  @Test("succeeds silently if there are no checks")
   func noChecks() throws {
     let result = try run([])
     #expect(result.status == 0 && result.output.isEmpty && result.errors.isEmpty, "\(result.all)")

@@ -7,8 +7,8 @@ import Testing
 
 @testable import HelixK3s
 
-/// What an update of packages asks and does, run by a real shell with an apt that only talks.
-@Suite("rollout scripts in a shell")
+/// Runs the OS update scripts in a real shell with a stub for apt.
+@Suite("OS updates")
 struct RolloutShellTests {
   private let host: ShellHost
 
@@ -46,7 +46,7 @@ struct RolloutShellTests {
   func reboots() throws {
     try host.program("apt-get", "true")
     #expect(try host.ask(PendingPackages.fact)?.asksForReboot == false)
-    // Of another flavour, or older: neither is what this host would boot.
+    // The host would not boot an older kernel or a kernel of another flavor.
     try host.write("", to: "boot/vmlinuz-6.1.0-27-cloud")
     try host.write("", to: "boot/vmlinuz-6.1.0-9-amd64")
     try host.write("", to: "boot/vmlinuz-6.1.0-26-amd64")
@@ -57,7 +57,7 @@ struct RolloutShellTests {
     #expect(try host.ask(PendingPackages.fact)?.rebootIsRequired == true)
   }
 
-  @Test("missing lists, half-installed packages and errors of apt are reported")
+  @Test("reports missing package lists, half-installed packages and apt errors")
   func troubles() throws {
     try host.program(
       "apt-get", "echo 'E: Unmet dependencies.' >&2; echo 'W: something' >&2; exit 100")
@@ -67,7 +67,7 @@ struct RolloutShellTests {
     #expect(packages.trouble == "Unmet dependencies.")
   }
 
-  @Test("every agent in a window waits, and a server is never away beside another")
+  @Test("reboots servers one at a time and agents within the concurrency limit")
   func order() throws {
     let agents = (1...5).map { "agent worker-\($0) agent\n" }.joined()
     let cluster = try K3sCaseCluster(

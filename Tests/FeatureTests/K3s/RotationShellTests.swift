@@ -7,8 +7,8 @@ import Testing
 @testable import HelixK3s
 @testable import HelixK3sOps
 
-/// The scripts of rotations, with the real openssl.
-@Suite("keys that change, on a host")
+/// Runs the rotation scripts with the real openssl.
+@Suite("rotation scripts in a shell")
 struct RotationShellTests {
   private let host: ShellHost
   private static let tls = "var/lib/rancher/k3s/server/tls"
@@ -17,7 +17,7 @@ struct RotationShellTests {
     "server-ca", "client-ca", "request-header-ca", "etcd/server-ca", "etcd/peer-ca",
   ]
 
-  /// A server with the authorities that k3s makes: one certificate each, which signs itself.
+  /// Creates a server with the default k3s CAs, each a single self-signed certificate.
   init() throws {
     host = try ShellHost()
     let made = try shell(
@@ -47,7 +47,7 @@ struct RotationShellTests {
   }
 
   @Test(
-    "new authorities are good for whoever trusts any of those before, and have the hash of their root"
+    "new CAs chain to the previous CAs, and the CA hash is the hash of the new root"
   )
   func authorities() throws {
     let first = host.path("first")
@@ -74,16 +74,16 @@ struct RotationShellTests {
         """)
       #expect(checked.status == 0, "\(checked.all)")
       #expect(try hash("\(new)/server-ca.crt") == host.read("root"))
-      // An interrupted run goes on with the same ones.
+      // A resumed run reuses the generated CAs.
       let before = try hash("\(new)/server-ca.crt")
       try make()
       #expect(try hash("\(new)/server-ca.crt") == before)
-      // In force, they are the old ones of the next rotation.
+      // Install the new CAs, so that the next rotation replaces them.
       _ = try shell("cp -r \(new)/. .")
     }
   }
 
-  @Test("replaces authorities that a power loss has emptied, and syncs them before their marker")
+  @Test("regenerates CA files truncated by a power loss, and syncs them before the completion marker")
   func powerLoss() throws {
     try make()
     try host.write("", to: "\(Self.new)/client-ca.key")
@@ -93,7 +93,7 @@ struct RotationShellTests {
     #expect(try host.read("synced").contains("tls/client-ca.key"))
   }
 
-  @Test("one certificate is hashed as it is, and what is none has no hash")
+  @Test("hashes a single certificate verbatim and returns no hash for other input")
   func single() throws {
     #expect(try hash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
     #expect(
@@ -106,7 +106,7 @@ struct RotationShellTests {
     return try #require(steps.first { $0.id.name == name }).instructions
   }
 
-  @Test("records the old and the new CA once, also when the step is repeated")
+  @Test("records the old and the new CA once, even if the step is repeated")
   func recordedHashes() throws {
     for case .feed(let feed) in try instructions("note-master-1", of: "rotate-ca") {
       let record = Instruction.run(script: "echo new | {\n\(feed.script)\n}")
@@ -134,9 +134,9 @@ struct RotationShellTests {
     #expect(try host.calls.allSatisfy { !$0.contains("-value") })
   }
 
-  @Test("the stages of a key of Secrets go on where an earlier run was cut short")
+  @Test("each stage of a Secrets key rotation resumes after an interrupted run")
   func stages() throws {
-    // Its second call fails, as when the client gives up early.
+    // `prepare` and `rotate` take effect but exit with an error, as when the client times out.
     try host.program(
       "k3s",
       """

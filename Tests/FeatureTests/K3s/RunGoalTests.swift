@@ -24,7 +24,7 @@ struct RunGoalTests {
     return try planCluster(cluster, observation)
   }
 
-  /// Returns the sentences of a run that is stopped before the first step that matches.
+  /// Returns the goal messages of a run that stops before the first step that matches `isStop`.
   private func sentences(
     _ plan: Plan, stoppedAt isStop: (StepID) -> Bool = { _ in false }
   ) -> String {
@@ -41,7 +41,7 @@ struct RunGoalTests {
   }
 
   @Test(
-    "a rotation is complete, not started, or incomplete",
+    "reports a rotation as complete, not started or incomplete",
     arguments: [
       ("token-changes", "The token was rotated.", "The token was not rotated."),
       ("rotate-ca", "The CA was rotated.", "The CA was not rotated."),
@@ -124,7 +124,7 @@ struct RunGoalTests {
     #expect(sentences(recent).hasPrefix("The certificates were not rotated again"))
   }
 
-  @Test("an upgrade over SSH reports its hop")
+  @Test("an upgrade over SSH reports its progress through intermediate versions")
   func hop() throws {
     let first = try planned("ladder")
     #expect(
@@ -141,7 +141,7 @@ struct RunGoalTests {
   }
 
   @Test(
-    "an upgrade by the controller reports its hop",
+    "a controller upgrade reports its progress through intermediate versions",
     arguments: [
       (
         "ladder-first-hop",

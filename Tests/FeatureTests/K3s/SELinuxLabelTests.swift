@@ -89,7 +89,7 @@ struct SELinuxLabelTests {
       """)
     try host.program("journalctl", "echo 'failed to parse kubelet flag: unknown flag: --bad'")
     try host.program("sleep", "true")
-    // Backups are then copies, which have no label.
+    // Make hard links fail, so that backups are copies and lose their label.
     try host.program("ln", #"[ "$1" != -f ] && exec /bin/ln "$@""#)
     for name in ["k3s", "k3s.next"] {
       try host.program(

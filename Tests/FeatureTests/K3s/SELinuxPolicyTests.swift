@@ -12,7 +12,7 @@ struct SELinuxPolicyTests {
 
   init() throws { host = try ShellHost(directories: [], relocating: ["/etc/", "/usr/", "/var/"]) }
 
-  /// Runs the fact's function on a host that has the given files and programs.
+  /// Returns the output of `helix_selinux_state` on a host with the given files and programs.
   private func lines(
     mode: String = "Enforcing", atBoot: String = "enforcing", system: String = rocky,
     files: [String] = ["usr/bin/dnf"]
@@ -52,7 +52,7 @@ struct SELinuxPolicyTests {
     #expect(refusals.first?.remedy?.hasSuffix("&& dnf install -y k3s-selinux'") == true)
   }
 
-  @Test("a running node gets a warning")
+  @Test("warns about a running node without the policy")
   func warning() throws {
     let plan = try planned("server", selinux: lines())
     #expect(plan.refusals.isEmpty)
@@ -60,7 +60,7 @@ struct SELinuxPolicyTests {
   }
 
   @Test(
-    "other hosts are installed, with a label if SELinux is enabled",
+    "installs if the policy is present or not enforced, and labels the binary if SELinux is enabled",
     arguments: [
       ("Enforcing", "enforcing", true), ("Permissive", "permissive", false),
       ("Disabled", "enforcing", false),

@@ -39,7 +39,7 @@ struct SQLitePlanTests {
     plan.graph.steps.flatMap(\.instructions).compactMap(\.script).joined(separator: "\n")
   }
 
-  /// Returns the lines that a user reads, including the conditions of waits, that mention etcd.
+  /// Returns the user-visible lines that mention etcd, including wait conditions.
   private func etcdWording(in plan: Plan) -> [String] {
     let conditions = plan.graph.steps.flatMap(\.instructions).compactMap { instruction in
       if case .wait(let wait) = instruction { wait.condition } else { nil }
@@ -67,7 +67,7 @@ struct SQLitePlanTests {
     #expect(kept == ["/usr/local/bin/k3s.prev"])
   }
 
-  @Test("an upgrade follows no rule of etcd, can be rolled back, and warns about removed APIs")
+  @Test("an upgrade skips etcd constraints, can be rolled back and warns about removed APIs")
   func upgrade() throws {
     let fixture = try K3sCase(folder: featureFixtures.appending(path: "k3s/sqlite-upgrade"))
     let plan = try planCluster(fixture.cluster, fixture.observation())
@@ -82,7 +82,7 @@ struct SQLitePlanTests {
       lines.contains { $0.hasPrefix("snapshot_prefix=") && $0.contains("before-v1.34.13-k3s1-") })
   }
 
-  @Test("a skipped minor version is refused without the intermediate versions that etcd needs")
+  @Test("the fix for a skipped minor version omits intermediate versions that only etcd needs")
   func skippedMinor() throws {
     let refusals = try scenario("runs v1.33.5+k3s1", "version v1.35.10+k3s1").plan().refusals
     #expect(refusals.first?.remedy?.contains("through: [v1.34.13+k3s1]") == true)
@@ -100,7 +100,7 @@ struct SQLitePlanTests {
     #expect(plan.changes.contains { $0.disruption?.hasPrefix("stops k3s on master-1") == true })
   }
 
-  @Test("a snapshot shows the outage, also as the last one of a reset", arguments: [true, false])
+  @Test("the plan shows the API outage of a snapshot, including the snapshot before a reset", arguments: [true, false])
   func save(isReset: Bool) throws {
     var scenario = try scenario("reset backups")
     if !isReset { scenario.cluster.operation = SaveSnapshot(name: "a", copyDirectory: "backups") }
@@ -130,14 +130,14 @@ struct SQLitePlanTests {
   }
 
   @Test(
-    "refuses what requires etcd, and names the datastore",
+    "refuses operations that require etcd, and names the datastore",
     arguments: ["restore backups/on-demand-master-1-1 0123", "defragment", "server master-2 fresh"])
   func requiresEtcd(_ line: String) throws {
     let refusals = try scenario(line).plan().refusals
     #expect(refusals.contains { $0.summary.contains("master-1 uses SQLite") })
   }
 
-  @Test("refuses a snapshot that is expected in S3")
+  @Test("refuses to save a snapshot if etcd-s3 is enabled")
   func upload() throws {
     var scenario = try scenario("server-config etcd-s3 true")
     scenario.cluster.operation = SaveSnapshot(name: "a", copyDirectory: nil)

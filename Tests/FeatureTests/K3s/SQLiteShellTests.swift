@@ -32,7 +32,7 @@ struct SQLiteShellTests {
     return try host.apply(step.instructions)
   }
 
-  /// Runs the check and the restore of a file in the snapshot directory.
+  /// Verifies and restores a file in the snapshot directory.
   private func restore(_ name: String) throws -> ProcessResult {
     let source = SnapshotRestore.Source(
       server: cluster.servers[0], path: "/\(Self.server)/db/snapshots/\(name)")
@@ -70,7 +70,7 @@ struct SQLiteShellTests {
 
   // MARK: - Saving
 
-  @Test("a snapshot has the transactions up to the stop, which exist only in the log")
+  @Test("a snapshot includes transactions that exist only in the write-ahead log")
   func saves() throws {
     let ran = try save()
     #expect(ran.status == 0, "\(ran.all)")
@@ -116,7 +116,7 @@ struct SQLiteShellTests {
     #expect(try host.snapshots == [])
   }
 
-  @Test("a linked state.db is refused, because its log is in another directory")
+  @Test("refuses a symlinked state.db, because its write-ahead log is in another directory")
   func linkedDatabase() throws {
     try host.output(of: "cd \"/\(Self.server)\"; mv db/state.db* .; ln -s ../state.db db/state.db")
     let ran = try save()
@@ -126,7 +126,7 @@ struct SQLiteShellTests {
 
   // MARK: - Upgrading
 
-  @Test("an upgrade saves the data between the old and the new version")
+  @Test("an upgrade saves a snapshot after the old version stops and before the new version starts")
   func upgrades() throws {
     let ran = try upgrade(starts: true)
     #expect(ran.status == 0 && !ran.all.contains("etcd"), "\(ran.all)")
@@ -141,7 +141,7 @@ struct SQLiteShellTests {
     #expect(try host.rows == "old stop new old" && host.snapshots.count == 1)
   }
 
-  @Test("a rollback across a minor version restores the data, and keeps what it replaces")
+  @Test("a rollback across a minor version restores the snapshot and backs up the replaced data")
   func restoresAcrossMinor() throws {
     let ran = try upgrade(starts: false, crossesMinor: true)
     #expect(ran.status == 81 && ran.output.contains("the replaced data is in"), "\(ran.all)")
@@ -243,7 +243,7 @@ struct SQLiteShellTests {
 
   // MARK: - Restoring
 
-  @Test("a restore brings back the data with its credentials, and keeps what it replaces")
+  @Test("a restore recovers the data and credentials, and backs up the replaced data")
   func restores() throws {
     try host.setModificationTime(of: "\(Self.server)/cred/passwd", to: "2001-01-01 UTC")
     try #require(try save().status == 0)
@@ -286,7 +286,7 @@ struct SQLiteShellTests {
     #expect(!host.isRunning && (try? host.read("\(Self.server)/db/state.db")) == nil)
   }
 
-  @Test("a restore after a migration to etcd ignores the log that the migration left")
+  @Test("a restore after a migration to etcd ignores the leftover write-ahead log")
   func afterMigration() throws {
     try #require(try save().status == 0)
     try host.output(
@@ -297,7 +297,7 @@ struct SQLiteShellTests {
     #expect(try host.rows == "old stop old")
   }
 
-  @Test("the data is not replaced unless it could be saved, and k3s runs again")
+  @Test("if the backup fails, a restore keeps the current data and restarts k3s")
   func cannotKeep() throws {
     try #require(try save().status == 0)
     try host.program("tar", #"[ "$1" != -chf ] && exec /bin/tar "$@""#)

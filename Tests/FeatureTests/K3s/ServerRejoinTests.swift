@@ -21,14 +21,14 @@ struct ServerRejoinTests {
     return "\(try scenario.plan().requireStep("master-3/k3s-member#forget").instructions)"
   }
 
-  @Test("keeps its Node, and loses only an old member", arguments: [nil, "master-3"])
+  @Test("keeps the Node and removes only the stale etcd member", arguments: [nil, "master-3"])
   func sameMachine(member: String?) throws {
     let scripts = try scripts(member: member)
     #expect(!scripts.contains("delete node") && scripts.contains("master-3.node-password.k3s"))
     #expect(scripts.contains("cluster/member/remove") == (member != nil))
   }
 
-  @Test("replaces the Node of another machine, or one with another address")
+  @Test("replaces the Node if its machine ID or address differs")
   func replaced() throws {
     #expect(try scripts(member: "master-3", node: "machine=0123").contains("delete node"))
     #expect(try scripts(member: nil, node: "ip=192.0.2.77").contains("delete node"))

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixK3s
 
-@Suite("settings on which a server's next start depends")
+@Suite("settings that affect a server's next start")
 struct ServerSettingsTests {
   private func scenario(_ line: String = "", installed: String = "") throws -> K3sScenario {
     var scenario = try K3sScenario(
@@ -26,7 +26,7 @@ struct ServerSettingsTests {
       try scenario.writtenConfig(on: "master-1")?["server"]?.plain == "https://192.0.2.12:6443")
   }
 
-  @Test("so does one whose unit is not migrated", arguments: [nil, "# mine\ndebug: false"])
+  @Test("an adopted server with an unmigrated unit gets a join address without a restart", arguments: [nil, "# mine\ndebug: false"])
   func adoptedJoinAddress(config: String?) throws {
     var (scenario, adopted) = (
       try scenario(), K3sInstallation(command: "server --node-name master-1")
@@ -48,7 +48,7 @@ struct ServerSettingsTests {
   }
 
   @Test(
-    "refuses to remove a guarded argument that a released version has quoted",
+    "refuses to remove a protected API server argument that a released helix-infra wrote in quotes",
     arguments: ["encryption-provider-config", "service-account-issuer"])
   func guardedArgument(name: String) throws {
     let plan = try scenario(installed: "kube-apiserver-arg:\n  - '--\(name)=/a'").plan()
@@ -56,7 +56,7 @@ struct ServerSettingsTests {
   }
 
   @Test(
-    "refuses to add, change or remove a guarded argument that is a secret",
+    "refuses to add, change or remove a protected API server argument stored as a secret",
     arguments: ["encryption-provider-config", "service-account-issuer"],
     [(nil, "/canary"), ("/canary", nil), ("/canary", "/canary2"), ("/canary", "/canary")]
       as [(String?, String?)])
@@ -70,7 +70,7 @@ struct ServerSettingsTests {
     #expect(!"\(refusals)".contains("canary"))
   }
 
-  @Test("accepts a secret issuer after the default one")
+  @Test("accepts an issuer from a secret if it follows the default issuer")
   func stagedSecretIssuer() throws {
     var scenario = try scenario("server-config kube-apiserver-arg [{first},{second}]")
     scenario.secrets["first"] =
@@ -79,7 +79,7 @@ struct ServerSettingsTests {
     #expect(try scenario.plan().refusals == [])
   }
 
-  @Test("warns about a kubelet policy that is a secret")
+  @Test("warns about a cpu-manager-policy change stored as a secret")
   func secretPolicy() throws {
     var scenario = try scenario("config kubelet-arg [{argument}]")
     scenario.secrets["argument"] = "cpu-manager-policy=static"
@@ -87,7 +87,7 @@ struct ServerSettingsTests {
   }
 
   @Test(
-    "another agent-token-file is refused unless it has the current token",
+    "refuses a new agent-token-file unless it contains the current token",
     arguments: ["current", "other", ""])
   func agentTokenFile(content: String) throws {
     var scenario = try scenario(
@@ -102,7 +102,7 @@ struct ServerSettingsTests {
         == (content != "current"))
   }
 
-  @Test("supervisor-metrics cannot change one server at a time")
+  @Test("refuses to change supervisor-metrics in a rolling restart")
   func supervisorMetrics() throws {
     let refusal = try scenario("server-config supervisor-metrics true").plan().refusals.first
     #expect(

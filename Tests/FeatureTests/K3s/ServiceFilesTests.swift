@@ -18,7 +18,7 @@ struct ServiceFilesTests {
     try restart(id: "first", at: "2001-01-01")
   }
 
-  /// Makes systemctl answer as systemd 257 does for a process that started on that day.
+  /// Stubs systemctl with the output of systemd 257 for a process that started on `day`.
   private func restart(id: String, at day: String) throws {
     try host.program(
       "systemctl",
@@ -34,7 +34,7 @@ struct ServiceFilesTests {
       """)
   }
 
-  /// Runs what `apply` runs before its first step, and returns whether there was anything to record.
+  /// Writes the missing records, as `apply` does before its first step, and returns whether any were missing.
   @discardableResult
   private func record() throws -> Bool {
     let answer = FactAnswer(status: 0, output: try host.askRaw(K3sHostState.fact).1)
@@ -51,7 +51,7 @@ struct ServiceFilesTests {
     return state.newerFiles
   }
 
-  @Test("count only after the first record, which reading the facts does not write")
+  @Test("detects changes only after apply has recorded a baseline")
   func firstRecord() throws {
     #expect(try changed() == [] && host.files(below: ["var/lib/helix-infra"]) == [:])
     #expect(try record() && !record() && changed() == [])
@@ -59,7 +59,7 @@ struct ServiceFilesTests {
     #expect(try !record() && changed() == [Self.file])
   }
 
-  @Test("do not include a rewritten or empty file, a staged file or the active-site check")
+  @Test("ignores identical content, empty files, staged files and the active-site check")
   func sameContent() throws {
     try record()
     try host.write("K3S_TOKEN=canary\n", to: Self.file)
@@ -70,7 +70,7 @@ struct ServiceFilesTests {
     #expect(try changed() == [])
   }
 
-  @Test("include an added and a removed file")
+  @Test("detects added and removed files")
   func addedAndRemoved() throws {
     try record()
     try host.write("[Service]\n", to: "\(Self.directory)/a.conf")
@@ -78,7 +78,7 @@ struct ServiceFilesTests {
     #expect(try changed() == ["\(Self.directory)/a.conf", Self.file])
   }
 
-  @Test("do not count if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
+  @Test("ignores a change if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
   func restartedByOthers(day: String) throws {
     try record()
     try host.write("A=1\n", to: Self.file)
@@ -88,7 +88,7 @@ struct ServiceFilesTests {
   }
 
   @Test(
-    "by an earlier task restart k3s in the same run",
+    "restarts k3s in the same run if an earlier task changes a service file",
     arguments: [
       (file, "content", true), ("\(directory)/a.conf", "content", true), (file, "mode", false),
       ("/etc/motd", "content", false), (directory, "content", true),
@@ -112,7 +112,7 @@ struct ServiceFilesTests {
     #expect(plan.restartedHosts == (restarts ? ["master-1"] : []))
   }
 
-  /// A task that acts as `copy` does when one field differs.
+  /// A resource that imitates a `copy` task with one changed field.
   private struct Copy: Resource {
     let path: String
     let field: String

@@ -11,7 +11,7 @@ struct SettingsRedactionTests {
   private static let config = K3sInstallation.config
   private static let own = "token-file: /etc/rancher/k3s/token\n"
 
-  /// Returns what the host reports of its settings to a cluster with the given declarations.
+  /// Returns the raw output of the host's settings facts for a cluster with the given declarations.
   private func report(of adopted: K3sInstallation, declaring lines: String = "") throws -> String {
     let facts = try SettingsFacts(K3sScenario("server master-1 server", lines).redaction)
     let host = try adopted.makeHost()
@@ -21,7 +21,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "hides a secret that a released version wrote, also when a plain value replaces it",
+    "redacts a secret written by a released helix-infra, even if a plain value replaces it",
     arguments: [
       "client-id=canary", "client-id=canary's, canary", "client-id=a,b $canary", "v=7341",
       "--client-id=canary", "client-id=canary,b", "canary", "--audit-log-path=/canary",
@@ -40,7 +40,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "shows a released version's quoted arguments if none of them was a secret",
+    "shows quoted arguments written by a released helix-infra if none was a secret",
     arguments: [false, true])
   func releasedPlain(isFirstServer: Bool) throws {
     let arguments = "kubelet-arg:\n  - 'eviction-hard=a<5%'\n  - '--id=a,b'\n"
@@ -62,7 +62,7 @@ struct SettingsRedactionTests {
       command: "server", files: [Self.config: config, "var/lib/helix-infra/applied": record])
   }
 
-  @Test("shows only quantities and tuning arguments of another tool's settings")
+  @Test("redacts the arguments of an adopted node, except for quantities and tuning options")
   func adopted() throws {
     let host = K3sInstallation(
       command:
@@ -74,14 +74,14 @@ struct SettingsRedactionTests {
         && report.contains("max-pods=110"), "\(report)")
   }
 
-  @Test("hides an unmarked value of a key that has a declared secret")
+  @Test("redacts a value without a secret marker if its key is declared as a secret")
   func declared() throws {
     let host = K3sInstallation(
       command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.own)"])
     #expect(try !report(of: host, declaring: "config kubelet-arg {argument}").contains("canary"))
   }
 
-  @Test("hides an unmarked secret whose argument is also declared in plain text")
+  @Test("redacts a secret without a marker even if the same argument is also declared in plain text")
   func repeated() throws {
     let host = K3sInstallation(
       command: "server", files: [Self.config: "kubelet-arg: [id=canary, id=b]\n\(Self.own)"])
@@ -90,7 +90,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "compares the Node's hidden arguments by their fingerprints",
+    "compares the Node's redacted arguments by their fingerprints",
     arguments: [("x<1", true), ("x<2", false)])
   func annotation(running: String, isSame: Bool) throws {
     let host = try K3sInstallation(
@@ -109,7 +109,7 @@ struct SettingsRedactionTests {
         == (isSame ? [] : ["kubelet-arg"]), "\(raw)")
   }
 
-  @Test("marks a value that has become a secret without a restart")
+  @Test("adds the secret marker without a restart when a value becomes a secret")
   func marked() throws {
     var scenario = try K3sScenario("server master-1 server", "config kubelet-arg {argument}")
     scenario.secrets["argument"] = "id=it's"

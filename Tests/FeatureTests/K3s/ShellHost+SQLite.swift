@@ -7,7 +7,7 @@ extension ShellHost {
 
   /// A program that adds a row to the database in a directory, or prints all rows.
   ///
-  /// It exits without closing, which would checkpoint the log.
+  /// The program does not close the database, because closing would checkpoint the write-ahead log.
   private static let sql = """
     import os, sqlite3, sys
     db = sqlite3.connect(sys.argv[1] + "/state.db", isolation_level=None)

@@ -6,7 +6,7 @@ import Testing
 @testable import HelixK3s
 @testable import HelixK3sOps
 
-@Suite("checking a snapshot at the destination")
+@Suite("snapshot verification at the destination site")
 struct SnapshotCheckTests {
   private static let keys = """
     server-config etcd-s3-access-key {access}
@@ -14,7 +14,7 @@ struct SnapshotCheckTests {
     """
   private let host: ShellHost
 
-  /// Fills a bucket with one snapshot of the token `password`, plain, compressed and truncated.
+  /// Fills a bucket with plain, compressed and truncated copies of a snapshot whose token is `password`.
   private func fillBucket(password: String) throws {
     let ran = try host.apply([
       .run(
@@ -55,7 +55,7 @@ struct SnapshotCheckTests {
       .compare(&facts)
   }
 
-  @Test("escapes the keys in the config of curl")
+  @Test("escapes the S3 keys in the curl config")
   func escapedKeys() throws {
     let values = ["": "true", "-bucket": "b", "-access-key": "a", "-secret-key": #"b"c\d"#]
     var settings = K3sSettings()
@@ -75,7 +75,7 @@ struct SnapshotCheckTests {
     return ran
   }
 
-  @Test("accepts a snapshot only of the current token", arguments: ["plain", "one.zip"])
+  @Test("accepts a snapshot only if it was saved with the current token", arguments: ["plain", "one.zip"])
   func token(name: String) throws {
     try fillBucket(password: "k3s-token-value")
     let accepted = try check(name)
@@ -104,7 +104,7 @@ struct SnapshotCheckTests {
     #expect(try check("plain").errors.contains("through http://proxy.example:3128"))
   }
 
-  @Test("is refused without keys for S3")
+  @Test("refuses to run without S3 credentials")
   func withoutKeys() throws {
     guard case .refused(let why) = try compare("plain", keys: "") else {
       throw Diagnostic("not refused")

@@ -7,7 +7,7 @@ import Testing
 @testable import HelixK3s
 @testable import HelixK3sOps
 
-/// Runs the scripts that save and restore snapshots against a k3s that fails where the real one does.
+/// Runs the snapshot save and restore scripts against a stub that reproduces the failure modes of k3s.
 @Suite("saving and restoring snapshots")
 struct SnapshotShellTests {
   private static let directory = "var/lib/rancher/snapshots"
@@ -37,12 +37,12 @@ struct SnapshotShellTests {
 
   // MARK: - Saving
 
-  /// Installs `k3s etcd-snapshot` and `k3s kubectl`, which lists the file `objects`.
+  /// Stubs `k3s etcd-snapshot` and `k3s kubectl`; the latter lists the contents of the file `objects`.
   ///
   /// Keys of the config become flags (k3s pkg/configfilearg), one flag may not have two names (urfave/cli), and
   /// only the default directory is created (pkg/etcd/snapshot.go, `snapshotDir`).
   ///
-  /// `serverFlag` is `server` from fe465cc83, `etcd-server` from 37830fe17, and none before.
+  /// `serverFlag` is `server` since k3s commit fe465cc83, `etcd-server` since 37830fe17, and empty before both.
   private func installK3s(serverFlag: String = "etcd-server", port: Int = 6443) throws {
     try host.write("    server: https://127.0.0.1:\(port)\n", to: "etc/rancher/k3s/k3s.yaml")
     try host.program(
@@ -84,7 +84,7 @@ struct SnapshotShellTests {
       """#, to: "kubectl.py")
   }
 
-  /// An ETCDSnapshotFile by its JSONPaths (k3s pkg/etcd/snapshot/types.go, `ToETCDSnapshotFile`).
+  /// Returns the fields of an ETCDSnapshotFile by JSONPath (k3s pkg/etcd/snapshot/types.go, `ToETCDSnapshotFile`).
   private func object(
     _ name: String, in place: String?, second: Int = 0, error: String? = nil
   ) -> [String: String] {
@@ -113,7 +113,7 @@ struct SnapshotShellTests {
   }
 
   @Test(
-    "saves on the local server, whatever server its config joins",
+    "saves on the local server regardless of the join address in its config",
     arguments: ["", "server", "etcd-server"], [6443, 7443])
   func localServer(flag: String, port: Int) throws {
     try installK3s(serverFlag: flag, port: port)
@@ -155,7 +155,7 @@ struct SnapshotShellTests {
   }
 
   @Test(
-    "status counts no failed upload as a snapshot, and reads the newest error",
+    "status does not count failed uploads as snapshots, and reports the newest error",
     arguments: ["s3://backups", nil])
   func failedUpload(place: String?) throws {
     try installK3s()
@@ -167,14 +167,14 @@ struct SnapshotShellTests {
     #expect(try host.askRaw(CopiedSnapshot.fact).1 == "saved 1\nfailed 3 Access Denied.\n")
   }
 
-  @Test("status does not take a failed list of snapshots for an empty one")
+  @Test("status distinguishes a failed snapshot query from an empty list")
   func unreadSnapshots() throws {
     try installK3s()
     try host.program("k3s", "exit 1")
     #expect(try host.askRaw(CopiedSnapshot.fact).1 == "unread\n")
   }
 
-  @Test("lists the snapshots in S3 only if the cluster copies them", arguments: [true, false])
+  @Test("lists S3 snapshots only if etcd-s3 is enabled", arguments: [true, false])
   func listing(usesS3: Bool) throws {
     try host.program(
       "k3s",
@@ -204,7 +204,7 @@ struct SnapshotShellTests {
 
   // MARK: - Restoring
 
-  /// Runs the reset of a failover on a new machine.
+  /// Runs the cluster reset step of a failover on a new machine.
   ///
   /// k3s requires `--token` or K3S_TOKEN there (pkg/cli/server/server.go), downloads only into a directory that
   /// exists, and from 4cc440f2c to v1.37.0 looks for the downloaded archive at a wrong path (k3s issue 14526).
@@ -255,7 +255,7 @@ struct SnapshotShellTests {
     #expect(try host.read("restored") == "data")
   }
 
-  @Test("a restore whose download fails is not tried again")
+  @Test("does not retry a restore whose download fails")
   func failedDownload() throws {
     #expect(try restore("missing.zip").status == 1)
     #expect(try host.calls.count { $0.hasPrefix("server ") } == 1)

@@ -21,7 +21,7 @@ struct TokenFileTests {
     try running("\(Self.agentToken)\n\(lines)", serverConfig: "agent-token: agent-secret")
   }
 
-  @Test("with agent-token, agents get that secret and servers the cluster's")
+  @Test("with agent-token, agents get the agent token and servers get the cluster token")
   func newCluster() throws {
     let scenario = try K3sScenario(
       Self.agentToken, "server master-1 fresh", "server master-2 fresh", "agent worker-1 fresh")
@@ -32,7 +32,7 @@ struct TokenFileTests {
   }
 
   @Test(
-    "token rotate leaves agents alone when there is an agent-token",
+    "token rotate does not change agents if agent-token is set",
     arguments: ["node:agent-secret", "server:k3s-token"])
   func rotation(credentials: String) throws {
     var scenario = try withAgentToken("rotate token")
@@ -42,7 +42,7 @@ struct TokenFileTests {
     #expect(try scenario.written(K3sPaths.token, on: "worker-1") == nil)
   }
 
-  @Test("a running server keeps its agent token, even if it is the only server")
+  @Test("refuses to change the agent token of a running server, even if it is the only server")
   func changedAgentToken() throws {
     var changed = try withAgentToken()
     try changed.setTokenFile(of: "worker-1", to: "\(Self.prefix)node:agent-secret\n")
@@ -110,7 +110,7 @@ struct TokenFileTests {
   }
 
   @Test(
-    "a cluster whose token files end in whitespace plans no change, with or without it in the secret",
+    "trailing whitespace in token files causes no change, whether or not the secret has it",
     arguments: [" ", "\t", "\u{A0}"], [true, false])
   func builtWithWhitespace(blank: String, isInSecret: Bool) throws {
     var scenario = try running("")

@@ -10,7 +10,7 @@ struct UndeclaredVirtualIPTests {
   private static let address = "192.0.2.100"
   private static let running = "address \(address)\nenabled\n"
 
-  /// The plan of two servers with keepalived and an agent; `lines` adds to the cluster, and `agent` has facts by ID.
+  /// Plans two servers with keepalived and an agent; `lines` extends the cluster and `agent` maps fact IDs to output.
   private func plan(
     _ lines: String = "", servers: String = Self.running, agent: [String: String] = [:]
   ) throws -> Plan {
@@ -34,7 +34,7 @@ struct UndeclaredVirtualIPTests {
   }
 
   @Test(
-    "is removed once nothing uses it",
+    "removes an unused virtual IP",
     arguments: [
       ("", ""), ("endpoint 192.0.2.10", ""), ("endpoint k3s.example.org", "endpoint other\n"),
     ])
@@ -43,7 +43,7 @@ struct UndeclaredVirtualIPTests {
   }
 
   @Test(
-    "is kept while the endpoint or an unknown node may use it",
+    "keeps the virtual IP while the endpoint or an unknown node may use it",
     arguments: [
       ("endpoint \(address)", "", "the endpoint \(address) uses"),
       ("endpoint k3s.example.org", "endpoint same\n", "the endpoint k3s.example.org uses"),
@@ -55,7 +55,7 @@ struct UndeclaredVirtualIPTests {
     expectKept(try plan(line, servers: Self.running + answer), because: reason)
   }
 
-  @Test("is kept on all servers if the endpoint resolves to it on one")
+  @Test("keeps the virtual IP on all servers if any server resolves the endpoint to it")
   func resolvedOnOneServer() throws {
     let cluster = try K3sCaseCluster(
       "server master-1 server\nserver master-2 server\nendpoint k3s.example.org")
@@ -79,7 +79,7 @@ struct UndeclaredVirtualIPTests {
     #expect(try host.apply(fact.request.command).output.isEmpty)
   }
 
-  @Test("is kept while an agent may use it", arguments: [address, "old.example.org"])
+  @Test("keeps the virtual IP while an agent may use it", arguments: [address, "old.example.org"])
   func agent(name: String) throws {
     let config = "mode 600 root\n|server: https://\(name):6443\nend\n"
     expectKept(try plan(agent: ["k3s-config": config]), because: "worker-1 is configured to join")
@@ -88,16 +88,16 @@ struct UndeclaredVirtualIPTests {
       because: "the agent on worker-1 falls back")
   }
 
-  @Test("is kept by a run that does not include all nodes")
+  @Test("keeps the virtual IP if the run does not include all nodes")
   func limited() throws { #expect(removals(try plan("limit master-1 master-2")).isEmpty) }
 
-  @Test("is removed after a handover, when keepalived is disabled")
+  @Test("removes the keepalived configuration after keepalived was disabled for a handover")
   func handover() throws {
     let planned = try plan("endpoint \(Self.address)", servers: "address \(Self.address)\n")
     #expect(removals(planned) == ["master-1", "master-2"])
   }
 
-  @Test("only a configuration of helix-infra is reported and removed", arguments: [true, false])
+  @Test("reports and removes only a configuration that helix-infra wrote", arguments: [true, false])
   func onHost(isOurs: Bool) throws {
     let host = try ShellHost.withSystemd()
     let config =

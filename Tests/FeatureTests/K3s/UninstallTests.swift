@@ -8,9 +8,9 @@ import Testing
 @testable import HelixK3s
 
 @Suite(
-  "uninstalling k3s beside real mounts", .needsRootOrUserNamespace)
+  "uninstalling k3s on a host with real mounts", .needsRootOrUserNamespace)
 struct UninstallTests {
-  /// The kill and uninstall scripts that are on the host.
+  /// The version of the kill and uninstall scripts on the host.
   enum Scripts: CaseIterable { case released, current, missing }
 
   private let host: ShellHost
@@ -52,7 +52,7 @@ struct UninstallTests {
   private var isInstalled: Bool { host.root.text(of: "var/lib/rancher/k3s/agent/state") == "node" }
 
   @Test(
-    "a mount below a deleted directory is named, and nothing is deleted",
+    "reports a mount under a k3s directory and deletes nothing",
     arguments: Scripts.allCases,
     [
       "\(data)/storage/shared", "\(data)/storage/my share", "\(data)/server/db/snapshots",
@@ -77,7 +77,7 @@ struct UninstallTests {
     #expect(result.status != 0 && isShareIntact, "\(result.all)")
   }
 
-  /// Runs a script on a host whose Docker has a pod and another container, and returns what it killed.
+  /// Runs a script on a host with a pod and an unrelated container in Docker, and returns the killed containers.
   private func killedContainers(by script: String) throws -> String {
     try host.root.program(
       """
@@ -111,7 +111,7 @@ struct UninstallTests {
     #expect(try killedContainers(by: K3sPaths.killScript) == "pod\n")
   }
 
-  @Test("the uninstall script refuses when it is run by hand")
+  @Test("the uninstall script also checks for mounts when run manually")
   func byHand() throws {
     try install(.current)
     let result = try host.applyIsolated(
@@ -120,7 +120,7 @@ struct UninstallTests {
   }
 
   @Test(
-    "pod volumes are unmounted and keep their contents, also when stacked or named with spaces",
+    "unmounts pod volumes and keeps their contents, even with stacked mounts or spaces in paths",
     arguments: [Scripts.released, .current])
   func podVolumes(_ scripts: Scripts) throws {
     try install(scripts)
@@ -136,7 +136,7 @@ struct UninstallTests {
     arguments: [Scripts.released, .current])
   func exitedProcess(_ scripts: Scripts) throws {
     try install(scripts)
-    // The script lists /proc first. This tr then ends a process that comes later in that list.
+    // The script lists /proc first. This `tr` stub then kills a process that comes later in that list.
     try host.root.program(
       """
       #!/bin/sh
@@ -180,7 +180,7 @@ struct UninstallTests {
 
   private static let custom = "/var/lib/disk"
 
-  /// Gives the host a custom data directory that also has a file of the user.
+  /// Creates a custom data directory that also contains a user's file.
   private func useCustomDirectory() throws {
     try host.install("data-dir: \(Self.custom)\n", at: K3sPaths.config)
     for entry in [
@@ -208,7 +208,7 @@ struct UninstallTests {
     #expect(try customEntries == ["photos"])
   }
 
-  @Test("files of the user are kept in directories that have the names of k3s's directories")
+  @Test("keeps user files in directories that share a name with a k3s directory")
   func sharedNames() throws {
     try useCustomDirectory()
     let files = ["data/2024/a", "data/current/a", "storage/films/a", "server/world/a"]
@@ -231,7 +231,7 @@ struct UninstallTests {
   }
 
   @Test(
-    "a mount at or below an entry of k3s in a custom data directory is named, and nothing is deleted",
+    "reports a mount at or under a k3s entry of a custom data directory and deletes nothing",
     arguments: ["storage", "storage/shared", "server/db/snapshots"])
   func mountInCustomDirectory(entry: String) throws {
     try useCustomDirectory()
@@ -254,7 +254,7 @@ struct UninstallTests {
     #expect(try customEntries == ["photos"])
   }
 
-  @Test("a host without iptables uses the one that k3s bundles")
+  @Test("uses the iptables bundled with k3s if the host has none")
   func bundledIptables() throws {
     try install(.current)
     let tools = "\(Self.data)/data/0123/bin/aux"

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixK3s
 
-@Suite("the units of k3s, read once for all facts of a host")
+@Suite("the cache of k3s units shared by a host's facts")
 struct UnitCacheTests {
   private static let requests = [
     K3sHostState.fact.request, InstalledUnit.fact(.agent).request,
@@ -18,7 +18,7 @@ struct UnitCacheTests {
   }
 
   @Test(
-    "facts have the same answers with and without the cache",
+    "facts have the same output with and without the cache",
     arguments: [
       K3sInstallation(command: "server"),
       K3sInstallation(command: "agent", files: [K3sInstallation.config: "data-dir: /srv/k3s\n"]),
@@ -43,7 +43,7 @@ struct UnitCacheTests {
     #expect(lines.contains { $0.hasPrefix("setting k3s\tdata-dir\t") }, "\(lines)")
   }
 
-  @Test("facts do not ask systemd again for the data directory or the roles of units")
+  @Test("facts do not query systemd again for the data directory or unit roles")
   func noRepeatedQueries() throws {
     let host = try K3sInstallation(command: "server --data-dir /srv/k3s").makeHost()
     let setup = K3sHostState.fact.request.setup.joined(separator: "\n")

@@ -10,7 +10,7 @@ struct UnsupportedLayoutTests {
     var key: String
     var files: [String: String] = [:]
     var properties = ""
-    /// What the refusal names as the origin.
+    /// The file or unit that the refusal must name.
     var origin: String
 
     var testDescription: String { (files.values.joined() + properties).debugDescription }
@@ -59,7 +59,7 @@ struct UnsupportedLayoutTests {
       properties: environmentFile, origin: "k3s.env"),
   ]
 
-  /// Three servers and an agent, of which one host has no data in the default directory.
+  /// Returns three servers and an agent; `host` has no data in the default directory.
   private func scenario(
     _ source: Source, on host: String = "master-2", activity: String = "active", _ more: String = ""
   ) throws -> K3sScenario {
@@ -75,7 +75,7 @@ struct UnsupportedLayoutTests {
     return scenario
   }
 
-  @Test("a server is refused wherever the setting comes from", arguments: sources)
+  @Test("refuses a server with an unsupported setting from any source", arguments: sources)
   func refused(source: Source) throws {
     var scenario = try scenario(source)
     let state = try #require(scenario.answers["master-2/k3s-state"])
@@ -90,7 +90,7 @@ struct UnsupportedLayoutTests {
     }
   }
 
-  @Test("no new cluster is started next to a stopped one in another data-dir, even with a limit")
+  @Test("does not create a cluster if a stopped server uses another data-dir, even with --limit")
   func noSecondCluster() throws {
     var scenario = try K3sScenario(
       "server master-1 fresh", "server master-2 fresh", "limit master-1")
@@ -117,7 +117,7 @@ struct UnsupportedLayoutTests {
     #expect(try scenario.plan().changedAddresses == [])
   }
 
-  @Test("a data-dir that is also available at the default path is accepted undeclared")
+  @Test("accepts an undeclared data-dir that is also available at the default path")
   func sameDirectory() throws {
     var scenario = try K3sScenario("server master-1 server")
     try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")

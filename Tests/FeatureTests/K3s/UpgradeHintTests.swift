@@ -32,7 +32,7 @@ struct UpgradeHintTests {
       wanted: cluster.version, by: .inventory(through: cluster.upgrade?.through))
   }
 
-  /// Returns the end of the refusal's fix, from a key on.
+  /// Returns the suffix of the refusal's fix that starts at `key`.
   private func hint(for cluster: K3sCluster, from key: String) throws -> String {
     guard case .refused(let why) = try next(cluster) else { throw Diagnostic("not refused") }
     let remedy = try #require(why.remedy)

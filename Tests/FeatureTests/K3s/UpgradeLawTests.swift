@@ -6,8 +6,8 @@ import Testing
 
 @testable import HelixK3s
 
-/// What must hold for every upgrade over SSH, whatever cluster.yaml says of it.
-@Suite("laws of upgrades over SSH")
+/// Checks properties that must hold for every upgrade over SSH, regardless of its settings.
+@Suite("invariants of upgrades over SSH")
 struct UpgradeLawTests {
   static let upgrades: [Upgrade] = cases([2], long: [1, 3]).flatMap { concurrency in
     ["", " drain=60", " cordon=false"].flatMap { words in
@@ -17,7 +17,7 @@ struct UpgradeLawTests {
     }
   }
 
-  /// Planned once for all laws.
+  /// The plan of each upgrade, computed once for all tests.
   private static let plans = Dictionary(
     uniqueKeysWithValues: upgrades.map { upgrade in (upgrade, Result { try upgrade.planAnew() }) })
 
@@ -50,7 +50,7 @@ struct UpgradeLawTests {
   }
 
   @Test(
-    "no two servers are away at once, and no agent before all of them are back", arguments: upgrades
+    "upgrades servers one at a time, and agents only after all servers", arguments: upgrades
   )
   func serversThenAgents(_ upgrade: Upgrade) throws {
     let turns = try Turns(upgrade.plan().graph)
@@ -69,7 +69,7 @@ struct UpgradeLawTests {
       let together = agents.filter {
         $0 != agent && !turns.ends($0, before: agent) && !turns.ends(agent, before: $0)
       }
-      // As many stand beside it as may, before it and behind it.
+      // The canary runs alone. Other agents overlap with at most `concurrency - 1` agents on each side.
       #expect(together.count <= (place == 0 ? 0 : 2 * (upgrade.concurrency - 1)))
       if place >= upgrade.concurrency {
         for earlier in agents[...(place - upgrade.concurrency)] {
@@ -95,7 +95,7 @@ struct UpgradeLawTests {
   }
 
   @Test(
-    "every restart looks at what the node runs, and only the first is watched", arguments: upgrades)
+    "every restart verifies the version, and only the first server and agent are canaries", arguments: upgrades)
   func restarts(_ upgrade: Upgrade) throws {
     let steps = try upgrade.plan().graph.steps
     let restarts = steps.filter { $0.id.name == "restart" }
@@ -115,7 +115,7 @@ struct UpgradeLawTests {
     #expect(watched == (upgrade.agents > 0 ? ["master-1", "worker-1"] : ["master-1"]))
   }
 
-  @Test("one snapshot comes before everything else", arguments: upgrades)
+  @Test("saves one snapshot before all other steps", arguments: upgrades)
   func snapshot(_ upgrade: Upgrade) throws {
     let graph = try upgrade.plan().graph
     let saves = graph.steps.filter { $0.id.address == ClusterSnapshot.address }
@@ -127,7 +127,7 @@ struct UpgradeLawTests {
     }
   }
 
-  @Test("a config that changes restarts nodes in place, and nothing is saved for it")
+  @Test("a config change restarts nodes without a drain or a snapshot")
   func configAlone() throws {
     let cluster = try K3sCaseCluster(
       """
@@ -148,7 +148,7 @@ struct UpgradeLawTests {
   }
 }
 
-/// From where each host's turn begins to where it has ended.
+/// The ordering between the steps of different hosts.
 private struct Turns {
   let hosts: [HostName]
   private let steps: [StepID: Step]
@@ -158,7 +158,7 @@ private struct Turns {
     hosts = Set(graph.steps.compactMap(\.id.address.host)).sorted()
   }
 
-  /// Whether every step of one host's turn has succeeded before any of the other's begins.
+  /// Returns whether every step of `host` must succeed before any step of `other` starts.
   func ends(_ host: HostName, before other: HostName) -> Bool {
     let earlier = steps.values.filter { $0.id.address.host == host }
     let later = steps.values.filter { $0.id.address.host == other }

@@ -8,8 +8,7 @@ import Testing
 @testable import HelixK3s
 @testable import HelixKubernetes
 
-/// What an upgrade asks and tells, run by a real shell with a k3s that only writes down what it is
-/// asked.
+/// Runs the upgrade scripts in a real shell with a k3s stub that records its calls.
 @Suite("upgrade scripts in a shell")
 struct UpgradeShellTests {
   private let host: ShellHost
@@ -28,7 +27,7 @@ struct UpgradeShellTests {
   }
 
   @Test(
-    "a node is cordoned once, with a mark, and never when somebody else did it",
+    "cordons and annotates a node unless it is already cordoned",
     arguments: [
       ("cordoned= for=", true), ("cordoned=true for=upgrade", false), ("cordoned=true for=", false),
       ("cordoned=false for=upgrade", true),
@@ -60,7 +59,7 @@ struct UpgradeShellTests {
     let patches = try host.calls.filter { $0.contains("patch") }
     #expect(patches.count == (mark.isEmpty ? 0 : 1))
     #expect(patches.allSatisfy { $0.contains(#""unschedulable":null"#) })
-    // What the controller's upgrade noted would outlive it, and open a node that somebody cordons.
+    // A leftover annotation from a controller upgrade would later uncordon a node that a user cordoned.
     #expect(patches.allSatisfy { $0.contains(#""helix.infra/before-upgrade":null"#) })
   }
 
@@ -135,7 +134,7 @@ struct UpgradeShellTests {
     #expect(drains.map { $0.split(separator: " ")[3] } == limits.map { "--timeout=\($0)s" })
   }
 
-  @Test("does not stop a drain without a timeout after a minute")
+  @Test("allows a day for a drain that has no timeout")
   func unlimitedDrain() throws {
     guard case .launch(let script) = try drain(UpgradeSpec.Drain(timeout: 0)).cordonAndDrain[1]
     else { throw Diagnostic("the drain is not a background script") }
@@ -144,7 +143,7 @@ struct UpgradeShellTests {
 
   // MARK: - Facts
 
-  @Test("budgets that allow no eviction are reported with the pods of their namespaces alone")
+  @Test("reports budgets that allow no eviction, and lists pods only in their namespaces")
   func evictions() throws {
     try host.program("systemctl", "true")
     try host.program(
@@ -160,11 +159,11 @@ struct UpgradeShellTests {
       esac
       """#)
     let view = try #require(try host.ask(DisruptionBudgets.fact))
-    // Longhorn takes its own away in the course of the drain.
+    // Longhorn's budget is ignored because Longhorn deletes it during the drain.
     #expect(view.budgets.map(\.name).sorted() == ["db", "fresh"])
     #expect(view.obstacles(on: "worker-1").map(\.budget) == ["shop/db"])
     #expect(view.obstacles(on: "worker-2").isEmpty)
-    // Half of the pods would let a drain run into its limit of time.
+    // A partial pod list is discarded, because it could hide a pod that makes the drain time out.
     for failing in ["new", "shop"] {
       try host.program(
         "k3s",
@@ -184,7 +183,7 @@ struct UpgradeShellTests {
   }
 
   @Test(
-    "a budget's selector means what Kubernetes means by it",
+    "matches budget selectors with Kubernetes semantics",
     arguments: [
       ("{}", true), (#"{"matchLabels":{"app":"db"}}"#, true),
       (#"{"matchLabels":{"app":"db","tier":"x"}}"#, false),
@@ -226,12 +225,12 @@ struct UpgradeShellTests {
     #expect(
       apis.missing(in: wanted).map(\.name) == ["flowcontrol.apiserver.k8s.io/v1beta3 flowschemas"])
     #expect(try apis.missing(in: #require(K3sVersion("v1.31.9+k3s1"))).isEmpty)
-    // The metrics of a server are many megabytes: within a minor nobody asks for them.
+    // API server metrics are many megabytes, so a patch upgrade does not fetch them.
     let same = try #require(K3sVersion("v1.29.20+k3s1"))
     #expect(try host.ask(DeprecatedAPIs.fact(same)).apis.isEmpty)
   }
 
-  @Test("nothing of registries.yaml that may be a secret leaves the host")
+  @Test("redacts possible secrets in registries.yaml on the host")
   func registriesStay() throws {
     let canary = "canary-c0ffee"
     try host.write(

@@ -5,13 +5,13 @@ import Testing
 
 @testable import HelixK3s
 
-@Suite("an API address that the servers hold")
+@Suite("the virtual IP of the API")
 struct VirtualIPTests {
   private static let address = "192.0.2.100"
   private static let unheld = "source 192.0.2.1\ninterface eth0\n"
   private static let held = "holds\n\(unheld)"
 
-  /// The plan where servers say this of the address, and the others that it is free.
+  /// Plans three servers with the given fact output; servers not in `answers` report the virtual IP as free.
   private func plan(_ answers: [HostName: String], profile: String = "fresh") throws -> Plan {
     var cluster = try K3sCaseCluster(
       (1...3).map { "server master-\($0) \(profile)" }.joined(separator: "\n"))
@@ -24,7 +24,7 @@ struct VirtualIPTests {
     return try planCluster(cluster, observation)
   }
 
-  @Test("is taken where nobody holds it, one server after the other in rank")
+  @Test("configures a free virtual IP with a distinct priority for each server")
   func free() throws {
     let texts = try configurations(plan([:]))
     #expect(texts.count == 3)
@@ -34,7 +34,7 @@ struct VirtualIPTests {
   }
 
   @Test(
-    "is refused if it is in use, or if keepalived cannot manage it",
+    "refuses a virtual IP that is in use or that keepalived cannot manage",
     arguments: [
       ("answered\n\(unheld)", "virtual IP \(address) is in use by another machine"),
       (held, "virtual IP \(address) is already assigned to master-2"),
@@ -50,7 +50,7 @@ struct VirtualIPTests {
     #expect(refusals.map(\.summary).contains(summary), "\(refusals)")
   }
 
-  /// The answers of servers that run keepalived with the planned files, after `edit` has changed them.
+  /// Returns the fact output of servers that run keepalived with the planned files, as modified by `edit`.
   private func running(
     edit: (_ config: inout String, _ check: inout String) -> Void = { _, _ in }
   ) throws -> [HostName: String] {
@@ -76,7 +76,7 @@ struct VirtualIPTests {
     #expect(installing.map(\.address) == [VirtualIP.address(on: "master-2")])
   }
 
-  @Test("a firewall between two holders is named")
+  @Test("warns about dropped VRRP traffic if several servers hold the virtual IP")
   func twice() throws {
     let plan = try plan(running())
     #expect(
@@ -84,7 +84,7 @@ struct VirtualIPTests {
   }
 
   @Test(
-    "a released health check is replaced by a reload, and k3s is not restarted",
+    "updates the health check of a released helix-infra without restarting k3s",
     arguments: ["", " --noproxy '*'"])
   func releasedCheck(noProxy: String) throws {
     let answers = try running { config, check in
@@ -109,11 +109,11 @@ struct VirtualIPTests {
     arguments: [
       ("200", "500", "500", true), ("500", "500", "200", false), ("503", "200", "down", false),
       ("slow", "down", "200", false), ("down", "200", "200", false),
-      // No quorum, and credentials that work nowhere.
+      // The check passes if quorum is lost or every server rejects the credentials.
       ("slow", "500", "down", true), ("401", "401", "401", true),
       // A leader election ends between the requests.
       ("slow 200", "200", "200", true),
-      // An overloaded k3s gives way only to a ready one.
+      // An overloaded server releases the virtual IP only if a peer is ready.
       ("hung", "hung", "500", true), ("hung", "200", "500", false),
       ("no-certificate", "no-certificate", "no-certificate", true), ("down", "down", "down", false),
     ])
@@ -192,7 +192,7 @@ struct VirtualIPTests {
     }
   }
 
-  @Test("an earlier holder of the address in the neighbour table does not count as an answer")
+  @Test("a stale neighbor table entry does not mark the virtual IP as in use")
   func staleNeighbour() throws {
     let host = try ShellHost()
     try host.program("systemctl", "exit 3")
@@ -252,7 +252,7 @@ struct VirtualIPTests {
     #expect(try host.calls.joined() == call ?? "")
   }
 
-  /// What the plan writes for keepalived, by server.
+  /// Returns the planned keepalived.conf of each server.
   private func configurations(_ plan: Plan) throws -> [HostName: String] {
     try files("keepalived.conf", plan)
   }

@@ -43,7 +43,7 @@ struct WorkloadCheckTests {
     #expect(!left.contains { $0.contains("baseline") || $0.contains("digest") }, "\(left)")
   }
 
-  @Test("finds an evicted pod that its controller has already deleted in the kubelet's log")
+  @Test("detects an eviction in the kubelet's log after the pod was deleted")
   func deletedAfterEviction() throws {
     let scenario = try RestartScenario()
     try scenario.report(healthy)
@@ -88,7 +88,7 @@ struct WorkloadCheckTests {
     "no network plugin": [withoutNetwork + unreadyWeb, withoutNetwork + unreadyWeb],
   ]
 
-  @Test("keeps the change despite what it did not cause", arguments: harmless.keys.sorted())
+  @Test("keeps the change despite unrelated failures", arguments: harmless.keys.sorted())
   func keeps(situation: String) throws {
     let states = try #require(Self.harmless[situation])
     var scenario = try RestartScenario(before: states[0])
@@ -124,7 +124,7 @@ struct WorkloadCheckTests {
         && scenario.host.read("\(RestartScenario.config).old") == "old\n")
   }
 
-  @Test("rolls back the canary when a check that passed before fails", arguments: ["old", "never"])
+  @Test("rolls back the canary when a previously passing check fails", arguments: ["old", "never"])
   func checks(passingConfig: String) throws {
     var scenario = try RestartScenario()
     scenario.node.cluster.rollout.checks = [
@@ -153,7 +153,7 @@ struct WorkloadCheckTests {
     #expect(ran.status == 0 && !ran.all.contains("is ignored"), "\(ran.all)")
   }
 
-  @Test("stops an OS update whose canary has new pressure")
+  @Test("stops an OS update if the canary reports a new pressure condition")
   func osUpdate() throws {
     let scenario = try RestartScenario()
     let canary = ChangeVerification(node: scenario.node, watch: 10).aroundOSUpdate(
@@ -206,7 +206,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.activeConfig == "new\n")
   }
 
-  @Test("keeps a needed voter running after a single crash, and during an election")
+  @Test("does not stop a member that quorum needs after a single crash or during an election")
   func neededVoter() throws {
     let scenario = try serverUnderPressure()
     try scenario.runEtcd(voters: 3, connected: 1)
@@ -261,7 +261,7 @@ extension WorkloadCheckTests {
 // MARK: - Interrupted and failed rollbacks
 
 extension WorkloadCheckTests {
-  @Test("judges an interrupted change by the baseline from before it")
+  @Test("verifies an interrupted change against its original baseline")
   func resumed() throws {
     let scenario = try RestartScenario()
     try scenario.interruptChange()
@@ -273,7 +273,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.host.read("var/lib/helix-infra/k3s-taken-back").hasPrefix(digest))
   }
 
-  @Test("stops the rollout if the script of an interrupted run has rolled back since the plan")
+  @Test("stops the rollout if an interrupted run rolled back after the plan was made")
   func rolledBackSincePlan() throws {
     let scenario = try RestartScenario()
     try scenario.report(pressure + web)
@@ -300,7 +300,7 @@ extension WorkloadCheckTests {
   }
 
   @Test(
-    "a change after an interrupted one must remove its pressure, but is not blamed for its evictions",
+    "a follow-up to an interrupted change must clear node pressure, but earlier evictions are ignored",
     arguments: [true, false])
   func correction(removesPressure: Bool) throws {
     let scenario = try RestartScenario()
@@ -326,7 +326,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.resume().status == 82)
   }
 
-  @Test("a failed rollback quotes both failures, claims no cause, and names the snapshot")
+  @Test("a failed rollback reports both failures and the snapshot, without guessing a cause")
   func failedRollback() throws {
     let scenario = try RestartScenario(.server)
     let snapshot = "before-v1.35.10-k3s1-master-1-1798369708"
