@@ -7,44 +7,9 @@ import Testing
 
 @testable import HelixK3s
 
-/// Checks that user text reaches the host byte for byte and is never executed.
+/// Checks that settings reach the host byte for byte.
 @Suite("quoting of text sent to hosts")
 struct TextToHostTests {
-  @Test("every shell parses a quoted string as a single unchanged argument", arguments: ["sh", "bash", "busybox sh"])
-  func words(shell: String) throws {
-    let texts = awkwardTexts(2000, seed: 1)
-    // Run in an empty directory, so that a file created by an injected command is detected.
-    let folder = try ScratchFolder()
-    let script =
-      "cd \(folder.path)\n" + texts.map { "printf '%s\\0' \(shellQuoted($0))\n" }.joined()
-    let said = try run(script: script, in: shell).output.utf8
-      .split(separator: 0, omittingEmptySubsequences: false)
-    #expect(said.count == texts.count + 1)
-    for (text, bytes) in zip(texts, said) {
-      #expect(bytes.elementsEqual(text.utf8), "\(text.debugDescription)")
-    }
-    #expect(folder.files(below: "") == [])
-  }
-
-  @Test(
-    "the copy task preserves file names and content byte for byte", .needsRootOrUserNamespace
-  )
-  func files() async throws {
-    let host = LocalTaskRunner()
-    let folder = try AwkwardFolder()
-    let names = awkwardTexts(40, seed: 2, without: ["/", "\n", "\r"])
-    for (number, text) in awkwardTexts(40, seed: 3).enumerated() {
-      let path = folder("\(number)\(names[number])")
-      let arguments: [String: Value] = ["dest": .text(path), "content": .text(text)]
-      await host.apply(try await host.plan("copy", arguments))
-      let written = try Data(contentsOf: URL(fileURLWithPath: path))
-      #expect(written.elementsEqual(text.utf8), "\(path.debugDescription)")
-      let again = try await host.plan("copy", arguments)
-      #expect(again.changes.map(\.action) == [.none], "\(path.debugDescription)")
-    }
-    #expect(try folder.names.count == 40)
-  }
-
   @Test("config values round-trip through the YAML parser of k3s", .needsKubectl)
   func config() throws {
     let texts = awkwardTexts(tries(300), seed: 4)
@@ -54,9 +19,9 @@ struct TextToHostTests {
     #expect(read == .texts(texts.map { ExactText($0) }))
     // helix-infra's own parser must agree, with both LF and CRLF line endings.
     for text in [written, written.replacing("\n", with: "\r\n")] {
-      let own = K3sConfigReader.entries(text)?["node-label"]?.texts.map { ExactText($0) }
+      let reparsed = K3sConfigReader.entries(text)?["node-label"]?.texts.map { ExactText($0) }
       // Like k3s, the parser trims each value.
-      #expect(own == texts.map { ExactText($0.trimmingBlanks) })
+      #expect(reparsed == texts.map { ExactText($0.trimmingBlanks) })
     }
   }
 
@@ -81,7 +46,7 @@ struct TextToHostTests {
   }
 
   @Test("settings such as 0640, 1.10 and 2024_01 reach k3s verbatim")
-  func written() throws {
+  func verbatimSettings() throws {
     let settings = try cluster(
       """
       write-kubeconfig-mode: 0640
@@ -104,7 +69,7 @@ struct TextToHostTests {
   }
 
   @Test("random scalars that resemble numbers, times or Booleans reach k3s verbatim", .needsKubectl)
-  func anyScalar() throws {
+  func randomScalars() throws {
     let parts = [
       "0", "7", "12", ".", "_", "e", "x", "o", "b", "+", ":", "-", "T", "Z", "yes", "on",
     ]
@@ -137,16 +102,16 @@ struct TextToHostTests {
   @Test("registries.yaml preserves names and passwords exactly", .needsKubectl)
   func registries() throws {
     let texts = awkwardTexts(tries(200), seed: 5)
-    let place = SourceLocation(file: "cluster.yaml", line: 1, column: 1)
+    let location = SourceLocation(file: "cluster.yaml", line: 1, column: 1)
     func entry(_ key: String, _ value: Value) -> Mapping.Entry {
-      .init(key: key, keyLocation: place, value: YAMLNode(value, at: place))
+      .init(key: key, keyLocation: location, value: YAMLNode(value, at: location))
     }
     let declared = Mapping([
-      entry("mirrors", .list(texts.map { YAMLNode(.text($0), at: place) })),
-      entry("configs", .list([YAMLNode(.sensitive("\(secret: SecretName("pw"))"), at: place)])),
+      entry("mirrors", .list(texts.map { YAMLNode(.text($0), at: location) })),
+      entry("configs", .list([YAMLNode(.sensitive("\(secret: SecretName("pw"))"), at: location)])),
     ])
     var problems: [Diagnostic] = []
-    let file = RegistriesFile(Located(declared, at: place), &problems)
+    let file = RegistriesFile(Located(declared, at: location), &problems)
     #expect(problems == [])
     for text in texts.prefix(40) {
       let written = file.content.parts.map { part in
@@ -162,67 +127,20 @@ struct TextToHostTests {
     }
   }
 
-  @Test("strings round-trip through the JSON sent to the API")
-  func json() throws {
-    let texts = awkwardTexts(2000, seed: 6)
-    let place = SourceLocation(file: "a.yaml", line: 1, column: 1)
-    let written = JSONText.write(.list(texts.map { YAMLNode(.text($0), at: place) }))
-    let read = try JSONDecoder().decode([String].self, from: Data(written.utf8))
-    #expect(read.elementsEqual(texts) { $0.utf8.elementsEqual($1.utf8) })
-    let own = try JSONReader.read(written).list?.compactMap(\.text).map { ExactText($0) }
-    #expect(own == texts.map { ExactText($0) })
-  }
-
-  @Test(
-    "a kubeconfig preserves a cluster name that resembles a number or a Boolean", .needsKubectl,
-    arguments: ["2024", "yes", "1e3", "null", "home"])
-  func kubeconfig(name: String) throws {
-    let host = try ShellHost()
-    try host.write(
-      """
-      apiVersion: v1
-      kind: Config
-      clusters:
-      - cluster:
-          server: https://127.0.0.1:6443
-        name: default
-      contexts:
-      - context:
-          cluster: default
-          user: default
-        name: default
-      current-context: default
-      users:
-      - name: default
-        user: {}
-
-      """, to: "etc/rancher/k3s/k3s.yaml")
-    let rewrite = KubeconfigRewrite(server: "https://192.0.2.1:6443", name: name)
-    let written = try host.run(.run(script: rewrite.script)).output
-    let folder = try ScratchFolder()
-    let path = try folder.write(written, to: "config")
-    let said = try run(
-      "/usr/bin/env", ["kubectl", "config", "--kubeconfig", path, "view", "--minify", "-o", "json"])
-    #expect(said.status == 0, "\(said.errors)")
-    #expect(said.output.contains(#""current-context": "\#(name)""#))
-    let kept = try host.ask(KubeconfigContent.kept(at: path, name: name))
-    #expect(kept?.hasOwnEntry == true)
-  }
-
   /// A value parsed by the Go YAML library that k3s and kubectl use.
-  private enum Read: Equatable {
+  private enum ParsedValue: Equatable {
     case texts([ExactText])
     case other(String)
   }
 
-  private func data(ofYAML text: String) throws -> [String: Read] {
+  private func data(ofYAML text: String) throws -> [String: ParsedValue] {
     let head = "apiVersion: v1\nkind: ConfigMap\nmetadata: { name: x }\ndata:\n"
     let body = text.split(separator: "\n").map { "  \($0)\n" }.joined()
-    let said = try run(
+    let result = try run(
       "/usr/bin/env", ["kubectl", "annotate", "--local", "-f", "-", "a=b", "-o", "json"],
       input: head + body)
-    try #require(said.status == 0, "\(said.errors)")
-    let object = try JSONReader.read(said.output).mapping
+    try #require(result.status == 0, "\(result.errors)")
+    let object = try JSONReader.read(result.output).mapping
     let entries = object?["data"]?.mapping?.entries ?? []
     return Dictionary(
       uniqueKeysWithValues: entries.map { entry in

@@ -29,7 +29,7 @@ struct AdminKubeconfigTests {
   }
 
   @Test("fetches from the first server, even if the local file is current")
-  func current() throws {
+  func fetchesDespiteCurrentFile() throws {
     let local = "mode 600\n" + (try K3sScenario.profile("server", "k3s-kubeconfig"))
     let plan = try planned(
       ["server"], answers: ["kubeconfig": local.replacing("{name}", with: "master-1")])

@@ -16,11 +16,12 @@ struct AdoptionPlanTests {
     service: "k3s-node", command: "agent --server https://192.0.2.11:6443 --token k3s-token")
 
   private func scenario(
-    _ more: String = "", server: K3sInstallation = server, agent: K3sInstallation = agent
+    _ extraLines: String = "", server: K3sInstallation = server, agent: K3sInstallation = agent
   ) throws -> K3sScenario {
     var scenario = try K3sScenario(
       "server master-1 server", "agent worker-1 agent", "server-config disable [traefik,servicelb]",
-      more.contains("kubelet-arg") ? "" : "server-config kubelet-arg [max-pods=200]", more)
+      extraLines.contains("kubelet-arg") ? "" : "server-config kubelet-arg [max-pods=200]",
+      extraLines)
     try scenario.adopt("master-1", server)
     try scenario.adopt("worker-1", agent)
     return scenario
@@ -41,7 +42,7 @@ struct AdoptionPlanTests {
     arguments: [
       "with-node-id: true", "datastore-cafile: /a", "etcd-s3-retention: 3", "kine-tls: true",
     ])
-  func omitted(line: String) throws {
+  func omittedSetting(line: String) throws {
     var server = Self.server
     server.files[Self.config]? += line
     #expect(try scenario(server: server).plan().changedAddresses == [])
@@ -141,7 +142,7 @@ struct AdoptionPlanTests {
   }
 
   @Test("a stopped node is started with its existing files")
-  func stopped() throws {
+  func stoppedNode() throws {
     var scenario = try scenario()
     scenario.answers["worker-1/k3s-state"]?.replace("k3s-agent active", with: "k3s-agent inactive")
     let plan = try scenario.plan()
@@ -153,7 +154,7 @@ struct AdoptionPlanTests {
 
   @Test(
     "a unit rewritten by its installer causes a restart only if the running arguments differ")
-  func rewritten() throws {
+  func rewrittenUnit() throws {
     for (running, restarted) in [("", [String]()), (#","--debug""#, ["worker-1"])] {
       var scenario = try scenario(
         #"node worker-1 ready args=["agent","--server","https://192.0.2.11:6443"\#(running)]"#)
@@ -163,7 +164,7 @@ struct AdoptionPlanTests {
   }
 
   @Test("a value in config.yaml.d needs no restart, and a change that it would override is refused")
-  func overridden() throws {
+  func overriddenByDropIn() throws {
     var server = Self.server
     server.files = ["\(Self.config).d/pods.yaml": "kubelet-arg: [max-pods=200]\n"]
     #expect(try scenario(server: server).plan().changedAddresses == [])
@@ -207,19 +208,19 @@ struct AdoptionPlanTests {
   @Test(
     "preserves flags that a user's drop-in adds to the helix-infra unit",
     arguments: ["", "runs v1.28.5+k3s1"])
-  func ownUnit(more: String) throws {
-    var scenario = try K3sScenario("server master-1 server", more)
+  func userDropIn(extraLines: String) throws {
+    var scenario = try K3sScenario("server master-1 server", extraLines)
     try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")
     let words = ["/usr/local/bin/k3s", "server", "--node-ip", "fd00::11", "--debug"]
     scenario.answers["master-1/k3s-unit"] =
       words.map { "argument \($0)\n" }.joined() + (try K3sScenario.profile("server", "k3s-unit"))
     let plan = try scenario.plan()
-    #expect(plan.refusals == [] && plan.restartedHosts == (more.isEmpty ? [] : ["master-1"]))
+    #expect(plan.refusals == [] && plan.restartedHosts == (extraLines.isEmpty ? [] : ["master-1"]))
     #expect(try scenario.written(dropIn("k3s"), on: "master-1") == nil)
   }
 
   @Test("a saved plan detects changed flags in a variable or a drop-in")
-  func summary() throws {
+  func savedPlanDetectsFlags() throws {
     let fact = InstalledUnit.fact(.server)
     let summaries = try ["--debug", "--selinux"].map { flag in
       fact.summary(
@@ -245,10 +246,11 @@ struct AdoptionPlanTests {
     let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
     let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
     let reset = try #require(steps.first { $0.id.name == "reset" }?.instructions.last)
-    let ran = try host.apply([reset])
+    let result = try host.apply([reset])
     let flags =
       "<--etcd-snapshot-schedule-cron><0 */6 * * *><--node-ip><192.0.2.11><--cluster-reset>"
-    #expect(ran.output.hasPrefix("<attic><server>") && ran.output.contains(flags), "\(ran.all)")
+    #expect(
+      result.output.hasPrefix("<attic><server>") && result.output.contains(flags), "\(result.all)")
   }
 
   @Test("a snapshot uses the S3 settings of an unmigrated unit and keeps the keys out of argv")
@@ -258,17 +260,18 @@ struct AdoptionPlanTests {
       environment: "AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=overridden"
     ).makeHost()
     try host.program("k3s", #"echo "$AWS_ACCESS_KEY_ID $AWS_SECRET_ACCESS_KEY $*""#)
-    let ran = try host.apply([
+    let result = try host.apply([
       .run(script: "\(ScriptLibrary.etcdSnapshot)\nhelix_etcd_snapshot 60 save")
     ])
-    #expect(ran.output == "id flag etcd-snapshot save --etcd-s3 --etcd-s3-bucket=b\n", "\(ran.all)")
+    #expect(
+      result.output == "id flag etcd-snapshot save --etcd-s3 --etcd-s3-bucket=b\n", "\(result.all)")
   }
 
   struct Obstacle: Sendable, CustomTestStringConvertible {
     var testDescription: String
     var flags = ""
     var files: [String: String] = [:]
-    var more = ""
+    var extraLines = ""
   }
 
   @Test(
@@ -281,17 +284,17 @@ struct AdoptionPlanTests {
       ),
       Obstacle(
         testDescription: "a.yaml would override", flags: " --log /flag",
-        files: ["\(config).d/a.yaml": "log: /file\n"], more: "agent-config log /flag"),
+        files: ["\(config).d/a.yaml": "log: /file\n"], extraLines: "agent-config log /flag"),
       Obstacle(
         testDescription: "files have for selinux",
-        more: #"node worker-1 ready args=["agent","--selinux"]"#),
+        extraLines: #"node worker-1 ready args=["agent","--selinux"]"#),
     ])
   func refused(obstacle: Obstacle) throws {
     var agent = Self.agent
     agent.command += obstacle.flags
     agent.files = obstacle.files
     var scenario = try scenario(
-      "agent-config debug true\nagent-config v 2\n\(obstacle.more)", agent: agent)
+      "agent-config debug true\nagent-config v 2\n\(obstacle.extraLines)", agent: agent)
     scenario.answers["worker-1/k3s-state"]? += "started 1766200000\n"
     let texts = try scenario.plan().refusals.map { "\($0.summary) \($0.reason ?? "")" }
     #expect(texts.count == 1 && texts[0].contains(obstacle.testDescription), "\(texts)")

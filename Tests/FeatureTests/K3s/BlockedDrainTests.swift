@@ -59,8 +59,10 @@ struct BlockedDrainTests {
       .sorted()
   }
 
-  @Test("defers only the blocked agent and uses the next as the canary", arguments: [Self.upgrade, "os-update"])
-  func agent(lines: String) throws {
+  @Test(
+    "defers only the blocked agent and uses the next as the canary",
+    arguments: [Self.upgrade, "os-update"])
+  func blockedAgent(lines: String) throws {
     let blocked = try plan(lines, blocking: "worker-1")
     #expect(blocked.warnings.contains { $0.summary.hasPrefix("worker-1 may be deferred") })
     #expect(restarted(completedSteps(of: blocked, status: 0)) == Self.nodes)
@@ -71,13 +73,14 @@ struct BlockedDrainTests {
   }
 
   @Test("a blocked server defers all agents, but the other servers are upgraded")
-  func server() throws {
+  func blockedServer() throws {
     let blocked = try plan(Self.upgrade, blocking: "master-2")
     let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
     #expect(restarted(steps) == ["master-1", "master-3"])
   }
 
-  @Test("runs the after hooks even if a server is deferred", arguments: [Self.upgrade, "os-update"])
+  @Test(
+    "runs the after hooks even if a server is deferred", arguments: [Self.upgrade, "os-update"])
   func hooks(lines: String) throws {
     let hooks = "turns before-all: a | before: b | after: c | after-all: d"
     let blocked = try plan("\(lines)\n\(hooks)", blocking: "master-2")
@@ -132,7 +135,7 @@ struct BlockedDrainTests {
       ("error when evicting pods/db-1: This pod has more than one PodDisruptionBudget", 75),
       ("The connection to the server was refused", 1),
     ])
-  func wait(output: String, expected: Int) throws {
+  func dryRunDrain(output: String, expected: Int) throws {
     let steps = try plan(Self.upgrade, blocking: "worker-1").graph.steps.filter(\.mayDefer)
     let step = try #require(steps.first)
     let host = try ShellHost()

@@ -49,7 +49,7 @@ struct ClockSkewTests {
   }
 
   @Test("does not report the local clock as wrong when all logins are slow")
-  func allSlow() throws {
+  func allLoginsSlow() throws {
     let report = try status([20, 21, 22].map { answer(login: $0) })
     #expect(report.clockReference == nil && report.nodes.map(\.clockOffset) == [0, 0, 0])
   }
@@ -57,14 +57,14 @@ struct ClockSkewTests {
   @Test(
     "detects clock skew despite a slow login and reports the minimum offset",
     arguments: [(31, 31, "31 s ahead"), (-300, -265, "265 s behind")])
-  func wrongClock(offset: Int, certain: Int, text: String) throws {
+  func wrongClock(offset: Int, minimumOffset: Int, text: String) throws {
     let answers = [answer(), answer(login: 50), answer(offset: offset, login: 35)]
     #expect(try refusals(answers) == ["the clock of worker-2 is \(text)"])
-    #expect(try status(answers).nodes.map(\.clockOffset) == [0, 0, certain])
+    #expect(try status(answers).nodes.map(\.clockOffset) == [0, 0, minimumOffset])
   }
 
   @Test("a slow login does not invalidate a saved plan")
-  func summary() throws {
+  func savedPlanStaysValid() throws {
     let reading = try ClockReading.fact.parse(FactAnswer(status: 0, output: answer(login: 35)))
     #expect(ClockReading.fact.summary(reading) == "in sync" && reading.offset() == 0)
   }

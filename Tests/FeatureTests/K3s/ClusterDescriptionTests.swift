@@ -6,11 +6,12 @@ import Testing
 
 @Suite("importing clusters from other installers with init")
 struct ClusterDescriptionTests {
-  private let pair = "[master]\nm1 ansible_host=10.0.0.11\n[node]\nw1 ansible_host=10.0.0.21"
-  private let three = "[master]\n10.0.0.11\n10.0.0.12\n10.0.0.13\n[node]\n10.0.0.21"
+  private let twoNodeInventory =
+    "[master]\nm1 ansible_host=10.0.0.11\n[node]\nw1 ansible_host=10.0.0.21"
+  private let haInventory = "[master]\n10.0.0.11\n10.0.0.12\n10.0.0.13\n[node]\n10.0.0.21"
   private let agent = ObservedHost("w1", "agent --server https://10.0.0.11:6443")
 
-  private func ha(_ flags: [String], joining url: String) -> [ObservedHost] {
+  private func haHosts(_ flags: [String], joining url: String) -> [ObservedHost] {
     flags.enumerated().map { index, flags in
       ObservedHost(
         HostName(rawValue: "10.0.0.1\(index + 1)"), hostname: "k3s-\(index + 1)", "server \(flags)")
@@ -20,7 +21,7 @@ struct ClusterDescriptionTests {
   @Test("get.k3s.io: combines the environment, config.yaml and repeated flags")
   func installScript() throws {
     let result = try ObservedCluster(
-      inventory: pair,
+      inventory: twoNodeInventory,
       [
         ObservedHost(
           "m1",
@@ -85,7 +86,7 @@ struct ClusterDescriptionTests {
   @Test("k3s-ansible: stores every credential as a secret")
   func k3sAnsible() throws {
     let result = try ObservedCluster(
-      inventory: pair,
+      inventory: twoNodeInventory,
       [
         ObservedHost(
           "m1", "server --data-dir /var/lib/rancher/k3s --agent-token-file /etc/agent-token"
@@ -112,7 +113,7 @@ struct ClusterDescriptionTests {
     let server = ObservedHost("m1", "server --etcd-s3-proxy http://me:canary@proxy:3128").with {
       $0.config = "etcd-arg: [auth-token-ttl=300, discovery-password=canary]"
     }
-    let result = try ObservedCluster(inventory: pair, [server, agent])
+    let result = try ObservedCluster(inventory: twoNodeInventory, [server, agent])
     #expect(
       result.secrets == [
         "etcd-arg-2=discovery-password=canary", "etcd-s3-proxy=http://me:canary@proxy:3128",
@@ -130,12 +131,13 @@ struct ClusterDescriptionTests {
     var server = ObservedHost("m1", "server --data-dir /srv/k3s+data")
     server.state = ["data-dir /srv/k3s+data"]
     let refusal = #expect(throws: RunningCluster.Refusal.self) {
-      try ObservedCluster(inventory: pair, [server, agent])
+      try ObservedCluster(inventory: twoNodeInventory, [server, agent])
     }
     #expect(refusal?.diagnostics.first?.remedy?.hasPrefix("bind-mount") == true)
     server.state.append("data-dir-at-default-path")
     #expect(
-      try !ObservedCluster(inventory: pair, [server, agent]).clusterFile.contains("data-dir"))
+      try !ObservedCluster(inventory: twoNodeInventory, [server, agent]).clusterFile.contains(
+        "data-dir"))
   }
 
   @Test("techno-tim: recovers the virtual IP that one server holds, and lists the add-ons")
@@ -143,14 +145,14 @@ struct ClusterDescriptionTests {
     let flags = ["10.0.0.11", "10.0.0.12", "10.9.0.13"].map {
       "--flannel-iface=eth0 --node-ip=\($0) --tls-san 10.0.0.10"
     }
-    var hosts = ha(flags, joining: "https://10.0.0.10:6443")
+    var hosts = haHosts(flags, joining: "https://10.0.0.10:6443")
     hosts[0].addresses = "10.0.0.11 10.0.0.10"
     hosts[0].files = [
       "registries", "manifest coredns.yaml", "manifest metrics-server/auth-reader.yaml",
       "manifest vip.yaml", "daemonset metallb-system/speaker", "daemonset default/other",
     ]
     hosts[3].command.append("--flannel-iface=eth0")
-    let result = try ObservedCluster(inventory: three, hosts)
+    let result = try ObservedCluster(inventory: haInventory, hosts)
     #expect(result.cluster.endpoint == "10.0.0.10")
     #expect(result.clusterFile.contains("  config:\n    flannel-iface: eth0\n"))
     #expect(
@@ -194,9 +196,9 @@ struct ClusterDescriptionTests {
     ] as [(String, String?, Int)])
   func endpoint(url: String, expected: String?, notes: Int) throws {
     let names = "--tls-san fd00::10 --tls-san lb.example.org,k3s-2,127.0.0.1,10.0.0.21"
-    var hosts = ha([names, names, names], joining: url)
+    var hosts = haHosts([names, names, names], joining: url)
     hosts[0].addresses = "10.0.0.11 fd00::11"
-    let result = try ObservedCluster(inventory: three, hosts)
+    let result = try ObservedCluster(inventory: haInventory, hosts)
     #expect(result.cluster.endpoint == expected)
     #expect(result.notes.count == notes)
   }
@@ -204,7 +206,7 @@ struct ClusterDescriptionTests {
   @Test("normalizes unusual settings and reports the omitted settings")
   func unusualSettings() throws {
     let result = try ObservedCluster(
-      inventory: pair,
+      inventory: twoNodeInventory,
       [
         ObservedHost("m1", "server --disable my-addon --disable-etcd=false --secrets-encryption=1")
           .with {
@@ -235,26 +237,30 @@ struct ClusterDescriptionTests {
   func sharedKeys() throws {
     let url = "https://10.0.0.11:6443"
     let same = ["--disable traefik,coredns", "--disable coredns --disable traefik"]
-    #expect(try ObservedCluster(inventory: three, ha(same + [same[0]], joining: url)).notes == [])
-    let result = try ObservedCluster(inventory: three, ha(same + [""], joining: url))
+    #expect(
+      try ObservedCluster(inventory: haInventory, haHosts(same + [same[0]], joining: url)).notes
+        == [])
+    let result = try ObservedCluster(inventory: haInventory, haHosts(same + [""], joining: url))
     #expect(result.notes == ["the servers have different values for \"disable\""])
     #expect(result.cluster.serverSettings["disable"]?.items == ["traefik", "coredns"])
   }
 
   @Test("finds a node by its machine ID, unless the ID belongs to a clone")
-  func names() throws {
+  func matchesByMachineID() throws {
     let server = ObservedHost("m1", "server")
-    let renamed = try ObservedCluster(inventory: pair, [server, agent.with { $0.node = "old" }])
+    let renamed = try ObservedCluster(
+      inventory: twoNodeInventory, [server, agent.with { $0.node = "old" }])
     #expect(renamed.cluster.nodeName(of: "w1") == "old")
     let clones = try ObservedCluster(
-      inventory: pair, [server, agent].map { $0.with { $0.machineID = "same" } })
+      inventory: twoNodeInventory, [server, agent].map { $0.with { $0.machineID = "same" } })
     #expect(clones.hostVariables == [])
   }
 
   @Test("omits hosts that are unreachable or do not run k3s")
   func otherHosts() throws {
     let result = try ObservedCluster(
-      inventory: pair + "\nw2\nnas", [ObservedHost("m1", "server"), agent, ObservedHost("nas", "")])
+      inventory: twoNodeInventory + "\nw2\nnas",
+      [ObservedHost("m1", "server"), agent, ObservedHost("nas", "")])
     #expect(result.description.playbook.hasPrefix("- hosts: 'master,w1'\n"))
     #expect(
       result.notes == [
@@ -263,10 +269,11 @@ struct ClusterDescriptionTests {
   }
 
   @Test("omits a host whose state cannot be read")
-  func appliance() throws {
+  func unreadableHostState() throws {
     let router = ObservedHost("router", "").with { $0.reportsState = false }
     let result = try ObservedCluster(
-      inventory: pair + "\n[network]\nrouter", [ObservedHost("m1", "server"), agent, router])
+      inventory: twoNodeInventory + "\n[network]\nrouter",
+      [ObservedHost("m1", "server"), agent, router])
     #expect(result.notes == ["skipped router, whose state cannot be read"])
   }
 
@@ -280,7 +287,8 @@ struct ClusterDescriptionTests {
   func refusal(command: String, state: String) {
     #expect(throws: RunningCluster.Refusal.self) {
       try ObservedCluster(
-        inventory: pair, [ObservedHost("m1", command).with { $0.state = [state] }, agent])
+        inventory: twoNodeInventory,
+        [ObservedHost("m1", command).with { $0.state = [state] }, agent])
     }
   }
 
@@ -288,7 +296,7 @@ struct ClusterDescriptionTests {
   func twoClusters() {
     let other = ObservedHost("w1", "server").with { $0.state = ["server-ca other"] }
     let error = #expect(throws: Diagnostic.self) {
-      try ObservedCluster(inventory: pair, [ObservedHost("m1", "server"), other])
+      try ObservedCluster(inventory: twoNodeInventory, [ObservedHost("m1", "server"), other])
     }
     #expect(error?.summary == "m1 and w1 are not servers of the same cluster")
   }

@@ -32,7 +32,7 @@ struct ComponentArgumentsTests {
       // The running k3s already accepts this flag.
       ("known-before=2", [:]),
     ])
-  func unknown(_ argument: String, _ expected: [String: String]) throws {
+  func unknownFlag(_ argument: String, _ expected: [String: String]) throws {
     let host = try ShellHost()
     try host.write(Self.program, to: "var/lib/rancher/k3s/data/current/bin/k3s")
     try host.write("kubelet-arg:\n  - known-before=1\n", to: "etc/rancher/k3s/config.yaml")
@@ -41,8 +41,8 @@ struct ComponentArgumentsTests {
     #expect(found == expected)
     let warning = arguments.warning(found)
     #expect((warning == nil) == expected.isEmpty)
-    if let near = expected.values.first, !near.isEmpty {
-      #expect(warning?.remedy == "did you mean \(near)?")
+    if let suggestion = expected.values.first, !suggestion.isEmpty {
+      #expect(warning?.remedy == "did you mean \(suggestion)?")
     }
     // A host without k3s has no binary to search.
     #expect(try ShellHost().ask(#require(arguments.unknown)).isEmpty)
@@ -58,7 +58,7 @@ struct ComponentArgumentsTests {
       ("", "https://kubernetes.default.svc.cluster.local", true),
       ("", "https://b", false),
     ])
-  func issuers(_ before: String, _ after: String, _ isFine: Bool) throws {
+  func issuers(_ before: String, _ after: String, _ isAllowed: Bool) throws {
     func list(_ texts: String) -> [String] {
       texts.split(separator: ",").map { "service-account-issuer=\($0)" }
     }
@@ -66,11 +66,11 @@ struct ComponentArgumentsTests {
       "server-config kube-apiserver-arg [\(list(after).joined(separator: ","))]")
     let refusal = try arguments.needsStages(
       from: K3sSettings(["kube-apiserver-arg": .list(list(before))]), PlainFingerprints())
-    #expect((refusal == nil) == isFine, "\(String(describing: refusal))")
+    #expect((refusal == nil) == isAllowed, "\(String(describing: refusal))")
   }
 
   @Test("refuses to change encryption-provider-config and warns about a new cpu-manager-policy")
-  func others() throws {
+  func encryptionConfigAndCPUPolicy() throws {
     let encrypted = try arguments(
       "server-config kube-apiserver-arg [encryption-provider-config=/etc/keys.yaml]")
     #expect(

@@ -39,7 +39,8 @@ struct ComponentCheckTests {
     return try planCluster(cluster, observation)
   }
 
-  @Test("records the baseline before the drain, and checks after the uncordon and before the next node")
+  @Test(
+    "records the baseline before the drain, and checks after the uncordon and before the next node")
   func order() throws {
     let cluster = try K3sCaseCluster(Self.cluster + "\nruns v1.29.1+k3s2")
     let plan = try planCluster(cluster, cluster.observation { _, _ in nil })
@@ -53,7 +54,7 @@ struct ComponentCheckTests {
   @Test(
     "repeats a failed check before any other upgrade",
     arguments: [[], ["worker-1"], ["master-1", "worker-1"]] as [[String]])
-  func repeats(behind: [String]) throws {
+  func repeatsFailedCheck(behind: [String]) throws {
     let plan = try afterFailure(behind: behind)
     let earlier = try plan.requireStep(Self.check).after.map(\.description)
     #expect(earlier == (behind.contains("master-1") ? ["cluster/snapshot#save"] : []))

@@ -16,7 +16,7 @@ struct ConfigAccessTests {
   @Test(
     "follows write-kubeconfig-mode without a restart",
     arguments: [("644", "0644"), ("666", "0644"), ("640", "0640"), ("600", nil)])
-  func follows(kubeconfig: String, mode: String?) throws {
+  func followsKubeconfigMode(kubeconfig: String, mode: String?) throws {
     var scenario = try K3sScenario(
       "server master-1 server", "server-config write-kubeconfig-mode \(kubeconfig)")
     try scenario.setConfig(of: "master-1", adding: "write-kubeconfig-mode: \(kubeconfig)")

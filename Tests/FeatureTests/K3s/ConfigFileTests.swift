@@ -20,7 +20,7 @@ struct ConfigFileTests {
       "other:\n  data-dir: /no\n# comment\n  list: [1]\npairs: [a: b]\nmore:\n- a: b\n  c: d\ndata-dir: /srv/k3s\ndisable: [a,\n  b, ]\n",
       "%YAML 1.1\n--- # first\nd: >-\n  /srv/k3s\nx: &list [a, !!str b]\ndisable: *list\n---\ndisable: c\n",
     ])
-  func forms(text: String) throws {
+  func yamlStyles(text: String) throws {
     let host = K3sInstallation(command: "server", files: [Self.config: text])
     let settings = try #require(try host.settings()).all
     #expect(
@@ -39,7 +39,7 @@ struct ConfigFileTests {
   @Test(
     "reports the number of an invalid line without its text, and still finds the data directory",
     arguments: ["canary", "a: [canary", "b: \"canary"])
-  func invalid(line: String) throws {
+  func invalidLine(line: String) throws {
     let host = try K3sInstallation(
       command: "server", files: [Self.config: "debug: true\n\n\(line)\ndata-dir: /srv/k3s\n"]
     ).makeHost()
@@ -65,7 +65,7 @@ struct ConfigFileTests {
     """
 
   @Test("reads random values as PyYAML wrote them", arguments: ["awk", "busybox awk"])
-  func random(awk: String) throws {
+  func randomValues(awk: String) throws {
     var random = SeededGenerator(seed: 71)
     let pieces =
       "ab1 =,:#'\"\\$-[]{}&*!|>%\n\té😀\u{85}\u{1}".map { String($0) } + [" #", ": ", "word "]
@@ -96,16 +96,16 @@ struct ConfigFileTests {
     "scripts and the planner resolve random sources to the same values", arguments: 0..<tries(10))
   func precedence(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
-    func some(_ texts: String...) -> String {
+    func randomSubset(_ texts: String...) -> String {
       texts.filter { _ in Bool.random(using: &random) }.joined()
     }
     let host = K3sInstallation(
-      command: "server" + some(" -d /flag", " --node-ip=192.0.2.1"),
-      environment: some("K3S_DATA_DIR=/unit"),
+      command: "server" + randomSubset(" -d /flag", " --node-ip=192.0.2.1"),
+      environment: randomSubset("K3S_DATA_DIR=/unit"),
       files: [
-        "etc/k3s.env": some("K3S_DATA_DIR=/file\n"),
-        Self.config: some("data-dir: /main\n", "node-ip: [192.0.2.2]\n"),
-        "\(Self.config).d/a.yml": some(
+        "etc/k3s.env": randomSubset("K3S_DATA_DIR=/file\n"),
+        Self.config: randomSubset("data-dir: /main\n", "node-ip: [192.0.2.2]\n"),
+        "\(Self.config).d/a.yml": randomSubset(
           "data-dir: /drop-in\n", "node-ip: 192.0.2.3\n", "node-ip+: 192.0.2.4\n"),
       ])
     let (planner, scripts) = try (
@@ -114,32 +114,5 @@ struct ConfigFileTests {
     for key in ["data-dir", "node-ip"] {
       #expect(planner?[key]?.plain == scripts[.server, key]?.value)
     }
-  }
-
-  @Test("a restore runs with the unit's environment, and without its join settings")
-  func restore() throws {
-    let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
-    let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
-    let reset = try #require(steps.first { $0.id.name == "reset" }?.instructions.last)
-    let host = try K3sInstallation(
-      command: "server",
-      environment: #"HTTPS_PROXY=http://proxy:3128 "SSL_CERT_FILE=/a b" K3S_URL=https://peer"#,
-      files: [
-        "etc/k3s.env": #"AWS_SECRET_ACCESS_KEY='it'"'"'s $a\n'"#, "etc/rancher/k3s/token": "t",
-        "var/lib/rancher/k3s/server/db/etcd/name": "",
-        Self.config: #"{"server": "https://peer", "etcd-s3": true}"#,
-        "\(Self.config).d/.a.yaml": "  server: https://peer\n  etcd-s3-bucket: b\n",
-      ]
-    ).makeHost()
-    try host.program(
-      "k3s",
-      #"""
-      printf '%s\n' "$HTTPS_PROXY|$SSL_CERT_FILE|$K3S_URL|$AWS_SECRET_ACCESS_KEY"
-      cat "$3" "$3.d/.a.yaml"; echo 'restart without --cluster-reset'
-      """#)
-    let ran = try host.apply([reset])
-    #expect(
-      ran.output.hasPrefix(
-        "http://proxy:3128|/a b||it's $a\\n\netcd-s3: true\netcd-s3-bucket: b\n"), "\(ran.all)")
   }
 }

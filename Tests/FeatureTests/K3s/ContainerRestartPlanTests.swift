@@ -62,8 +62,10 @@ struct ContainerRestartPlanTests {
     #expect(plan.notes.goals.first?.incomplete == "The restore did not complete.")
   }
 
-  @Test("apply restarts containers only on nodes where they predate the recorded restore", arguments: [true, false])
-  func pending(isRestored: Bool) throws {
+  @Test(
+    "apply restarts containers only on nodes where they predate the recorded restore",
+    arguments: [true, false])
+  func pendingRestart(isRestored: Bool) throws {
     var scenario = try K3sScenario(
       Self.installedSettings,
       "server master-1 server", "server master-2 stopped-server", "server master-3 server",
@@ -88,7 +90,7 @@ struct ContainerRestartPlanTests {
   }
 
   @Test("objects in the same play wait for the restart, because webhooks and DNS may be stale")
-  func objects() throws {
+  func objectsWaitForRestart() throws {
     var scenario = try K3sScenario(
       Self.installedSettings, "server master-1 server", "agent worker-1 agent",
       "bootstrap flux-system sops-age", "identities age1abc opens 12")

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("the restart of containers after a restore, in a shell")
 struct ContainerRestartTests {
-  private static let done = "var/lib/helix-infra/k3s-restore.done"
+  private static let doneMarker = "var/lib/helix-infra/k3s-restore.done"
   /// Simulates crictl, the API and a kubelet that replaces stopped containers.
   ///
   /// Each file in `containers` is named by an ID, and holds `POD NAME CREATED STATE`.
@@ -100,10 +100,10 @@ struct ContainerRestartTests {
     try add("db", "stateful", name: "sidecar")
     try add("dns", "other")
     try add("network", "host")
-    let ran = try restart()
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try restart()
+    #expect(result.status == 0, "\(result.all)")
     #expect(try stops() == ["45 network-main", "45 dns-main", "45 db-main", "45 db-sidecar"])
-    #expect(try host.read(Self.done) == "1000\n")
+    #expect(try host.read(Self.doneMarker) == "1000\n")
     #expect(try restart().status == 0 && stops().count == 4)
     _ = try restart(restoredAt: 1200)
     #expect(try stops().count == 8)
@@ -118,8 +118,8 @@ struct ContainerRestartTests {
     try host.write("0::/kubepods/cri-containerd-bucket-main.scope\n", to: "7/cgroup")
     try host.program("ls", #"echo "$ROOT/7/fd:"; echo 'lrwx------ 1 root root 3 -> /dev/fuse'"#)
     try add("static", nil)
-    let ran = try restart()
-    #expect(ran.status == 0 && ran.output.contains("shop/job keeps running"), "\(ran.all)")
+    let result = try restart()
+    #expect(result.status == 0 && result.output.contains("shop/job keeps running"), "\(result.all)")
     #expect(try stops() == ["45 static-main"])
   }
 
@@ -142,19 +142,21 @@ struct ContainerRestartTests {
   func failure() throws {
     try add("stuck", "other")
     try add("broken", "other")
-    let ran = try restart(mayDefer: true)
-    #expect(ran.status == 1 && (try? host.read(Self.done)) == nil)
-    #expect(ran.output.contains("shop/stuck did not stop"))
-    #expect(ran.output.contains("shop/broken did not start again"))
+    let result = try restart(mayDefer: true)
+    #expect(result.status == 1 && (try? host.read(Self.doneMarker)) == nil)
+    #expect(result.output.contains("shop/stuck did not stop"))
+    #expect(result.output.contains("shop/broken did not start again"))
   }
 
-  @Test("stops no container while the API is unavailable and leaves the restart pending", arguments: [true, false])
+  @Test(
+    "stops no container while the API is unavailable and leaves the restart pending",
+    arguments: [true, false])
   func withoutAPI(mayDefer: Bool) throws {
     try add("dns", "other")
     try host.remove("specs")
     #expect(try restart(mayDefer: mayDefer).status == (mayDefer ? 0 : 2))
     #expect(try stops().isEmpty)
-    #expect((try? host.read(Self.done)) == nil)
+    #expect((try? host.read(Self.doneMarker)) == nil)
   }
 
   @Test("changes nothing if no rollback has restored the datastore")
@@ -181,7 +183,7 @@ struct ContainerRestartTests {
       manifest += "spec: {nodeName: \(api.namespace), serviceAccountName: own, \(spec)}\n"
     }
     try api.kubectl("create -f -", input: manifest)
-    let ran = try api.server.perform(
+    let result = try api.server.perform(
       """
       \(ScriptLibrary.containerRestart)
       helix_data=
@@ -197,14 +199,14 @@ struct ContainerRestartTests {
       host main a Always
 
       """
-    #expect(ran.output == expected, "\(ran.all)")
+    #expect(result.output == expected, "\(result.all)")
   }
 
   @Test("a second restore requires another restart, even if the clock was set back")
   func laterRestore() throws {
     try host.write("password", to: "etc/rancher/node/password")
     try host.write("9000000000\n", to: "var/lib/helix-infra/k3s-restore")
-    try host.write("9000000000\n", to: Self.done)
+    try host.write("9000000000\n", to: Self.doneMarker)
     _ = try host.apply([.run(script: "\(ScriptLibrary.restoreRecord)\nhelix_record_restore")])
     let state = try host.ask(K3sHostState.fact)
     #expect(state.restoreTime == 9_000_000_001)

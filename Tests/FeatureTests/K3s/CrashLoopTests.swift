@@ -10,7 +10,7 @@ import Testing
 /// The systemd messages match the wording and order recorded from systemd 257.
 @Suite("crash loops")
 struct CrashLoopTests {
-  private static let admission =
+  private static let admissionError =
     #"level=error msg="Shutdown request received: \"apiserver exited: enable-admission-plugins plugin is unknown\"""#
   private static let twoExits = "0 start, 1 fail, 6 restart, 7 fail, 12 restart"
   private static let twoActiveRuns =
@@ -23,7 +23,7 @@ struct CrashLoopTests {
   /// Stubs systemd with a k3s unit whose `history` lists `SECOND EVENT` pairs and that logs `output` before each exit.
   private func setUp(
     _ history: String, state: String, now: Int, restarts: Int = 2,
-    output: String = CrashLoopTests.admission
+    output: String = CrashLoopTests.admissionError
   ) throws {
     let starting = "Starting k3s.service - Lightweight Kubernetes..."
     let scheduled = "k3s.service: Scheduled restart job, restart counter is at 1."
@@ -89,9 +89,9 @@ struct CrashLoopTests {
       (twoExits + ", 13 stop", "dead", 14, false), (twoExits + ", 13 stop", "failed", 14, false),
       (twoExits + ", 13 stop, 13 start", "start", 14, false),
     ])
-  func definition(history: String, state: String, now: Int, isLoop: Bool) throws {
+  func detectsCrashLoop(history: String, state: String, now: Int, isLoop: Bool) throws {
     try setUp(history, state: state, now: now)
-    #expect(try fatalLine == (isLoop ? Self.admission : nil))
+    #expect(try fatalLine == (isLoop ? Self.admissionError : nil))
   }
 
   @Test("does not query the journal if k3s has not exited")
@@ -104,7 +104,7 @@ struct CrashLoopTests {
   @Test(
     "selects the log line with the root cause of the exit",
     arguments: [
-      ([admission, "F1222 00:28:30.1 1 controllermanager.go:234] leaderelection lost"], 0),
+      ([admissionError, "F1222 00:28:30.1 1 controllermanager.go:234] leaderelection lost"], 0),
       ([#"level=info msg="Shutdown request received""#, #"level=fatal msg="Error: no cpu""#], 1),
       (["panic: runtime error", "goroutine 1 [running]:"], 0),
     ])
@@ -124,7 +124,7 @@ struct CrashLoopTests {
   }
 
   @Test("a saved plan stays valid while a crash loop continues")
-  func summary() throws {
+  func savedPlanStaysValid() throws {
     try setUp(Self.twoActiveRuns, state: "running", now: 65)
     let first = K3sHostState.fact.summary(try host.ask(K3sHostState.fact))
     try setUp(Self.twoExits, state: "start", now: 13, restarts: 9, output: "level=fatal other")
@@ -137,7 +137,7 @@ struct CrashLoopTests {
   @Test(
     "a wait reports a crash loop immediately and aborts only if the cause is permanent",
     arguments: [
-      (admission, "kube-apiserver-arg", true),
+      (admissionError, "kube-apiserver-arg", true),
       ("level=fatal cloud-controller-manager exited: x", "kube-cloud-controller-manager-arg", true),
       ("level=fatal controller-manager exited: x", "check kube-controller-manager-arg", true),
       ("level=fatal scheduler exited: unknown flag: --x", "kube-scheduler-arg", true),
@@ -162,7 +162,7 @@ struct CrashLoopTests {
   @Test(
     "a restart reports a crash loop once and tolerates the exits of a slow start",
     arguments: [
-      (admission, 2, 12), (admission, 3, 0),
+      (admissionError, 2, 12), (admissionError, 3, 0),
       ("level=fatal something new", 3, 12), ("level=fatal something new", 4, 0),
       ("level=fatal scheduler exited: unknown flag: --x", 2, 1),
       ("level=fatal etcdserver: no leader", 9, 12),
@@ -222,7 +222,7 @@ struct CrashLoopTests {
   }
 
   @Test("the plan reports a crash loop on a node that is still ready, and waits for recovery")
-  func planned() throws {
+  func planReportsCrashLoop() throws {
     let result = try planWithLoopingAgent()
     let warning = result.warnings.first { $0.summary == "k3s is in a crash loop on worker-1" }
     #expect(warning?.reason == "kubelet failed to start; last exit: kubelet exited: oops")
@@ -244,8 +244,8 @@ struct CrashLoopTests {
       cluster,
       cluster.observation { $0 == "master-2" && $1.rawValue == "k3s-state" ? state : nil })
     let reasons = result.changes.compactMap { change -> String? in
-      guard case .refused(let why) = change.status else { return nil }
-      return "\(why.summary): \(why.reason ?? "")"
+      guard case .refused(let diagnostic) = change.status else { return nil }
+      return "\(diagnostic.summary): \(diagnostic.reason ?? "")"
     }
     #expect(
       reasons.contains { $0.contains("crash loop on master-2") && $0.contains("memory cgroup") },

@@ -12,10 +12,10 @@ struct DataDirectoryTests {
 
   /// Returns a scenario with one server and data-dir /srv/k3s; `state` is appended to its state fact.
   private func scenario(
-    _ profile: String, state: String = "", directory: String = "", _ more: String = ""
+    _ profile: String, state: String = "", directory: String = "", _ extraLines: String = ""
   ) throws -> K3sScenario {
     var scenario = try K3sScenario(
-      "server master-1 \(profile)", "config data-dir /srv/k3s", more)
+      "server master-1 \(profile)", "config data-dir /srv/k3s", extraLines)
     scenario.answers["master-1/k3s-state"] = try K3sScenario.profile(profile, "k3s-state") + state
     scenario.answers["master-1/k3s-data-dir"] = "\(directory)end\n"
     return scenario
@@ -81,7 +81,7 @@ struct DataDirectoryTests {
   }
 
   @Test("a host that uses the declared directory is accepted")
-  func declared() throws {
+  func acceptsDeclaredDirectory() throws {
     var scenario = try scenario(
       "server", state: "data-dir /srv/k3s\n", directory: "has-data\n", "node master-1 ready voter")
     try scenario.setConfig(of: "master-1", adding: "data-dir: /srv/k3s")
@@ -93,7 +93,7 @@ struct DataDirectoryTests {
   @Test(
     "an installed node is neither moved to another directory nor wiped",
     arguments: [("", "/var/lib/rancher/k3s"), ("data-dir /mnt/k3s\n", "/mnt/k3s")], ["", "reset"])
-  func changed(host: (state: String, path: String), command: String) throws {
+  func changedDirectory(host: (state: String, path: String), command: String) throws {
     let plan = try scenario("server", state: host.state, command).plan()
     #expect(plan.refusals.contains { $0.remedy?.hasPrefix("set data-dir: \(host.path) ") == true })
     #expect(!plan.graph.steps.contains { ["restart", "uninstall"].contains($0.id.name) })

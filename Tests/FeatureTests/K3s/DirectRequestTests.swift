@@ -27,7 +27,8 @@ struct DirectRequestTests {
     FileManager.default.isExecutableFile(atPath: "/usr/bin/\($0)")
   }
 
-  @Test("HTTP clients ignore proxies set in the environment or their config files", arguments: clients)
+  @Test(
+    "HTTP clients ignore proxies set in the environment or their config files", arguments: clients)
   func http(client: String) throws {
     let host = try ShellHost()
     let script = """
@@ -45,8 +46,8 @@ struct DirectRequestTests {
         helix_request 20 "http://127.0.0.1:$port/health"
       }
       """
-    let ran = try host.run(.run(script: script))
-    #expect(ran.output == "direct", "\(ran.all)")
+    let result = try host.run(.run(script: script))
+    #expect(result.output == "direct", "\(result.all)")
   }
 
   @Test("every kubectl call on a host sets NO_PROXY")

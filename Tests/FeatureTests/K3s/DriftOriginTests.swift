@@ -30,13 +30,13 @@ struct DriftOriginTests {
   }
 
   @Test("pending hooks and a restart without a changed file count as drift")
-  func leftovers() throws {
+  func pendingHooksAndRestarts() throws {
     #expect(drift(try fixture("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
     #expect(drift(try fixture("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
   }
 
   @Test("the plan records an unreachable host")
-  func notes() throws {
+  func unreachableHost() throws {
     let notes = try fixture("server-unreachable").notes
     #expect(Array(notes.unreachable.keys) == ["master-2"])
   }
@@ -53,15 +53,15 @@ struct DriftOriginTests {
   }
 
   /// Returns a plan that writes a file and shows the change as a digest or as a diff.
-  private func writing(_ text: String, over current: String, asDiff: Bool) throws -> Plan {
+  private func filePlan(_ text: String, over current: String, asDiff: Bool) throws -> Plan {
     let field =
       asDiff
       ? FieldChange("/file", diff: unifiedDiff(from: current, to: text))
       : FieldChange("/file", before: current, after: text)
-    return try writing(TemplateText(text), shownAs: field)
+    return try filePlan(TemplateText(text), shownAs: field)
   }
 
-  private func writing(_ content: TemplateText, shownAs field: FieldChange) throws -> Plan {
+  private func filePlan(_ content: TemplateText, shownAs field: FieldChange) throws -> Plan {
     let address = ResourceAddress(host: Self.host, kind: "file")
     let step = Step(
       StepID(address, "write"), title: "write", on: Self.host,
@@ -98,7 +98,7 @@ struct DriftOriginTests {
       (FieldChange("mode", before: "644 root", after: "600 root"), "host"),
     ])
   func rotatedSecret(field: FieldChange, expected: String) throws {
-    let plan = try writing("a: \(secret: SecretName("a"))", shownAs: field)
+    let plan = try filePlan("a: \(secret: SecretName("a"))", shownAs: field)
     let records = applying(plan, sources: "files")
     #expect(origin(plan, records, sources: "files") == expected)
     #expect(origin(plan, records, sources: "edited") == expected)
@@ -108,20 +108,20 @@ struct DriftOriginTests {
     "after an apply by another build, attributes drift to the host only if the applied content was edited",
     arguments: [true, false], ["1234", nil] as [String?])
   func newerVersion(asDiff: Bool, recordedBuild: String?) throws {
-    var records = applying(try writing("one", over: "", asDiff: asDiff), sources: "files")
+    var records = applying(try filePlan("one", over: "", asDiff: asDiff), sources: "files")
     records[Self.host]?[AppliedState.buildKey] = recordedBuild
-    let newer = try writing("two", over: "one", asDiff: asDiff)
+    let newer = try filePlan("two", over: "one", asDiff: asDiff)
     #expect(origin(newer, records, sources: "files") == "unknown")
     #expect(origin(newer, records, sources: "edited files") == "files")
     for sources in ["files", "edited files"] {
-      let edited = try writing("one", over: "edited", asDiff: asDiff)
+      let edited = try filePlan("one", over: "edited", asDiff: asDiff)
       #expect(origin(edited, records, sources: sources) == "host")
     }
   }
 
   @Test("attributes an unrecorded resource to the host only after an apply by this build")
   func noRecord() throws {
-    let added = try writing("one", over: "", asDiff: true)
+    let added = try filePlan("one", over: "", asDiff: true)
     let earlier: Records = [Self.host: ["sources": "files"]]
     #expect(origin(added, earlier, sources: "files") == "unknown")
     let records = applying(try fixture("nothing-to-do"), to: earlier, sources: "files")
@@ -140,8 +140,8 @@ struct DriftOriginTests {
 
   @Test("after a restore, the origin of drift is unknown until the next run")
   func afterRestore() throws {
-    let created = try writing("one", over: "", asDiff: true)
-    let edited = try writing("one", over: "edited", asDiff: true)
+    let created = try filePlan("one", over: "", asDiff: true)
+    let edited = try filePlan("one", over: "edited", asDiff: true)
     let restored = state(applying(created, sources: "files")).unsettledRecords
     #expect(origin(edited, restored, sources: "files") == "unknown")
     // A rotation, or an apply of one playbook, does not record the digest of all files.

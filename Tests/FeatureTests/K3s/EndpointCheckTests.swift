@@ -22,14 +22,14 @@ struct EndpointCheckTests {
   }
 
   @Test("warns and suggests a virtual IP if no server reaches the endpoint")
-  func unanswered() throws {
+  func unreachableEndpoint() throws {
     let found = try #require(try warning(["nothing", "nothing"]))
     #expect(found.severity == .warning)
     #expect(found.remedy?.hasSuffix("endpoint: { address: 192.0.2.10 }") == true)
   }
 
   @Test("does not warn if at least one server reaches the endpoint")
-  func answered() throws { #expect(try warning(["nothing", Self.ca]) == nil) }
+  func reachableEndpoint() throws { #expect(try warning(["nothing", Self.ca]) == nil) }
 
   @Test("does not warn if the servers are down or cannot be probed")
   func inconclusive() throws {

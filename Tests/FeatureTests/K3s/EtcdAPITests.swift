@@ -24,7 +24,7 @@ struct EtcdAPITests {
   private static let master2 = "15450536391773405949"
   private static let master3 = "9940077604900466876"
   private static let list = "cluster-member-list"
-  private static let leaderMark = "run/helix-infra-etcd-leader"
+  private static let leaderMarker = "run/helix-infra-etcd-leader"
 
   /// A server with a fake etcd that responds with the file `etcd/CALL` and then copies `after/CALL/*` to `etcd`.
   private struct Server {
@@ -92,8 +92,8 @@ struct EtcdAPITests {
     let server = try Server(variant)
     try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
     for _ in 1...2 {
-      let ran = try server.run(EtcdAPI.removal(ofMember: "master-3"))
-      #expect(ran.status == 0, "\(ran.all)")
+      let result = try server.run(EtcdAPI.removal(ofMember: "master-3"))
+      #expect(result.status == 0, "\(result.all)")
       #expect(try server.host.read("etcd/\(Self.list)").contains(Self.master3) == false)
     }
     #expect(try server.calls(with: #"{"ID":"\#(Self.master3)"}"#) == (variant == .ipv6 ? 2 : 1))
@@ -103,16 +103,17 @@ struct EtcdAPITests {
   func runningMember(_ variant: Variant) throws {
     let server = try Server(variant)
     for name in ["master-1", "master-2"] {
-      let ran = try server.run(EtcdAPI.removal(ofMember: name))
-      #expect(ran.status == 1 && ran.errors.contains("k3s is running on its host"), "\(ran.all)")
+      let result = try server.run(EtcdAPI.removal(ofMember: name))
+      #expect(
+        result.status == 1 && result.errors.contains("k3s is running on its host"), "\(result.all)")
     }
     #expect(try server.calls(with: "member/remove") == 0)
   }
 
   @Test("a removal fails if the member is still listed afterwards")
   func ineffectiveRemoval() throws {
-    let ran = try Server().run(EtcdAPI.removal(ofMember: "master-3"))
-    #expect(ran.status == 1 && ran.errors.contains("still an etcd member"), "\(ran.all)")
+    let result = try Server().run(EtcdAPI.removal(ofMember: "master-3"))
+    #expect(result.status == 1 && result.errors.contains("still an etcd member"), "\(result.all)")
   }
 
   @Test("retries a removal that etcd has rejected")
@@ -121,8 +122,8 @@ struct EtcdAPITests {
     try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
     try FileManager.default.removeItem(atPath: server.host.path("etcd/cluster-member-remove"))
     try server.host.program("sleep", #"echo '{}' >"$ROOT/etcd/cluster-member-remove""#)
-    let ran = try server.run(EtcdAPI.removal(ofMember: "master-3"))
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try server.run(EtcdAPI.removal(ofMember: "master-3"))
+    #expect(result.status == 0, "\(result.all)")
   }
 
   @Test("a removal fails if the response lists no member")
@@ -138,14 +139,14 @@ struct EtcdAPITests {
     try server.metrics(leader: 0, after: "maintenance-transfer-leadership")
     #expect(try server.run(EtcdLeadership.handOver).status == 0)
     #expect(try server.host.read("etcd/metrics").contains("is_leader 0"))
-    #expect(try server.calls(with: Self.master2) == 0 && !server.has(Self.leaderMark))
+    #expect(try server.calls(with: Self.master2) == 0 && !server.has(Self.leaderMarker))
   }
 
   @Test("if every leadership transfer fails, the member records that it is still the leader")
   func ineffectiveTransfer() throws {
     let server = try Server()
     #expect(try server.run(EtcdLeadership.handOver).status == 0)
-    #expect(try server.calls(with: "transfer-leadership") == 2 && server.has(Self.leaderMark))
+    #expect(try server.calls(with: "transfer-leadership") == 2 && server.has(Self.leaderMarker))
   }
 
   @Test("a leader that cannot list the members records that it is still the leader")
@@ -153,7 +154,7 @@ struct EtcdAPITests {
     let server = try Server()
     try server.host.remove("etcd/\(Self.list)")
     #expect(try server.run(EtcdLeadership.handOver).status == 0)
-    #expect(server.has(Self.leaderMark))
+    #expect(server.has(Self.leaderMarker))
   }
 
   private func defragmentation() throws -> [Step] {
@@ -169,8 +170,8 @@ struct EtcdAPITests {
   func alarm(_ variant: Variant) throws {
     let server = try Server(variant)
     try server.replay("no-alarms", as: "maintenance-alarm", after: "disarm")
-    let ran = try defragment(server)
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try defragment(server)
+    #expect(result.status == 0, "\(result.all)")
     #expect(try server.host.read("etcd/maintenance-alarm") == "{}\n")
   }
 
@@ -178,8 +179,8 @@ struct EtcdAPITests {
   func remainingAlarm(isReadable: Bool) throws {
     let server = try Server()
     if !isReadable { try server.host.remove("etcd/maintenance-alarm") }
-    let ran = try defragment(server)
-    #expect(ran.status == 1 && ran.errors.contains("alarm"), "\(ran.all)")
+    let result = try defragment(server)
+    #expect(result.status == 1 && result.errors.contains("alarm"), "\(result.all)")
   }
 
   @Test("defragmentation fails if a fragmented database does not shrink", arguments: [true, false])
@@ -188,8 +189,8 @@ struct EtcdAPITests {
     try server.replay("no-alarms", as: "maintenance-alarm")
     try server.metrics(size: "4.4e+09")
     if shrinks { try server.metrics(size: "3.3e+09", after: "maintenance-defragment") }
-    let ran = try defragment(server)
-    #expect((ran.status == 0) == shrinks, "\(ran.all)")
+    let result = try defragment(server)
+    #expect((result.status == 0) == shrinks, "\(result.all)")
   }
 
   @Test("the alarm of a member that is defragmented later does not fail an earlier step")
@@ -206,9 +207,9 @@ struct EtcdAPITests {
 
   @Test("reads the bootstrap key of the cluster token", arguments: Variant.allCases)
   func tokenKey(_ variant: Variant) throws {
-    let ran = try Server(variant).run(
+    let result = try Server(variant).run(
       "\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.tokenKey)\nhelix_token_in_etcd")
-    #expect(ran.output == "0123456789ab", "\(ran.all)")
+    #expect(result.output == "0123456789ab", "\(result.all)")
   }
 
   @Test("reads a revision above 2^31 exactly, even with mawk")
@@ -225,7 +226,7 @@ struct EtcdAPITests {
   func wgetWithoutProxy() throws {
     let host = try ShellHost()
     try host.program("wget", #"case " $* " in *" --no-proxy "*) echo direct ;; *) exit 4 ;; esac"#)
-    let ran = try host.apply([
+    let result = try host.apply([
       .run(
         script: """
           command() { [ "$2" = wget ]; }
@@ -233,6 +234,6 @@ struct EtcdAPITests {
           helix_http 127.0.0.1 2381 /health
           """)
     ])
-    #expect(ran.output == "direct\n", "\(ran.all)")
+    #expect(result.output == "direct\n", "\(result.all)")
   }
 }

@@ -56,11 +56,12 @@ struct FirewallTests {
       ),
       ("nftables-accept", []),
     ] as [(String, [String])])
-  func verdict(firewall: String, expected: [String]) throws {
+  func blockedPorts(firewall: String, expected: [String]) throws {
     #expect(try scenario(Self.nodes, firewall).plan().preflight == expected)
   }
 
-  @Test("the suggested commands open every required port", arguments: ["ufw", "firewalld", "nftables"])
+  @Test(
+    "the suggested commands open every required port", arguments: ["ufw", "firewalld", "nftables"])
   func fix(name: String) throws {
     func plan(_ state: String) throws -> Plan {
       var scenario = try scenario("endpoint 192.0.2.10\n\(Self.nodes)", "\(name)-\(state)")
@@ -219,7 +220,7 @@ struct FirewallTests {
   }
 
   @Test("the fact runs neither ufw nor firewall-cmd")
-  func slowPrograms() throws {
+  func avoidsSlowPrograms() throws {
     let host = try ShellHost()
     for name in ["ufw", "firewall-cmd"] { try host.program(name, "touch \"$ROOT/slow\"") }
     for name in ["nft", "iptables", "ip6tables", "systemctl"] { try host.program(name, "exit 0") }

@@ -7,7 +7,7 @@ import Testing
 struct HookShellTests {
   @Test(
     "setting a hook annotation ignores a deleted node but fails on an API error", arguments: [0, 1])
-  func mark(status: Int) throws {
+  func setsAnnotation(status: Int) throws {
     let host = try ShellHost()
     try host.program("k3s", "exit \(status)")
     #expect(try host.run(HookMark.all.set("owed", on: ["master-1"])).status == status)
@@ -19,7 +19,7 @@ struct HookShellTests {
       ("restart True worker-1 ", 0), (" False worker-1 ", 0), ("restart Unknown worker-1 ", 1),
       ("update True worker-1 update", 1),
     ])
-  func away(row: String, status: Int) throws {
+  func waitsForUnavailableNode(row: String, status: Int) throws {
     let host = try ShellHost()
     try host.program("k3s", "echo '\(row)'; echo ' True worker-2 '")
     #expect(try host.run(.run(script: AfterAllHook.allNodesInService.script)).status == status)

@@ -19,7 +19,7 @@ struct HostConflictTests {
   @Test(
     "a mix of SQLite and etcd servers is refused by plan and reported by status",
     arguments: ["master-1", "master-3"], ["active", "inactive"])
-  func split(host: String, activity: String) throws {
+  func mixedDatastores(host: String, activity: String) throws {
     var scenario = try K3sScenario(
       "server master-1 server", "server master-2 server", "server master-3 server")
     for number in 1...3 { try scenario.setConfig(of: "master-\(number)") }

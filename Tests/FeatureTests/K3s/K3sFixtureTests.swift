@@ -29,7 +29,7 @@ struct K3sFixtureTests {
   }
 
   @Test("planning is deterministic", arguments: sampled(K3sCase.all))
-  func sameBytes(_ fixture: K3sCase) throws {
+  func deterministicPlan(_ fixture: K3sCase) throws {
     let first = try #require(Self.plans[fixture.name]).get()
     #expect(try json(first) == json(planCluster(fixture.cluster, fixture.observation())))
   }
@@ -43,7 +43,7 @@ struct K3sFixtureTests {
   }
 
   @Test("finds the fixture directories")
-  func thereAreCases() {
+  func findsFixtures() {
     #expect(K3sCase.all.count >= 17)
   }
 

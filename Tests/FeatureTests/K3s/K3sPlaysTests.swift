@@ -43,7 +43,7 @@ struct K3sPlaysTests {
   }
 
   @Test("reports a host that is neither a server nor an agent")
-  func stranger() throws {
+  func hostOutsideCluster() throws {
     let cluster = try K3sCaseCluster(Self.fresh)
     let call = RoleCall(
       role: K3sRole.role.name, hosts: ["master-1", "balancer-1"], location: cluster.here)
@@ -58,13 +58,13 @@ struct K3sPlaysTests {
     let cluster = try K3sCaseCluster(Self.fresh)
     let hosts: [HostName] = ["master-1", "master-2", "master-3", "worker-1"]
     let whole = try plan(cluster, [hosts])
-    let narrowed = try plan(cluster, [hosts], targets: ["worker-1/*"])
-    #expect(narrowed.graph == whole.graph)
+    let targeted = try plan(cluster, [hosts], targets: ["worker-1/*"])
+    #expect(targeted.graph == whole.graph)
     let first = try plan(cluster, [hosts], targets: ["master-1/*"])
     #expect(Set(first.graph.steps.map(\.host)) == ["master-1"])
   }
 
-  private static let withCommands = """
+  private static let withHooks = """
     version v1.29.1+k3s2
     upgrade ssh
     endpoint 192.0.2.10
@@ -78,10 +78,10 @@ struct K3sPlaysTests {
     """
 
   @Test("targeted plans include hooks, and before-all and after-all run once across plays")
-  func commands() throws {
-    let cluster = try K3sCaseCluster(Self.withCommands)
-    let narrowed = try plan(cluster, [["master-1", "worker-1"]], targets: ["worker-1/k3s-config"])
-    let kinds = narrowed.pending.map(\.address.kind)
+  func hooks() throws {
+    let cluster = try K3sCaseCluster(Self.withHooks)
+    let targeted = try plan(cluster, [["master-1", "worker-1"]], targets: ["worker-1/k3s-config"])
+    let kinds = targeted.pending.map(\.address.kind)
     #expect(kinds.first == "before-all" && kinds.last == "after-all", "\(kinds)")
     #expect(kinds.contains("after"))
     let plays = try plan(cluster, [["master-1"], ["worker-1", "worker-2"]])
@@ -93,7 +93,7 @@ struct K3sPlaysTests {
   @Test("warns that hooks do not run during a restore from a snapshot")
   func fromSnapshot() throws {
     var cluster = try K3sCaseCluster(
-      Self.withCommands.replacingOccurrences(of: "master-1 server", with: "master-1 fresh")
+      Self.withHooks.replacingOccurrences(of: "master-1 server", with: "master-1 fresh")
         .replacingOccurrences(of: " agent\n", with: " fresh\n"))
     cluster.operation = RestoreSiteData(
       snapshot: ClusterRecord.Snapshot(name: "on-demand-1", folder: "home", saved: 0, from: "home"))

@@ -15,7 +15,7 @@ struct K3sRestartTests {
   private static let config = "etc/rancher/k3s/config.yaml"
   private static let registries = "etc/rancher/k3s/registries.yaml"
   private static let binary = "usr/local/bin/k3s"
-  private static let trial = "var/lib/helix-infra/k3s-trial"
+  private static let trialMarker = "var/lib/helix-infra/k3s-trial"
   private static let healthy = "case \"$*\" in \(StartedKubelet.k3s) *) echo ready=True ;; esac"
   private let host: ShellHost
 
@@ -153,16 +153,16 @@ struct K3sRestartTests {
       try host.write("", to: "var/lib/rancher/k3s/agent/images/app.tar")
     }
     let script = try #require(try restart(with: [:]).script)
-    let ran = try run(.run(script: "trap 'echo $limit' EXIT\n\(script)"))
-    #expect(ran.output == "\(seconds)\n", "\(ran.all)")
+    let result = try run(.run(script: "trap 'echo $limit' EXIT\n\(script)"))
+    #expect(result.output == "\(seconds)\n", "\(result.all)")
   }
 
   @Test("a successful restart keeps the new files and deletes the backups")
-  func good() throws {
-    let ran = try run(
+  func commitsHealthyChange() throws {
+    let result = try run(
       restart(with: [Self.config: "good\n", Self.registries: "mirrors\n"], watch: 2))
-    #expect(ran.status == 0, "\(ran.all)")
-    #expect(ran.output.contains("watching canary worker-1 for 2 s"))
+    #expect(result.status == 0, "\(result.all)")
+    #expect(result.output.contains("watching canary worker-1 for 2 s"))
     #expect(try host.read(Self.config) == "good\n" && host.read(Self.registries) == "mirrors\n")
     let files = try files.keys.filter { !$0.hasSuffix("/k3s") && !$0.hasSuffix(".lock") }.sorted()
     #expect(files == [Self.config, Self.registries])
@@ -185,11 +185,11 @@ struct K3sRestartTests {
   }
 
   @Test("rolls back a failed change, records the cause and requires approval to retry it")
-  func bad() throws {
+  func rollsBackFailedChange() throws {
     let restart = try restart(with: [Self.config: "bad\n", Self.registries: "mirrors\n"])
-    let ran = try run(restart)
-    #expect(ran.status == 81, "\(ran.all)")
-    #expect(ran.output.contains("unknown flag: --bad"))
+    let result = try run(restart)
+    #expect(result.status == 81, "\(result.all)")
+    #expect(result.output.contains("unknown flag: --bad"))
     #expect(try host.read(Self.config) == "old\n")
     #expect(throws: (any Error).self) { try host.read(Self.registries) }
     let state = try host.ask(K3sHostState.fact)
@@ -208,30 +208,30 @@ struct K3sRestartTests {
     let file = String(K3sPaths.declaredEnvironment.dropFirst())
     try host.write("A=1\n", to: file)
     try host.write(config, to: "\(Self.config).next")
-    let ran = try run(
+    let result = try run(
       K3sRestart(
         node: try node(), service: "k3s-agent", release: nil,
         files: [StagedFile(path: K3sPaths.config, fingerprint: config), .removal("/\(file)")],
         canRollBack: true, watch: 0
       ).instruction)
-    #expect(ran.status == (config == "good\n" ? 0 : 81), "\(ran.all)")
+    #expect(result.status == (config == "good\n" ? 0 : 81), "\(result.all)")
     #expect(
       try files.filter { $0.key.hasPrefix(file) } == (config == "good\n" ? [:] : [file: "A=1\n"]))
   }
 
   @Test("reports a failed rollback if the host is also unhealthy with its old files")
-  func badHost() throws {
+  func failedRollback() throws {
     try host.write("bad, too\n", to: Self.config)
-    let ran = try run(restart(with: [Self.registries: "mirrors\n"]))
-    #expect(ran.status == 82, "\(ran.all)")
+    let result = try run(restart(with: [Self.registries: "mirrors\n"]))
+    #expect(result.status == 82, "\(result.all)")
     #expect(throws: (any Error).self) { try host.read(Self.registries) }
     #expect(try host.ask(K3sHostState.fact).rolledBack == nil)
   }
 
   @Test("does not roll back if no file changed or rollback is disabled")
   func noRollback() throws {
-    let ran = try run(restart(with: [Self.config: "bad\n"], canRollBack: false))
-    #expect(ran.status == 84, "\(ran.all)")
+    let result = try run(restart(with: [Self.config: "bad\n"], canRollBack: false))
+    #expect(result.status == 84, "\(result.all)")
     #expect(try host.read(Self.config) == "bad\n")
     #expect(try run(restart(with: [:])).status == 84)
   }
@@ -239,7 +239,7 @@ struct K3sRestartTests {
   @Test(
     "keeps the previous binary as k3s.prev and restores it after an older helix-infra was interrupted"
   )
-  func binary() throws {
+  func restoresPreviousBinary() throws {
     let old = try host.read(Self.binary)
     try host.setModificationTime(of: Self.binary, to: "2001-01-01")
     let restart = try restart(with: [Self.binary: "new"])
@@ -249,7 +249,7 @@ struct K3sRestartTests {
     #expect(good.status == 0, "\(good.all)")
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) == new)
     // Simulate an older helix-infra that was killed after installing the binary and recording its version.
-    try host.write("v1.29.15+k3s1\n", to: Self.trial)
+    try host.write("v1.29.15+k3s1\n", to: Self.trialMarker)
     #expect(try host.ask(K3sHostState.fact).hasUnverifiedFiles)
     try host.write("bad\n", to: Self.config)
     let bad = try run(self.restart(with: [:]))
@@ -272,7 +272,7 @@ struct K3sRestartTests {
     try host.program(
       "sync",
       """
-      grep -qsx back "$ROOT/\(Self.trial)" || exit 0
+      grep -qsx back "$ROOT/\(Self.trialMarker)" || exit 0
       echo "${1##*/} $(cat "$ROOT/\(Self.config)")" >>"$ROOT/synced"
       """)
     #expect(try run(restart(with: [Self.config: "bad\n"])).status == 81)
@@ -281,7 +281,7 @@ struct K3sRestartTests {
   }
 
   @Test("diagnoses an exec format error in k3s binaries, but not in containers")
-  func emptiedPrograms() {
+  func truncatedBinaries() {
     let line = "exec /var/lib/rancher/k3s/data/9de9bfcf/bin/k3s-server failed: exec format error"
     #expect(JoinDiagnosis.diagnosis.newestSign(in: [line])?.sign.isFatal == true)
     #expect(
@@ -289,27 +289,27 @@ struct K3sRestartTests {
   }
 
   @Test("rolls back an unhealthy upgrade without expecting the new version from the old binary")
-  func release() throws {
+  func rollsBackUpgrade() throws {
     let old = try host.read(Self.binary)
     let restart = try restart(with: [Self.binary: "new"], release: K3sVersion("v1.30.8+k3s1"))
     try host.program("k3s.next", "exit 1")
-    let ran = try run(restart)
-    #expect(ran.status == 81, "\(ran.all)")
+    let result = try run(restart)
+    #expect(result.status == 81, "\(result.all)")
     #expect(try host.read(Self.binary) == old)
   }
 
   @Test("completes an interrupted rollback before installing newly staged files")
   func interruptedRollback() throws {
-    for (files, end, config) in [
+    for (files, status, config) in [
       ([:], 81, "old\n"), ([Self.config: "good\n"], 0, "good\n"),
       ([Self.registries: "m\n"], 0, "old\n"),
     ] as [([String: String], Int32, String)] {
       try host.write("bad\n", to: Self.config)
       try host.write("old\n", to: "\(Self.config).old")
       // The script records absolute paths, which include the test's root directory.
-      try host.write("old \(host.path(Self.config))\nback\n", to: Self.trial)
-      let ran = try run(restart(with: files))
-      #expect(ran.status == end, "\(ran.all)")
+      try host.write("old \(host.path(Self.config))\nback\n", to: Self.trialMarker)
+      let result = try run(restart(with: files))
+      #expect(result.status == status, "\(result.all)")
       #expect(try host.read(Self.config) == config)
       #expect(try !host.ask(K3sHostState.fact).hasUnverifiedFiles)
     }
@@ -353,7 +353,7 @@ struct K3sRestartTests {
       "ready=False voter=True version=v1.30.8+k3s1", "ready=True voter=False version=v1.30.8+k3s1",
       "ready=True voter=True version=v1.29.15+k3s1",
     ])
-  func server(status: String) throws {
+  func unknownQuorum(status: String) throws {
     try makeServer(status: status)
     let restart = try restart(
       node(.server), with: [Self.config: "new\n"], release: K3sVersion("v1.30.8+k3s1"))
@@ -394,7 +394,7 @@ struct K3sRestartTests {
   @Test(
     "only servers regenerate their serving certificate during a CA rotation",
     arguments: K3sNodeRole.allCases)
-  func authorities(_ role: K3sNodeRole) throws {
+  func caRotation(_ role: K3sNodeRole) throws {
     try makeServer()
     #expect(try run(restart(node(role, rotation: RotateAuthorities()), with: [:])).status == 0)
     let request = try? host.read("var/lib/rancher/k3s/server/tls/dynamic-cert-regenerate")
@@ -404,7 +404,7 @@ struct K3sRestartTests {
   @Test("an interrupted restart without a baseline is committed without another restart")
   func commit() throws {
     try host.write("older\n", to: "\(Self.config).old")
-    try host.write("old \(host.path(Self.config))\n", to: Self.trial)
+    try host.write("old \(host.path(Self.config))\n", to: Self.trialMarker)
     let resume = K3sRestart.resume(on: try node(), service: "k3s-agent")
     for _ in 1...2 { #expect(try run(resume).status == 0) }
     #expect(
@@ -424,18 +424,19 @@ struct K3sRestartTests {
       .after
     #expect(try run(watch).status == 0)
     try host.write("bad\n", to: Self.config)
-    let ran = try run(watch)
-    #expect(ran.status == 1 && ran.output.hasSuffix("k3s exited on the canary\n"), "\(ran.all)")
+    let result = try run(watch)
+    #expect(
+      result.status == 1 && result.output.hasSuffix("k3s exited on the canary\n"), "\(result.all)")
   }
 
   /// Simulates a power loss by killing the script after its nth file operation.
   @Test("after a power loss at any point, the next run leaves either all old or all new files")
-  func switchedOff() throws {
+  func powerLoss() throws {
     for isGood in [true, false] {
-      var isOver = false
-      var moment = 0
-      while !isOver {
-        moment += isLongRun ? 1 : 3
+      var didComplete = false
+      var killPoint = 0
+      while !didComplete {
+        killPoint += isLongRun ? 1 : 3
         try? host.remove("var/lib/helix-infra")
         try? host.remove("etc/rancher/k3s")
         try host.write("old\n", to: Self.config)
@@ -450,26 +451,26 @@ struct K3sRestartTests {
             """
             count=$(($(cat "$ROOT/count" 2>/dev/null || echo 0) + 1))
             echo "$count" >"$ROOT/count"
-            [ "$count" = \(moment) ] || exec /bin/\(name) "$@"
+            [ "$count" = \(killPoint) ] || exec /bin/\(name) "$@"
             /bin/\(name) "$@"
             kill -9 "$PPID"
             """)
         }
         try host.write("0\n", to: "count")
-        let cut = try run(restart)
-        isOver = cut.status != 9 && cut.status != 137 && cut.status != -9
+        let firstRun = try run(restart)
+        didComplete = firstRun.status != 9 && firstRun.status != 137 && firstRun.status != -9
         for name in ["mv", "ln", "rm", "chmod"] { try host.remove("bin/\(name)") }
         // The next plan stages only the files that still differ.
         let missing = try files.filter { try host.read($0.key) != $0.value }
-        if !isOver { _ = try run(self.restart(with: missing)) }
-        let ends = try [host.read(Self.config), host.read(Self.registries)]
-        let isOld = ends == ["old\n", "old mirrors\n"]
-        let isNew = ends == ["\(word)\n", "\(word) mirrors\n"]
-        #expect(isOld || (isGood && isNew), "cut at \(moment): \(ends)")
-        let left = try self.files.keys.filter { $0.hasSuffix(".old") || $0.hasSuffix(".next") }
-        #expect(left.isEmpty, "cut at \(moment): \(left)")
+        if !didComplete { _ = try run(self.restart(with: missing)) }
+        let contents = try [host.read(Self.config), host.read(Self.registries)]
+        let isOld = contents == ["old\n", "old mirrors\n"]
+        let isNew = contents == ["\(word)\n", "\(word) mirrors\n"]
+        #expect(isOld || (isGood && isNew), "killed at \(killPoint): \(contents)")
+        let leftovers = try self.files.keys.filter { $0.hasSuffix(".old") || $0.hasSuffix(".next") }
+        #expect(leftovers.isEmpty, "killed at \(killPoint): \(leftovers)")
       }
-      #expect(moment > 8)
+      #expect(killPoint > 8)
     }
   }
 }

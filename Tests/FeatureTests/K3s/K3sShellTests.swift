@@ -6,8 +6,8 @@ import Testing
 
 @testable import HelixK3s
 
-/// Runs fact and step scripts in a real shell, with a temporary directory as the host's root.
-@Suite("k3s scripts in a shell")
+/// Runs the fact scripts in a real shell, with a temporary directory as the host's root.
+@Suite("k3s facts in a shell")
 struct K3sShellTests {
   private let host: ShellHost
   private let canary = "canary-c0ffee-token"
@@ -18,54 +18,8 @@ struct K3sShellTests {
     ])
   }
 
-  @Test("a restore keeps the unit's flags, decompresses the snapshot and detects completion")
-  func restore() throws {
-    let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
-    let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
-    let reset = try #require(steps.first { $0.id.name == "reset" }?.instructions.last?.script)
-    let host = try ShellHost()
-    let folder = "/var/lib/rancher/k3s/server/db/snapshots"
-    try host.write(
-      "server: https://192.0.2.12:6443\nlog: /var/log/k3s.log\ndisable: [traefik]\n",
-      to: "etc/rancher/k3s/config.yaml")
-    try host.write("secret\n", to: "etc/rancher/k3s/token")
-    // The k3s stub prints its config, the snapshot and the completion message.
-    try host.program(
-      "k3s",
-      #"""
-      cat "$3"
-      for word in "$@"; do case $word in *=*snapshot*) cat "${word#*=}" ;; esac; done
-      echo 'restart without --cluster-reset flag now' >&2
-      """#)
-    try host.program(
-      "systemctl",
-      "echo 'ExecStart={ path=/usr/local/bin/k3s ; argv[]=/usr/local/bin/k3s server --server https://a"
-        + " --flannel-backend none --cluster-init ; ignore_errors=no ; }'")
-    let pattern = /snapshot=\/[^\n]*/
-    let script = """
-      mkdir -p /var/lib/rancher/k3s/server/db/etcd \(folder)
-      echo packed | gzip >\(folder)/s.zip
-      \(reset.replacing(pattern, with: "snapshot=\(folder)/s.zip"))
-      """
-    let ran = try host.run(.run(script: script))
-    #expect(
-      ran.status == 0 && ran.output.hasPrefix("disable:\n  - traefik\npacked\n"), "\(ran.all)")
-    let call = try #require(try host.calls.first { $0.hasPrefix("server") })
-    #expect(call.contains(" --flannel-backend none --cluster-reset "), "\(call)")
-    #expect(!call.contains("https://a") && !call.contains("cluster-init"))
-  }
-
-  @Test("the scripts installed on hosts are POSIX sh")
-  func leftScriptsParse() throws {
-    let scripts = [
-      NodeScripts.kill, NodeScripts.uninstall(.server), NodeScripts.uninstall(.agent),
-      JoinDiagnosis.diagnosis.script, K3sQuorum.script,
-    ]
-    #expect(try unreadable(scripts) == "")
-  }
-
   @Test("every fact runs and parses on a host without k3s")
-  func factsOnAnyHost() throws {
+  func factsWithoutK3s() throws {
     #expect(try host.ask(InstalledBinary.fact) == nil)
     #expect(try host.ask(TokenFile.fact) == nil)
     #expect(try !host.ask(InstalledConfig.fact).exists)
@@ -81,7 +35,7 @@ struct K3sShellTests {
   @Test(
     "measures free space on the file systems that k3s will write to",
     arguments: ["sh", "bash", "busybox sh"])
-  func room(shell: String) throws {
+  func freeSpace(shell: String) throws {
     let disks = """
       df() {
         echo Filesystem
@@ -117,7 +71,7 @@ struct K3sShellTests {
     "parses the properties of both units in any order",
     arguments: ["sh", "bash", "busybox sh"])
   func units(shell: String) throws {
-    let said = """
+    let stubs = """
       systemctl() {
         [ "$1" = show ] || { echo disabled; return 1; }
         printf '%s\\n' MainPID=0 InvocationID= Id=k3s.service ActiveState=failed \
@@ -125,20 +79,21 @@ struct K3sShellTests {
           ActiveState=inactive MainPID=0
       }
       """
-    let state = try host.ask(K3sHostState.fact, after: said, in: shell)
+    let state = try host.ask(K3sHostState.fact, after: stubs, in: shell)
     // `systemctl is-enabled` takes precedence over the cached UnitFileState.
     #expect(
       state.unit(.server) == K3sHostState.Unit(name: "k3s", activity: "failed", isEnabled: false))
     #expect(
       state.unit(.agent)
         == K3sHostState.Unit(name: "k3s-agent", activity: "inactive", isEnabled: false))
-    let silent = try host.ask(K3sHostState.fact, after: "systemctl() { return 1; }", in: shell)
-    #expect(silent.unit(.server).activity == "unknown")
+    let withoutSystemd = try host.ask(
+      K3sHostState.fact, after: "systemctl() { return 1; }", in: shell)
+    #expect(withoutSystemd.unit(.server).activity == "unknown")
   }
 
   @Test(
     "parses the etcd voting status that a server reports", arguments: ["sh", "bash", "busybox sh"])
-  func votes(shell: String) throws {
+  func votingStatus(shell: String) throws {
     let none = try EtcdStatus(shellOutput(K3sQuorum.script, in: shell))
     #expect(none == EtcdStatus(etcd: .absent, isLearner: false, isReady: false, voters: nil))
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
@@ -151,7 +106,7 @@ struct K3sShellTests {
       *) printf 'True:MemberNotLearner m1 True\\n: w1 True\\nTrue:MemberNotLearner m2 Unknown\\nFalse:MemberIsLearner m3 True\\nFalse:Unhealthy m4 True\\nFalse:NotAMember m5 True\\n' ;;
       esac
       """, "usr/local/bin/k3s")
-    let said = """
+    let stubs = """
       systemctl() { return 0; }
       curl() {
         case "$*" in
@@ -160,15 +115,16 @@ struct K3sShellTests {
         esac
       }
       """
-    var word = EtcdStatus(
+    var expected = EtcdStatus(
       etcd: .healthy, isLearner: false, isReady: true,
       voters: ["m1": true, "m2": false, "m4": false], upgrading: ["m2"])
-    word.unhealthy = ["m4"]
-    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: said, in: shell)) == word)
+    expected.unhealthy = ["m4"]
+    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: stubs, in: shell)) == expected)
     // If upgrade Jobs cannot be listed, the server is not ready, because a Job could restart any server.
-    let hidden = "export HELIX_JOBS=hidden\n\(said)"
-    let blind = try #require(EtcdStatus(shellOutput(K3sQuorum.script, after: hidden, in: shell)))
-    #expect(!blind.isReady && blind.voters?.count == 3 && blind.upgrading.isEmpty)
+    let hidden = "export HELIX_JOBS=hidden\n\(stubs)"
+    let withoutJobs = try #require(
+      EtcdStatus(shellOutput(K3sQuorum.script, after: hidden, in: shell)))
+    #expect(!withoutJobs.isReady && withoutJobs.voters?.count == 3 && withoutJobs.upgrading.isEmpty)
     let down = "systemctl() { return 3; }\ncurl() { return 22; }"
     #expect(
       try EtcdStatus(shellOutput(K3sQuorum.script, after: down, in: shell))
@@ -182,7 +138,7 @@ struct K3sShellTests {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
     try host.write("m1-3a5f17c2", to: "var/lib/rancher/k3s/server/db/etcd/name")
     // k3s pkg/etcd/etcd.go, `infoHandler`: etcd's MemberListResponse, encoded with Go's encoding/json.
-    let said = { (answer: String) in
+    let stubs = { (answer: String) in
       """
       systemctl() { return 3; }
       curl() {
@@ -202,16 +158,16 @@ struct K3sShellTests {
     expected.isLeader = true
     expected.member = "m1-3a5f17c2"
     expected.members = ["m1-3a5f17c2": true, "m-2-0b1c2d3e": false, "unnamed": true]
-    let three = said([m1, m2, m3].joined(separator: ","))
+    let three = stubs([m1, m2, m3].joined(separator: ","))
     #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: three, in: shell)) == expected)
     // If etcd does not respond, older k3s versions list only the local server, without an ID.
     expected.members = nil
-    let alone = said(#"{"name":"m1-3a5f17c2","clientURLs":["https://127.0.0.1:2379"]}"#)
-    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: alone, in: shell)) == expected)
+    let localOnly = stubs(#"{"name":"m1-3a5f17c2","clientURLs":["https://127.0.0.1:2379"]}"#)
+    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: localOnly, in: shell)) == expected)
     // A tombstone means that the member was removed while running and will rejoin.
     expected.member = nil
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/tombstone")
-    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: alone, in: shell)) == expected)
+    #expect(try EtcdStatus(shellOutput(K3sQuorum.script, after: localOnly, in: shell)) == expected)
   }
 
   private func shellOutput(
@@ -234,7 +190,7 @@ struct K3sShellTests {
   #endif
 
   @Test("parses files with CRLF line endings")
-  func windowsLineEnds() throws {
+  func crlfLineEndings() throws {
     let config = "# by hand\ntoken: \(canary)\n\ntls-san:\n- 192.0.2.10\ndisable: [traefik]\n"
     let registries = "mirrors:\n  docker.io:\n    endpoint: [https://mirror.example]\n"
     let seen = try ["\n", "\r\n"].map { lineEnd in
@@ -250,7 +206,7 @@ struct K3sShellTests {
   }
 
   @Test("`key+` appends to a list, even in the file that sets `key`")
-  func additions() {
+  func appendsToList() {
     let file = "node-label:\n  - a=b\nnode-label+:\n  - c=d\ntls-san+: [192.0.2.10]\n"
     let settings = K3sConfigReader.entries(file).map(K3sSettings().overlaid)
     #expect(settings?["node-label"] == .list(["a=b", "c=d"]))
@@ -261,7 +217,7 @@ struct K3sShellTests {
   }
 
   @Test("a secret in the config never leaves the host, however it is written")
-  func secretsInConfigStay() throws {
+  func redactsConfigSecrets() throws {
     try host.write(
       """
       # token: \(canary)
@@ -293,10 +249,12 @@ struct K3sShellTests {
       #expect(settings[key]?.words == [.hidden(fingerprint)], "\(key)")
     }
     #expect(answer.overlays == ["a.yaml node-label+ token"])
-    for odd in ["\u{FEFF}token: \(canary)", "  token: \(canary)", "server: x # token: \(canary)"] {
-      try host.write("\(odd)\n", to: "etc/rancher/k3s/config.yaml")
+    for variant in [
+      "\u{FEFF}token: \(canary)", "  token: \(canary)", "server: x # token: \(canary)",
+    ] {
+      try host.write("\(variant)\n", to: "etc/rancher/k3s/config.yaml")
       let (_, raw) = try host.askRaw(InstalledConfig.fact)
-      #expect(!raw.contains(canary), "\(odd)")
+      #expect(!raw.contains(canary), "\(variant)")
     }
   }
 
@@ -313,7 +271,7 @@ struct K3sShellTests {
   }
 
   @Test("a secret in a unit's flags or environment never leaves the host")
-  func secretsInUnitStay() throws {
+  func redactsUnitSecrets() throws {
     try host.write(
       """
       [Service]
@@ -332,50 +290,6 @@ struct K3sShellTests {
     #expect(!raw.contains(canary))
     #expect(answer.variables == ["K3S_TOKEN"])
     #expect(answer.text == "[Service]\nEnvironment=‹redacted›\nExecStart=‹redacted›\n")
-  }
-
-  @Test("recognizes the unit and scripts that helix-infra installed")
-  func ownUnit() throws {
-    try host.write(NodeScripts.unit(.agent), to: "etc/systemd/system/k3s-agent.service")
-    try host.write(NodeScripts.kill, to: "usr/local/bin/k3s-killall.sh")
-    let answer = try host.ask(InstalledUnit.fact(.agent))
-    #expect(answer.isOurs)
-    #expect(answer.scripts.count == 1 && answer.scripts.values.first?.count == 64)
-  }
-
-  @Test("rewrites only the server address and names in a kubeconfig")
-  func kubeconfig() throws {
-    try host.write(
-      """
-      apiVersion: v1
-      clusters:
-      - cluster:
-          certificate-authority-data: REFUQQ==
-          server: https://127.0.0.1:6443
-        name: default
-      contexts:
-      - context:
-          cluster: default
-          user: default
-        name: default
-      current-context: default
-      users:
-      - name: default
-        user:
-          client-key-data: a2V5
-
-      """, to: "etc/rancher/k3s/k3s.yaml")
-    let rewrite = KubeconfigRewrite(server: "https://192.0.2.10:6443", name: "helix")
-    let text = try host.run(script: rewrite.script).output
-    #expect(!text.contains("default") && !text.contains("127.0.0.1"))
-    #expect(text.contains("server: https://192.0.2.10:6443\n  name: helix\n"))
-    #expect(text.contains("- name: helix\n") && text.contains("current-context: helix\n"))
-    let served = try #require(try host.ask(KubeconfigContent.served(rewrite)))
-    try host.write(text, to: "kept")
-    let path = host.path("kept")
-    let kept = try #require(try host.ask(KubeconfigContent.kept(at: path, name: "helix")))
-    #expect(kept.values == served.values && kept.values.count == 3)
-    #expect(kept.hasOwnEntry && kept.clusters == 1)
   }
 }
 

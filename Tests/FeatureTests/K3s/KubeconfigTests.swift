@@ -90,9 +90,9 @@ struct KubeconfigTests {
 
   @discardableResult
   private func kubectl(_ arguments: String...) throws -> String {
-    let ran = try run("/usr/bin/env", ["kubectl", "config", "--kubeconfig", path] + arguments)
-    try #require(ran.status == 0, "\(ran.all)")
-    return ran.output
+    let result = try run("/usr/bin/env", ["kubectl", "config", "--kubeconfig", path] + arguments)
+    try #require(result.status == 0, "\(result.all)")
+    return result.output
   }
 
   private func namespace() throws -> String {

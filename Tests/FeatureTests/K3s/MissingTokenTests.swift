@@ -22,7 +22,7 @@ struct MissingTokenTests {
   @Test(
     "suggests generating a token for a new cluster and copying the token of an existing cluster",
     arguments: [("fresh", "openssl rand"), ("server", "/var/lib/rancher/k3s/server/token")])
-  func advice(profile: String, remedy: String) throws {
+  func suggestedFix(profile: String, remedy: String) throws {
     let cluster = try K3sCaseCluster("server master-1 \(profile)")
     let plan = try Planner.plan(
       cluster.desired(hosts: ["master-1"]), observation: cluster.observation { _, _ in nil },

@@ -11,10 +11,10 @@ struct NodeAddressTests {
 
   /// Returns a running server and agent; `server` and `agent` are appended to their host declarations.
   private func running(
-    server: String = "", agent: String = "", _ more: String = ""
+    server: String = "", agent: String = "", _ extraLines: String = ""
   ) throws -> K3sScenario {
     var scenario = try K3sScenario(
-      "server master-1 server \(server)", "agent worker-1 agent \(agent)", more)
+      "server master-1 server \(server)", "agent worker-1 agent \(agent)", extraLines)
     try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")
     try scenario.setConfig(of: "worker-1", adding: "node-ip: 192.0.2.21")
     return scenario
@@ -86,7 +86,7 @@ struct NodeAddressTests {
   }
 
   @Test("a missing config is recreated with the address of the Node")
-  func lostConfig() throws {
+  func missingConfig() throws {
     var scenario = try running(agent: "also=100.64.0.21", "node worker-1 ready ip=100.64.0.21")
     scenario.answers["worker-1/k3s-config"] = "absent\n"
     #expect(try scenario.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "100.64.0.21")
@@ -100,7 +100,7 @@ struct NodeAddressTests {
   }
 
   @Test("an explicit node-ip can change the address of an agent, but not of an etcd member")
-  func explicit() throws {
+  func explicitNodeIP() throws {
     let agent = try running(agent: "also=100.64.0.21", "host-config worker-1 node-ip 100.64.0.21")
     #expect(try agent.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "100.64.0.21")
     #expect(try agent.plan().restartedHosts == ["worker-1"])
@@ -132,7 +132,7 @@ struct NodeAddressTests {
       ("at=203.0.113.11", ["192.0.2.10", "203.0.113.11"]), ("at=master-1", ["192.0.2.10"]),
       ("", ["192.0.2.10"]),
     ])
-  func names(address: String, expected: [String]) throws {
+  func certificateNames(address: String, expected: [String]) throws {
     // Adding a second server causes the first server's config to be rewritten.
     let scenario = try K3sScenario(
       "endpoint 192.0.2.10", "server master-1 fresh \(address)", "server master-2 fresh")

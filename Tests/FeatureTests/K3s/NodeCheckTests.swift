@@ -27,8 +27,9 @@ struct NodeCheckTests {
     try scenario.report(healthy.replacing("Ready|True", with: "Ready|\(status)"), from: 5)
     // The node recovers at 250 s, so a check that waits too long would pass.
     try scenario.report(healthy, from: 250)
-    let ran = try scenario.change(watch: watch)
-    #expect(ran.status == 81 && ran.output.contains("worker-1 is no longer Ready"), "\(ran.all)")
+    let result = try scenario.change(watch: watch)
+    #expect(
+      result.status == 81 && result.output.contains("worker-1 is no longer Ready"), "\(result.all)")
     #expect(try scenario.activeConfig == "old\n")
   }
 
@@ -67,8 +68,8 @@ struct NodeCheckTests {
     try scenario.intercept(
       "systemctl",
       #"case "$count $*" in 1*NRestarts*) echo "NRestarts=$((age > 20))"; exit ;; esac"#)
-    let ran = try scenario.change()
-    #expect(ran.status == 81 && ran.output.contains("k3s exited during"), "\(ran.all)")
+    let result = try scenario.change()
+    #expect(result.status == 81 && result.output.contains("k3s exited during"), "\(result.all)")
   }
 
   @Test(
@@ -86,8 +87,8 @@ struct NodeCheckTests {
       to: "members")
     try scenario.intercept(
       "curl", "case \"$*\" in *' https://[fd00::3]:2379/etcdserverpb.KV/Range') \(answer) ;; esac")
-    let ran = try scenario.change()
-    #expect(ran.status == (isStalled ? 87 : 0), "\(ran.all)")
-    #expect(ran.output.contains("hung disk: master-3-") == isStalled, "\(ran.all)")
+    let result = try scenario.change()
+    #expect(result.status == (isStalled ? 87 : 0), "\(result.all)")
+    #expect(result.output.contains("hung disk: master-3-") == isStalled, "\(result.all)")
   }
 }

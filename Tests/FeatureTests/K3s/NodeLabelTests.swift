@@ -11,7 +11,7 @@ struct NodeLabelTests {
   @Test(
     "splits comma-separated labels written by a released helix-infra, without a restart",
     arguments: ["node-label:\n  - rack=a1,disk=ssd", "node-label: rack=a1,disk=ssd"])
-  func released(written: String) throws {
+  func splitsReleasedLabels(written: String) throws {
     var scenario = try K3sScenario(
       "server master-1 server", "agent worker-1 agent", "config node-label rack=a1,disk=ssd")
     let hosts: [HostName] = ["master-1", "worker-1"]

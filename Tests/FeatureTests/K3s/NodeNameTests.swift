@@ -95,7 +95,7 @@ struct NodeNameTests {
   @Test(
     "a stale Node with a host's previous name can be removed",
     arguments: ["agent worker-1 fresh", "agent worker-1 agent"])
-  func leftBehind(_ host: String) throws {
+  func staleNode(_ host: String) throws {
     let old = "node old ip=192.0.2.21 machine=\(K3sCaseCluster.machineID("worker-1"))"
     let plan = try K3sScenario("server master-1 server", host, old, "remove old").plan()
     #expect(plan.refusals == [])

@@ -13,17 +13,17 @@ struct NodeTaintTests {
 
   /// Returns a cluster that declares a taint, which none of its nodes has.
   private func scenario(
-    _ taint: String, config: String = "", annotation: String = "-", _ more: String = ""
+    _ taint: String, config: String = "", annotation: String = "-", _ extraLines: String = ""
   ) throws -> K3sScenario {
     var scenario = try K3sScenario(
       "server master-1 server", "server master-2 server", "agent worker-1 agent",
       "agent worker-2 agent", "config node-taint [\(taint)]",
-      Self.hosts.map { "marks \($0) \(annotation) {} []" }.joined(separator: "\n"), more)
+      Self.hosts.map { "marks \($0) \(annotation) {} []" }.joined(separator: "\n"), extraLines)
     for host in Self.hosts { try scenario.setConfig(of: host, adding: config) }
     return scenario
   }
 
-  private func marks(_ plan: Plan) -> [Step] {
+  private func taintSteps(_ plan: Plan) -> [Step] {
     plan.graph.steps.filter { $0.id.address.kind == "k3s-node" }
   }
 
@@ -47,9 +47,9 @@ struct NodeTaintTests {
       "node.cloudprovider.kubernetes.io/uninitialized:NoSchedule",
       "agent.datadoghq.com/not-ready:NoSchedule",
     ])
-  func lost(taint: String) throws {
+  func removedTaint(taint: String) throws {
     let recorded = try scenario(taint, annotation: "taint/\(taint)").plan()
-    #expect(marks(recorded).count == 0 && recorded.warnings == [])
+    #expect(taintSteps(recorded).count == 0 && recorded.warnings == [])
     let configured = try scenario(taint, config: "node-taint: ['\(taint)']").plan()
     #expect(configured.changedAddresses == [])
     #expect(configured.warnings.count == (taint.hasPrefix("example") ? 4 : 0))
@@ -65,18 +65,18 @@ struct NodeTaintTests {
     ] {
       var scenario = try K3sScenario("server master-1 server", "config node-taint [\(taint)]")
       try scenario.adopt("master-1", host)
-      #expect(marks(try scenario.plan()).count == 0)
+      #expect(taintSteps(try scenario.plan()).count == 0)
     }
   }
 
   @Test("restores a NoSchedule taint without reapplying NoExecute taints")
-  func others() throws {
+  func restoresNoScheduleTaint() throws {
     let names = "taint/a:NoExecute,taint/b:NoExecute,taint/gpu:NoSchedule"
     let plan = try scenario(
       "a:NoExecute,b:NoExecute,gpu:NoSchedule", annotation: names,
       #"marks master-1 \#(names) {} [{"key":"b","effect":"NoExecute"}]"#
     ).plan()
-    #expect(try calls(marks(plan).first) == ["taint node master-1 --overwrite gpu:NoSchedule"])
+    #expect(try calls(taintSteps(plan).first) == ["taint node master-1 --overwrite gpu:NoSchedule"])
   }
 
   @Test("records a new node's startup taint in the annotation without reapplying it")
@@ -85,7 +85,7 @@ struct NodeTaintTests {
     let scenario = try K3sScenario("server master-1 fresh", "config node-taint [\(taint)]")
     #expect(try scenario.writtenConfig(on: "master-1")?["node-taint"]?.texts == [taint])
     #expect(
-      try calls(marks(scenario.plan()).first) == [
+      try calls(taintSteps(scenario.plan()).first) == [
         "annotate node master-1 --overwrite helix.infra/marks=taint/\(taint)"
       ])
   }
@@ -93,32 +93,32 @@ struct NodeTaintTests {
   @Test(
     "applies a new NoExecute taint one node at a time, before updating the annotation and config",
     arguments: ["", "config debug true", "runs v1.28.5+k3s1\nturns before: a | after: b"])
-  func new(more: String) throws {
-    let plan = try scenario("db:NoExecute", more).plan()
-    let marks = marks(plan)
-    try #require(marks.map(\.id.address.host?.rawValue) == Self.hosts)
-    for (earlier, later) in zip(marks, marks.dropFirst()) {
+  func newNoExecuteTaint(extraLines: String) throws {
+    let plan = try scenario("db:NoExecute", extraLines).plan()
+    let taintSteps = taintSteps(plan)
+    try #require(taintSteps.map(\.id.address.host?.rawValue) == Self.hosts)
+    for (earlier, later) in zip(taintSteps, taintSteps.dropFirst()) {
       #expect(later.after.contains(earlier.id))
     }
-    for mark in marks {
+    for taintStep in taintSteps {
       let write = plan.graph.steps.first {
-        $0.id.address.kind == "k3s-config" && $0.host == mark.id.address.host
+        $0.id.address.kind == "k3s-config" && $0.host == taintStep.id.address.host
       }
       let earlier = predecessors(of: try #require(write), in: plan)
-      #expect(earlier.contains(mark.id))
+      #expect(earlier.contains(taintStep.id))
     }
     #expect(
-      try calls(marks.last).dropFirst() == [
+      try calls(taintSteps.last).dropFirst() == [
         "taint node worker-2 --overwrite db:NoExecute",
         "annotate node worker-2 --overwrite helix.infra/marks=taint/db:NoExecute",
       ])
   }
 
   @Test("evicts after the before-all hook, and also checks the pods of the last node")
-  func firstAndLast() throws {
+  func hookOrderAndLastNode() throws {
     let plan = try scenario("db:NoExecute", "config debug true\nturns before-all: a").plan()
-    #expect(marks(plan).first?.after.contains { $0.address == BeforeAllHook.address } == true)
-    #expect(try calls(marks(plan).last).first?.hasPrefix("get pods") == true)
+    #expect(taintSteps(plan).first?.after.contains { $0.address == BeforeAllHook.address } == true)
+    #expect(try calls(taintSteps(plan).last).first?.hasPrefix("get pods") == true)
   }
 
   @Test("stops unless the evicted pods have ready replacements", arguments: ["True", "False"])
@@ -135,7 +135,7 @@ struct NodeTaintTests {
     )
     try host.program("sleep", "true")
     try host.program("date", #"echo $(($(wc -l <"$ROOT/calls") * 40))"#)
-    let first = try #require(marks(try scenario("db:NoExecute").plan()).first)
+    let first = try #require(taintSteps(try scenario("db:NoExecute").plan()).first)
     let result = try host.apply(first.instructions)
     #expect(result.status == (ready == "True" ? 0 : 1), "\(result.all)")
     #expect(result.errors.contains("shop/ReplicaSet/web") == (ready == "False"))

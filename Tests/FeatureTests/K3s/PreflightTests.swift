@@ -24,7 +24,7 @@ struct PreflightTests {
         "'du -xh -d 3 /var | sort -h | tail'"
       ),
     ])
-  func policy(lines: String, summary: String, command: String) throws {
+  func severity(lines: String, summary: String, command: String) throws {
     for (profile, status) in [("fresh", "refused"), ("agent", "warning")] {
       var scenario = try K3sScenario("server master-1 server", "agent worker-1 \(profile)")
       let before = try scenario.plan()
@@ -40,7 +40,7 @@ struct PreflightTests {
   }
 
   @Test("all problems of a node are reported together")
-  func together() throws {
+  func reportsAllProblems() throws {
     var scenario = try K3sScenario("server master-1 fresh")
     try scenario.setMachine(of: "master-1", adding: Self.noRoute, "noexec-data", without: "memory-")
     #expect(try scenario.plan().refusals.count == 3)

@@ -76,7 +76,7 @@ struct QuorumLossTests {
   }
 
   @Test("without the peer port the members come from the JSON API, and learners are skipped")
-  func gateway() throws {
+  func jsonAPIFallback() throws {
     let host = try ShellHost()
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
     try host.program(

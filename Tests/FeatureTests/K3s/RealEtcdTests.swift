@@ -13,18 +13,18 @@ struct RealEtcdTests {
   private static let program = component("etcd").map { "\($0)/etcd" }
 
   @Test("a two-member cluster reports quorum loss after one member stops")
-  func majority() throws {
+  func quorumLoss() throws {
     let host = try ShellHost()
     try host.program("systemctl", "exit 3")
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
     // The API address is a closed port because this test covers only etcd.
     try host.write("    server: https://127.0.0.1:1\n", to: "etc/rancher/k3s/k3s.yaml")
-    let ran = try host.run(.run(script: try script()))
-    let parts = ran.output.components(separatedBy: "---\n")
-    try #require(ran.status == 0 && parts.count == 5, "\(ran.all)")
-    let words = try parts[0...2].map { try #require(EtcdStatus($0)) }
-    #expect(words.map(\.etcd) == [.healthy, .healthy, .unhealthy])
-    #expect(words[0].isLeader != words[1].isLeader && !words[2].isLeader)
+    let result = try host.run(.run(script: try quorumLossScript()))
+    let parts = result.output.components(separatedBy: "---\n")
+    try #require(result.status == 0 && parts.count == 5, "\(result.all)")
+    let statuses = try parts[0...2].map { try #require(EtcdStatus($0)) }
+    #expect(statuses.map(\.etcd) == [.healthy, .healthy, .unhealthy])
+    #expect(statuses[0].isLeader != statuses[1].isLeader && !statuses[2].isLeader)
     let metrics = try parts[3...].map { text in
       try #require(try EtcdMetrics.fact.parse(FactAnswer(status: 0, output: text)))
     }
@@ -41,36 +41,37 @@ struct RealEtcdTests {
     let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
     let check = try #require(steps.first { $0.id.name == "check" })
     guard case .feed(let feed)? = check.instructions.last else { throw Diagnostic("no check") }
-    for (release, token, words) in [
+    for (release, token, message) in [
       ("v1.29.1+k3s2", "secret", ""), ("v1.30.2+k3s1", "secret", "v1.30.2+k3s1"),
       ("v1.29.1+k3s2", "another", "a token that differs"),
     ] {
-      let saved = try host.run(.run(script: try saving(release)))
+      let saved = try host.run(.run(script: try snapshotScript(release)))
       try #require(saved.status == 0, "\(saved.all)")
-      let ran = try host.run(.run(script: "echo \(token) | {\n\(feed.script)\n}"))
-      #expect((ran.status == 0) == words.isEmpty && ran.errors.contains(words), "\(ran.all)")
+      let result = try host.run(.run(script: "echo \(token) | {\n\(feed.script)\n}"))
+      #expect(
+        (result.status == 0) == message.isEmpty && result.errors.contains(message), "\(result.all)")
     }
   }
 
   @Test("a leader transfers leadership before it stops")
   func leadership() throws {
-    let ran = try three(
+    let result = try runWithThreeMembers(
       """
-      (\(asking(EtcdLeadership.handOver))
+      (\(withTestPorts(EtcdLeadership.handOver))
       )
       second=$(leader "$@")
       [ -n "$first" ] && [ -n "$second" ] && [ "$first" != "$second" ] && echo moved
       [ ! -e /run/helix-infra-etcd-leader ] && echo no mark
       """)
-    #expect(ran.output == "moved\nno mark\n", "\(ran.all)")
+    #expect(result.output == "moved\nno mark\n", "\(result.all)")
   }
 
   @Test("a server may stop for a rollback only while the other members are a majority")
   func quorumForRollback() throws {
-    let ran = try three(
+    let result = try runWithThreeMembers(
       """
-      \(asking(ScriptLibrary.etcdMembers.description))
-      \(asking(ScriptLibrary.etcdQuorum.description))
+      \(withTestPorts(ScriptLibrary.etcdMembers.description))
+      \(withTestPorts(ScriptLibrary.etcdQuorum.description))
       helix_quorum_allows_stop && echo allowed
       case $first in 4:*) follower=2 ;; *) follower=1 ;; esac
       kill -9 "$(echo "$pids" | cut -d ' ' -f "$follower")"
@@ -78,21 +79,21 @@ struct RealEtcdTests {
       helix_quorum_allows_stop
       """)
     #expect(
-      ran.output
+      result.output
         == "allowed\netcd has 3 voting members; 1 of the others are connected, and a restart needs 2\n",
-      "\(ran.all)")
+      "\(result.all)")
   }
 
   @Test(
     "removes only dead members, reads alarms and the token key, and defragments"
   )
   func members() throws {
-    let others = ["a", "b", "c"].map { name in
-      "(\(asking(EtcdAPI.removal(ofMember: name)))\n) 2>&1"
+    let removals = ["a", "b", "c"].map { name in
+      "(\(withTestPorts(EtcdAPI.removal(ofMember: name)))\n) 2>&1"
     }.joined(separator: "\n")
-    let ran = try three(
+    let result = try runWithThreeMembers(
       """
-      \(asking(ScriptLibrary.etcdAPI.description))
+      \(withTestPorts(ScriptLibrary.etcdAPI.description))
       \(ScriptLibrary.tokenKey)
       list() { helix_etcd_api cluster/member/list '{}' | tr '{' '\\n' | grep -c '"name":'; }
       key=$(printf '/bootstrap/%s' "$(echo secret | helix_snapshot_key)" | base64 -w0)
@@ -103,26 +104,26 @@ struct RealEtcdTests {
         command() { case " $missing " in *" $2 "*) return 1 ;; esac; }
         list
       ); done
-      \(others)
+      \(removals)
       list
       case $clients in "1 $4") kill -9 "${pids##* }" ;; *) kill -9 "${pids%% *}" ;; esac
       until_so hears 1
       until_so healthy
       {
-        \(others)
+        \(removals)
       } >/dev/null
       list
       own=$(helix_etcd_api maintenance/status '{}' | sed -n 's/.*"member_id":"\\([0-9]*\\)".*/\\1/p')
       helix_etcd_api maintenance/alarm "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$own\\",\\"alarm\\":\\"CORRUPT\\"}" >/dev/null
       mkdir -p /var/lib/rancher/k3s/server/db/etcd/member
-      (\(asking(ScriptLibrary.etcdStatus.description))
+      (\(withTestPorts(ScriptLibrary.etcdStatus.description))
       helix_etcd) | grep -x -e corrupt -e 'etcd .*'
       """)
     let refused = String(
       repeating: "the etcd member is still active: k3s is running on its host\n", count: 3)
     #expect(
-      ran.output == "key\ndefragmented\n3\n3\n\(refused)3\n2\netcd unhealthy\ncorrupt\n",
-      "\(ran.all)")
+      result.output == "key\ndefragmented\n3\n3\n\(refused)3\n2\netcd unhealthy\ncorrupt\n",
+      "\(result.all)")
   }
 
   @Test("defragmentation shrinks the database and clears the NOSPACE alarm")
@@ -131,9 +132,9 @@ struct RealEtcdTests {
     let step = try #require(
       try planCluster(fixture.cluster, fixture.observation()).graph.steps.last)
     guard case .run(let script)? = step.instructions.first else { throw Diagnostic("no script") }
-    let ran = try three(
+    let result = try runWithThreeMembers(
       """
-      \(asking(ScriptLibrary.etcdAPI.description))
+      \(withTestPorts(ScriptLibrary.etcdAPI.description))
       size() { ask metrics | awk -v name="etcd_mvcc_db_total_size_in_$1" '$1 == name { printf "%.0f", $2 }'; }
       is_small() { [ "$(size "$1")" -lt 1000000 ]; }
       value=$(head -c 90000 /dev/zero | base64 -w0)
@@ -146,19 +147,19 @@ struct RealEtcdTests {
       helix_etcd_api maintenance/alarm "{\\"action\\":\\"ACTIVATE\\",\\"memberID\\":\\"$own\\",\\"alarm\\":\\"NOSPACE\\"}" >/dev/null
       healthy || echo full
       (set -eu
-      \(asking(script))
+      \(withTestPorts(script))
       )
       echo "status $?"
       is_small bytes && healthy && echo recovered
       """)
-    #expect(ran.output == "fragmented\nfull\nstatus 0\nrecovered\n", "\(ran.all)")
+    #expect(result.output == "fragmented\nfull\nstatus 0\nrecovered\n", "\(result.all)")
   }
 
   /// `--lost` restores the last surviving server from this database file.
   @Test("etcd restores a stopped member's database file with a checksum appended")
-  func ownFile() throws {
+  func restoresDatabaseFile() throws {
     let host = try ShellHost()
-    let saved = try host.run(.run(script: try saving("v1.29.1+k3s2")))
+    let saved = try host.run(.run(script: try snapshotScript("v1.29.1+k3s2")))
     try #require(saved.status == 0, "\(saved.all)")
     try host.program(
       "k3s",
@@ -177,18 +178,18 @@ struct RealEtcdTests {
     let launch = work.steps.flatMap(\.instructions).compactMap { instruction -> BackgroundScript? in
       if case .launch(let script) = instruction { script } else { nil }
     }
-    let ran = try host.run(.run(script: try #require(launch.first).script))
-    #expect(ran.status == 0 && ran.output.contains("restart without"), "\(ran.all)")
+    let result = try host.run(.run(script: try #require(launch.first).script))
+    #expect(result.status == 0 && result.output.contains("restart without"), "\(result.all)")
   }
 
-  private func asking(_ script: String) -> String {
+  private func withTestPorts(_ script: String) -> String {
     script.replacing("2382 2379", with: "$clients").replacing("2381", with: "$metrics")
   }
 
   /// Runs a script against three etcd members, named as k3s would name them for nodes a, b and c.
   ///
   /// The shell variables `clients` and `metrics` hold the leader's ports.
-  private func three(_ script: String) throws -> ProcessResult {
+  private func runWithThreeMembers(_ script: String) throws -> ProcessResult {
     try ShellHost().run(
       .run(
         script: """
@@ -242,7 +243,7 @@ struct RealEtcdTests {
   }
 
   /// Returns a script that writes a Node and the k3s bootstrap key to etcd and copies the database as a snapshot.
-  private func saving(_ release: String) throws -> String {
+  private func snapshotScript(_ release: String) throws -> String {
     """
     folder=$(mktemp -d)
     trap 'kill $etcd 2>/dev/null; wait; rm -rf "$folder"' EXIT
@@ -260,7 +261,7 @@ struct RealEtcdTests {
     port=$2
     for _ in $(seq 1200); do put /registry/health ok 2>/dev/null && break; sleep 0.1; done
     # A Node in protobuf, as far as its releases go, and a Plan that wants a newer one.
-    put /registry/minions/master-1 ':\\\(octal(release))\(release)B\\\(octal(release))\(release)J\\005linux'
+    put /registry/minions/master-1 ':\\\(octalLength(release))\(release)B\\\(octalLength(release))\(release)J\\005linux'
     put /registry/upgrade.cattle.io/plans/server-plan '{"spec":{"version":"v1.31.9+k3s1"}}'
     put "/bootstrap/$(printf secret | sha256sum | cut -c1-12)" locked
     kill $etcd; wait $etcd
@@ -271,17 +272,17 @@ struct RealEtcdTests {
     """
   }
 
-  private func octal(_ text: String) -> String {
+  private func octalLength(_ text: String) -> String {
     "0" + String(text.utf8.count, radix: 8)
   }
 
   /// Returns a script that starts two members, queries both, stops the second and queries the first again.
-  private func script() throws -> String {
-    let asked = { (script: String, member: Int) in
+  private func quorumLossScript() throws -> String {
+    let onMember = { (script: String, member: Int) in
       "(\(script.replacing("2381", with: "$metrics\(member)"))\n)"
     }
-    let word = { (member: Int) in asked(K3sQuorum.script, member) }
-    let metrics = asked(EtcdMetrics.fact.request.command, 1)
+    let statusQuery = { (member: Int) in onMember(K3sQuorum.script, member) }
+    let metrics = onMember(EtcdMetrics.fact.request.command, 1)
     return """
       folder=$(mktemp -d)
       trap 'kill $one $two; wait; rm -rf "$folder"' EXIT
@@ -301,12 +302,12 @@ struct RealEtcdTests {
       member b "$2" "$6" "$4" & two=$!
       healthy() { curl -fsS --noproxy '*' -m 5 "http://127.0.0.1:$1/health" 2>&1 | grep -q '"true"'; }
       for _ in $(seq 1200); do healthy "$metrics1" && healthy "$metrics2" && break; sleep 0.1; done
-      \(word(1)); echo ---
-      \(word(2)); echo ---
+      \(statusQuery(1)); echo ---
+      \(statusQuery(2)); echo ---
       \(metrics) >"$folder/together"
       kill "$two"; wait "$two"
       for _ in $(seq 1200); do healthy "$metrics1" || break; sleep 0.1; done
-      \(word(1)); echo ---
+      \(statusQuery(1)); echo ---
       cat "$folder/together"; echo ---
       \(metrics)
       """

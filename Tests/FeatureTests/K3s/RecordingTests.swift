@@ -87,30 +87,30 @@ struct RecordingTests {
   }
 
   @Test("a recording gets the right diagnosis", arguments: Recording.all)
-  func understood(_ recording: Recording) throws {
-    let says = "cat <<'END'\n\(recording.text)END"
+  func interpretsRecording(_ recording: Recording) throws {
+    let printRecording = "cat <<'END'\n\(recording.text)END"
     let meaning: String
     switch recording.reader {
     case "journal":
       try host.program("systemctl", "case \"$*\" in *LoadState*k3s.service) echo =loaded ;; esac")
-      try host.program("journalctl", says)
-      meaning = found(
+      try host.program("journalctl", printRecording)
+      meaning = diagnosedCause(
         try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output, JoinDiagnosis.diagnosis)
-    case "upgrade": meaning = found(recording.text, UpgradeDiagnosis.diagnosis)
+    case "upgrade": meaning = diagnosedCause(recording.text, UpgradeDiagnosis.diagnosis)
     case "etcd": meaning = try etcd(recording)
     case "version":
-      try host.program("k3s", says)
+      try host.program("k3s", printRecording)
       meaning = try #require(try host.ask(InstalledBinary.fact)?.version).description
     case "pods": meaning = try pods(recording)
     case "node": meaning = try node(recording.object)
     case "member": meaning = try member(recording.object)
     case "job":
-      try kubectl("jobs", recording.object)
+      try stubKubectl("jobs", recording.object)
       let job = try #require(try host.ask(UpgradeObjects.fact)?.jobs.first)
       meaning = "a job of \(job.plan) that brings \(job.node) to \(job.version)"
     case "events":
-      try kubectl("jobs", recording.object)
-      meaning = found(
+      try stubKubectl("jobs", recording.object)
+      meaning = diagnosedCause(
         try host.run(.run(script: UpgradeDiagnosis.diagnosis.script)).output,
         UpgradeDiagnosis.diagnosis)
     case "pod-events": meaning = try podEvents(recording)
@@ -121,11 +121,11 @@ struct RecordingTests {
   }
 
   /// Returns the cause that a wait derives from the output of its diagnosis script.
-  private func found(_ output: String, _ diagnosis: TimeoutDiagnosis) -> String {
-    var watch = WaitPolicy(interval: .seconds(1), backsOff: false)
-    watch.diagnosed(output, by: diagnosis)
-    guard let sign = watch.finding?.sign else { return "no fault" }
-    return sign.cause + (sign.isFatal ? "; waiting is in vain" : "")
+  private func diagnosedCause(_ output: String, _ diagnosis: TimeoutDiagnosis) -> String {
+    var policy = WaitPolicy(interval: .seconds(1), backsOff: false)
+    policy.diagnosed(output, by: diagnosis)
+    guard let knownError = policy.finding?.sign else { return "no fault" }
+    return knownError.cause + (knownError.isFatal ? "; waiting is in vain" : "")
   }
 
   private func etcd(_ recording: Recording) throws -> String {
@@ -145,8 +145,8 @@ struct RecordingTests {
       case "$*" in *' get events '*) printf '%s\\t%s\\t%s\\n' \(["web-1", String(words[0]), event]
         .map(shellQuoted).joined(separator: " ")) other-1 Warning 'FailedMount: x' ;; esac
       """)
-    let ran = try host.run(.run(script: PodDiagnosis.diagnosis.script(of: ["shop", "web"])))
-    return found(ran.output, PodDiagnosis.diagnosis)
+    let result = try host.run(.run(script: PodDiagnosis.diagnosis.script(of: ["shop", "web"])))
+    return diagnosedCause(result.output, PodDiagnosis.diagnosis)
   }
 
   /// Summarizes the unhealthy pods, emulating field selectors and treating pods that are not running as failed.
@@ -154,7 +154,7 @@ struct RecordingTests {
     let rows = recording.text.split(separator: "\n").map { "default \($0)" }
     let running = rows.filter { $0.contains("Running") }
     // Job pods never have restartPolicy Always. The upgrade controller's Job pods are identified here by name.
-    let ofJobs = rows.filter { $0.hasPrefix("default apply-") }
+    let jobPods = rows.filter { $0.hasPrefix("default apply-") }
     let printed = { (rows: [String]) in
       rows.isEmpty ? ":" : "printf '%s\\n' \(rows.map(shellQuoted).joined(separator: " "))"
     }
@@ -163,7 +163,7 @@ struct RecordingTests {
       """
       case "$*" in
       *readyz*) printf ok ;;
-      *status.phase=Failed,spec.restartPolicy!=Always*) \(printed(ofJobs)) ;;
+      *status.phase=Failed,spec.restartPolicy!=Always*) \(printed(jobPods)) ;;
       *status.phase!=Failed*) \(printed(running)) ;;
       *' pods '*) \(printed(rows)) ;;
       esac
@@ -173,7 +173,7 @@ struct RecordingTests {
   }
 
   /// Stubs kubectl to answer JSONPath queries for one object; fields that were not recorded are empty.
-  private func kubectl(_ kind: String, _ object: [String: String]) throws {
+  private func stubKubectl(_ kind: String, _ object: [String: String]) throws {
     let values = object.map { path, value in
       "s|{\(path.replacingOccurrences(of: "[", with: #"\["#))}|\(value)|g"
     }
@@ -195,13 +195,13 @@ struct RecordingTests {
   }
 
   private func node(_ object: [String: String]) throws -> String {
-    try kubectl("nodes", object)
+    try stubKubectl("nodes", object)
     let live = try #require(try host.ask(NodeList.fact)?.nodes.values.first)
     let condition = try #require(try host.ask(ClusterMessages.fact).conditions?.values.first)
-    let part = live.isVoter.map { $0 ? "a voter" : "a learner" } ?? "no member of etcd"
+    let membership = live.isVoter.map { $0 ? "a voter" : "a learner" } ?? "no member of etcd"
     let health = live.isReady ? "ready" : live.isReporting ? "heard and not ready" : "not heard"
     return [
-      condition.isServer ? "a server" : nil, part,
+      condition.isServer ? "a server" : nil, membership,
       condition.reason.isEmpty ? nil : "\(health): \(condition.reason)", live.version?.description,
     ].compactMap(\.self).joined(separator: ", ")
   }
@@ -210,7 +210,7 @@ struct RecordingTests {
   ///
   /// That server lists the recorded member name. If there is none, it lists only itself, as after a cluster reset.
   private func member(_ object: [String: String]) throws -> String {
-    try kubectl("nodes", object)
+    try stubKubectl("nodes", object)
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
     try host.program(
       "curl",
@@ -220,9 +220,9 @@ struct RecordingTests {
       */db/info) echo '{"members":[{"ID":1,"name":"\(object["member"] ?? "server-9-0a1b2c3d")"}]}' ;;
       esac
       """)
-    let word = EtcdStatus(try host.run(.run(script: K3sQuorum.script)).output)
+    let status = EtcdStatus(try host.run(.run(script: K3sQuorum.script)).output)
     var tracker = QuorumTracker(seats: [QuorumCheck.Server(host: "server-9", node: "server-9")])
-    tracker.take(["server-9": try #require(word)], at: .zero)
+    tracker.take(["server-9": try #require(status)], at: .zero)
     return tracker.votes.voters.contains("server-1") ? "a voter" : "no member of etcd"
   }
 
@@ -243,7 +243,7 @@ struct RecordingTests {
   }
 
   @Test("ignores errors that a server returned to clients or has recovered from")
-  func past() throws {
+  func ignoresIrrelevantErrors() throws {
     try host.program("systemctl", "case \"$*\" in *LoadState*k3s.service) echo =loaded ;; esac")
     try host.program(
       "journalctl",
@@ -255,7 +255,8 @@ struct RecordingTests {
       END
       """)
     let diagnosis = JoinDiagnosis.diagnosis
-    #expect(found(try host.run(.run(script: diagnosis.script)).output, diagnosis) == "no fault")
+    #expect(
+      diagnosedCause(try host.run(.run(script: diagnosis.script)).output, diagnosis) == "no fault")
   }
 
   @Test("queries etcd on [::1] in an IPv6-only cluster")
@@ -274,10 +275,12 @@ struct RecordingTests {
   }
 
   @Test("loads the recordings, and no suggested fix uninstalls k3s")
-  func advice() {
+  func fixesNeverUninstall() {
     #expect(Recording.all.count >= 47)
-    for sign in JoinDiagnosis.afterRestart.knownErrors + UpgradeDiagnosis.diagnosis.knownErrors {
-      #expect(!sign.remedy.contains("uninstall.sh"), "\(sign.pattern)")
+    for knownError in JoinDiagnosis.afterRestart.knownErrors
+      + UpgradeDiagnosis.diagnosis.knownErrors
+    {
+      #expect(!knownError.remedy.contains("uninstall.sh"), "\(knownError.pattern)")
     }
   }
 
@@ -289,8 +292,8 @@ struct RecordingTests {
       ("dial unix /run/k3s/containerd/containerd.sock: connect: connection refused", "socket"),
       ("dial tcp 192.0.2.11:6443: connect: connection refused", "6443/tcp"),
     ])
-  func remedies(_ line: String, _ word: String) throws {
+  func remedies(_ line: String, _ keyword: String) throws {
     let remedy = try #require(JoinDiagnosis.diagnosis.newestSign(in: [line])).sign.remedy
-    #expect(remedy.contains(word) && !remedy.contains("reset"))
+    #expect(remedy.contains(keyword) && !remedy.contains("reset"))
   }
 }

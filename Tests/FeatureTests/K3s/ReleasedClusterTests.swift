@@ -11,12 +11,12 @@ import Testing
 struct ReleasedClusterTests {
   private static let names = ["dns-names", "nat", "flannel-iface", "agent-token"]
 
-  private func scenario(_ name: String, _ more: String = "") throws -> K3sScenario {
+  private func scenario(_ name: String, _ extraLines: String = "") throws -> K3sScenario {
     let read = { (path: String) in
       try String(
         contentsOf: featureFixtures.appending(path: "built-by-4621a412/\(path)"), encoding: .utf8)
     }
-    var scenario = try K3sScenario(read("\(name)/cluster.txt"), more)
+    var scenario = try K3sScenario(read("\(name)/cluster.txt"), extraLines)
     for host in scenario.cluster.hosts {
       let node = host.name.rawValue
       try scenario.setConfigFile(of: node, to: read("\(name)/\(node)/config.yaml"))
@@ -46,7 +46,7 @@ struct ReleasedClusterTests {
   @Test(
     "applies corrections during an unrelated restart and then plans no change",
     arguments: ["config debug true", "runs v1.28.5+k3s1", "rotate certificates", "newer file"])
-  func corrected(reason: String) throws {
+  func correctsDuringRestart(reason: String) throws {
     for name in Self.names {
       let line = reason == "rotate certificates" ? "\(reason)\nversion v1.30.1+k3s1" : reason
       var scenario = try scenario(name, reason == "newer file" ? "" : line)
@@ -102,7 +102,7 @@ struct ReleasedClusterTests {
   }
 
   @Test("corrects only the node that restarts")
-  func oneNode() throws {
+  func correctsOnlyRestartedNode() throws {
     let scenario = try scenario("dns-names", "host-config master-2 debug true")
     #expect(
       try scenario.plan().changedAddresses == ["master-2/k3s-config", "master-2/k3s-service"])

@@ -70,7 +70,7 @@ struct RolloutChecksTests {
   }
 
   @Test("ignores a check added after the baseline, but still runs the other checks")
-  func edited() throws {
+  func checkAddedAfterBaseline() throws {
     let old = "test ! -e bad"
     #expect(try run([old], polling: ["false", old]).status == 0)
     #expect(try run([old], change: ": >bad", polling: ["true", old]).status == 1)
@@ -117,7 +117,7 @@ struct RolloutChecksTests {
   }
 
   @Test("the plan shows the checks of the canary in full, and no others")
-  func shown() throws {
+  func planShowsCanaryChecks() throws {
     var other = HookCommand("not-for-the-canary")
     other.hosts = ["worker-2"]
     let checks = [HookCommand("curl -f localhost"), other, HookCommand("one\ntwo\n")]

@@ -20,7 +20,7 @@ struct RotationShellTests {
   /// Creates a server with the default k3s CAs, each a single self-signed certificate.
   init() throws {
     host = try ShellHost()
-    let made = try shell(
+    let result = try shell(
       """
       mkdir -p etcd
       for name in \(Self.names.joined(separator: " ")); do
@@ -29,7 +29,7 @@ struct RotationShellTests {
           -addext keyUsage=critical,digitalSignature,keyCertSign
       done
       """)
-    #expect(made.status == 0, "\(made.all)")
+    #expect(result.status == 0, "\(result.all)")
   }
 
   private func shell(_ script: String) throws -> ProcessResult {
@@ -37,9 +37,9 @@ struct RotationShellTests {
       script: "set -e\nmkdir -p \(host.path(Self.tls))\ncd \(host.path(Self.tls))\n\(script)")
   }
 
-  private func make() throws {
-    let made = try host.run(.run(script: "set -e\n\(AuthorityRotation.createScript)"))
-    try #require(made.status == 0, "\(made.all)")
+  private func generateCAs() throws {
+    let result = try host.run(.run(script: "set -e\n\(AuthorityRotation.createScript)"))
+    try #require(result.status == 0, "\(result.all)")
   }
 
   private func hash(_ file: String) throws -> String {
@@ -49,11 +49,11 @@ struct RotationShellTests {
   @Test(
     "new CAs chain to the previous CAs, and the CA hash is the hash of the new root"
   )
-  func authorities() throws {
+  func newCAsChainToOld() throws {
     let first = host.path("first")
     _ = try shell("cp -r . \(first)")
     for _ in 1...3 {
-      try make()
+      try generateCAs()
       let new = host.path(Self.new)
       let checked = try shell(
         """
@@ -76,25 +76,26 @@ struct RotationShellTests {
       #expect(try hash("\(new)/server-ca.crt") == host.read("root"))
       // A resumed run reuses the generated CAs.
       let before = try hash("\(new)/server-ca.crt")
-      try make()
+      try generateCAs()
       #expect(try hash("\(new)/server-ca.crt") == before)
       // Install the new CAs, so that the next rotation replaces them.
       _ = try shell("cp -r \(new)/. .")
     }
   }
 
-  @Test("regenerates CA files truncated by a power loss, and syncs them before the completion marker")
+  @Test(
+    "regenerates CA files truncated by a power loss, and syncs them before the completion marker")
   func powerLoss() throws {
-    try make()
+    try generateCAs()
     try host.write("", to: "\(Self.new)/client-ca.key")
     try host.program("sync", #"[ -e whole ] || echo "$*" >>"$ROOT/synced""#)
-    try make()
+    try generateCAs()
     #expect(try host.read("\(Self.new)/client-ca.key").contains("PRIVATE KEY"))
     #expect(try host.read("synced").contains("tls/client-ca.key"))
   }
 
   @Test("hashes a single certificate verbatim and returns no hash for other input")
-  func single() throws {
+  func singleCertificateHash() throws {
     #expect(try hash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
     #expect(
       try shell("echo none >none\n\(ScriptLibrary.caHash)\nhelix_ca_hash <none").output.isEmpty)
@@ -119,10 +120,10 @@ struct RotationShellTests {
   func token() throws {
     try host.write("K10abc::server:old-value\n", to: "var/lib/rancher/k3s/server/token")
     try host.program("curl", #"case $* in *' -K - '*) cat >"$ROOT/request" ;; *) exit 7 ;; esac"#)
-    let ran = try host.apply(
+    let result = try host.apply(
       instructions("keep-master-1", of: "token-changes")
         + instructions("rotate", of: "token-changes"))
-    try #require(ran.status == 0, "\(ran.all)")
+    try #require(result.status == 0, "\(result.all)")
     #expect(try host.read("var/lib/helix-infra/k3s-tokens") == "old-value\nk3s-token-value\n")
     #expect(
       try host.read("request") == #"""
@@ -151,8 +152,8 @@ struct RotationShellTests {
     for command in SecretsKeyRotation.Command.allCases {
       let script = BackgroundScript("stage", script: command.script, timeout: 60)
       for _ in 1...2 {
-        let ran = try host.run(.launch(script))
-        #expect(ran.status == 0, "\(ran.all)")
+        let result = try host.run(.launch(script))
+        #expect(result.status == 0, "\(result.all)")
         #expect(try host.read("stage") == "\(command.result)\n")
       }
     }

@@ -25,7 +25,7 @@ struct RunGoalTests {
   }
 
   /// Returns the goal messages of a run that stops before the first step that matches `isStop`.
-  private func sentences(
+  private func goalMessages(
     _ plan: Plan, stoppedAt isStop: (StepID) -> Bool = { _ in false }
   ) -> String {
     let steps = plan.graph.steps
@@ -56,9 +56,9 @@ struct RunGoalTests {
     ])
   func rotation(name: String, complete: String, notStarted: String) throws {
     let plan = try planned(name)
-    #expect(sentences(plan) == complete)
-    #expect(sentences(plan) { _ in true } == notStarted)
-    let halfway = sentences(plan) { "\($0.address)" == "master-3/k3s-service" }
+    #expect(goalMessages(plan) == complete)
+    #expect(goalMessages(plan) { _ in true } == notStarted)
+    let halfway = goalMessages(plan) { "\($0.address)" == "master-3/k3s-service" }
     #expect(halfway.hasSuffix(" is incomplete."), "\(halfway)")
   }
 
@@ -68,14 +68,14 @@ struct RunGoalTests {
       "rotate-ca-cut-short", "rotate-certificates-cut-short", "rotate-secrets-key-cut-short",
     ])
   func resumed(name: String) throws {
-    let stopped = sentences(try planned(name)) { _ in true }
+    let stopped = goalMessages(try planned(name)) { _ in true }
     #expect(stopped.hasSuffix(" is incomplete."), "\(stopped)")
   }
 
   @Test("a run that only completes a CA rotation does not report a new one")
   func resumedCA() throws {
     #expect(
-      sentences(try planned("rotate-ca-cut-short"))
+      goalMessages(try planned("rotate-ca-cut-short"))
         == "The CA rotation that an earlier run started is complete.")
   }
 
@@ -83,16 +83,16 @@ struct RunGoalTests {
   func sameToken() throws {
     let same = try planned("nothing-to-do", adding: "rotate token")
     #expect(same.notes.goals.map(\.isFailure) == [true])
-    #expect(sentences(same).hasPrefix("The token was not rotated: its secret has no new value."))
+    #expect(goalMessages(same).hasPrefix("The token was not rotated: its secret has no new value."))
 
     let repeated = try planned(
       "nothing-to-do", adding: "rotate token", answers: ["k3s-token-rotated": "recent\n"])
     #expect(repeated.notes.goals.map(\.isFailure) == [false])
-    #expect(sentences(repeated).hasPrefix("The token was not rotated again"))
+    #expect(goalMessages(repeated).hasPrefix("The token was not rotated again"))
 
     let resumed = try planned("token-change-interrupted", adding: "rotate token")
     #expect(resumed.notes.goals.map(\.isFailure) == [false])
-    #expect(sentences(resumed).hasSuffix("which the cluster already had before this run."))
+    #expect(goalMessages(resumed).hasSuffix("which the cluster already had before this run."))
   }
 
   @Test(
@@ -109,34 +109,36 @@ struct RunGoalTests {
         [.modificationDate: Date(timeIntervalSinceNow: -Double(age))],
         ofItemAtPath: host.path(relative))
     }
-    let ran = try host.run(.run(script: TokenRotation.recentlyRotated.request.command))
-    #expect(ran.output == (isRecent ? "recent\n" : ""), "\(ran.output)")
+    let result = try host.run(.run(script: TokenRotation.recentlyRotated.request.command))
+    #expect(result.output == (isRecent ? "recent\n" : ""), "\(result.output)")
   }
 
   @Test("a rotation without changes reports why")
   func withoutChanges() throws {
     #expect(
-      sentences(try planned("rotate-secrets-key-done")) == "The Secrets encryption key was rotated."
+      goalMessages(try planned("rotate-secrets-key-done"))
+        == "The Secrets encryption key was rotated."
     )
-    #expect(sentences(try planned("rotate-ca-just-done")).hasPrefix("The CA was not rotated again"))
+    #expect(
+      goalMessages(try planned("rotate-ca-just-done")).hasPrefix("The CA was not rotated again"))
     let recent = try planned(
       "rotate-certificates", answers: ["k3s-certificates-rotated": "recent\n"])
-    #expect(sentences(recent).hasPrefix("The certificates were not rotated again"))
+    #expect(goalMessages(recent).hasPrefix("The certificates were not rotated again"))
   }
 
   @Test("an upgrade over SSH reports its progress through intermediate versions")
   func hop() throws {
     let first = try planned("ladder")
     #expect(
-      sentences(first)
+      goalMessages(first)
         == "Upgraded to v1.30.8+k3s1 (hop 1 of 2). Run apply again to upgrade to v1.31.4+k3s1.")
     #expect(
-      sentences(first) { "\($0.address)" == "worker-1/k3s-service" }
+      goalMessages(first) { "\($0.address)" == "worker-1/k3s-service" }
         == "The upgrade to v1.30.8+k3s1 (hop 1 of 2) is incomplete.")
-    #expect(sentences(try planned("ladder-last-hop")) == "Upgraded to v1.31.4+k3s1.")
-    #expect(sentences(try planned("ladder-agent-behind")).hasSuffix(" is incomplete."))
+    #expect(goalMessages(try planned("ladder-last-hop")) == "Upgraded to v1.31.4+k3s1.")
+    #expect(goalMessages(try planned("ladder-agent-behind")).hasSuffix(" is incomplete."))
     #expect(
-      sentences(try planned("ladder", adding: "limit master-1 master-2 master-3"))
+      goalMessages(try planned("ladder", adding: "limit master-1 master-2 master-3"))
         .hasSuffix(" is incomplete."))
   }
 
@@ -154,30 +156,30 @@ struct RunGoalTests {
       folder: featureFixtures.appending(path: "system-upgrade/\(name)"))
     let plan = try Planner.plan(
       fixture.desired(), observation: fixture.observation(), fingerprints: PlainFingerprints())
-    #expect(sentences(plan) == expected)
+    #expect(goalMessages(plan) == expected)
   }
 
   @Test("--lost reports the restored quorum, and then the removal")
-  func lost() throws {
+  func lostServers() throws {
     let recovery = try planned("lost-half-of-the-servers")
-    let restored = sentences(recovery)
+    let restored = goalMessages(recovery)
     #expect(restored.hasPrefix("Quorum is restored on master-"), "\(restored)")
     #expect(
       restored.hasSuffix(": helix-infra apply --lost master-1 --lost master-4"), "\(restored)")
     #expect(
-      sentences(recovery) { $0.name == "reset" } == "The recovery of quorum did not complete.")
+      goalMessages(recovery) { $0.name == "reset" } == "The recovery of quorum did not complete.")
     #expect(
-      sentences(try planned("lost-server"))
+      goalMessages(try planned("lost-server"))
         == "Removed master-2 from the cluster. Before the next apply, remove or replace master-2 in"
         + " the inventory.")
     #expect(
-      sentences(try planned("lost-server", adding: "node master-2 gone"))
+      goalMessages(try planned("lost-server", adding: "node master-2 gone"))
         == "The cluster no longer has master-2. Before the next apply, remove or replace master-2 in"
         + " the inventory.")
   }
 
   @Test("an ordinary apply has no goal")
-  func ordinary() throws {
+  func applyWithoutGoal() throws {
     #expect(try planned("config-change-one-by-one").notes.goals.isEmpty)
   }
 }

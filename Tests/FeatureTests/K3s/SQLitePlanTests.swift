@@ -100,7 +100,9 @@ struct SQLitePlanTests {
     #expect(plan.changes.contains { $0.disruption?.hasPrefix("stops k3s on master-1") == true })
   }
 
-  @Test("the plan shows the API outage of a snapshot, including the snapshot before a reset", arguments: [true, false])
+  @Test(
+    "the plan shows the API outage of a snapshot, including the snapshot before a reset",
+    arguments: [true, false])
   func save(isReset: Bool) throws {
     var scenario = try scenario("reset backups")
     if !isReset { scenario.cluster.operation = SaveSnapshot(name: "a", copyDirectory: "backups") }

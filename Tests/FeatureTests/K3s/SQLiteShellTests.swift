@@ -72,8 +72,8 @@ struct SQLiteShellTests {
 
   @Test("a snapshot includes transactions that exist only in the write-ahead log")
   func saves() throws {
-    let ran = try save()
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try save()
+    #expect(result.status == 0, "\(result.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
     #expect(try host.rows(inSnapshot: "kept-master-1-") == "old stop")
     #expect(try host.output(of: "grep -ac stop \"/\(Self.server)/db/state.db\" || :") == "0\n")
@@ -119,8 +119,8 @@ struct SQLiteShellTests {
   @Test("refuses a symlinked state.db, because its write-ahead log is in another directory")
   func linkedDatabase() throws {
     try host.output(of: "cd \"/\(Self.server)\"; mv db/state.db* .; ln -s ../state.db db/state.db")
-    let ran = try save()
-    #expect(ran.status == 1 && ran.all.contains("is a symbolic link"), "\(ran.all)")
+    let result = try save()
+    #expect(result.status == 1 && result.all.contains("is a symbolic link"), "\(result.all)")
     #expect(try host.rows == "old" && host.isRunning)
   }
 
@@ -128,28 +128,29 @@ struct SQLiteShellTests {
 
   @Test("an upgrade saves a snapshot after the old version stops and before the new version starts")
   func upgrades() throws {
-    let ran = try upgrade(starts: true)
-    #expect(ran.status == 0 && !ran.all.contains("etcd"), "\(ran.all)")
+    let result = try upgrade(starts: true)
+    #expect(result.status == 0 && !result.all.contains("etcd"), "\(result.all)")
     #expect(try host.rows == "old stop new")
     #expect(try host.rows(inSnapshot: "before-new-") == "old stop")
   }
 
   @Test("a rollback within a minor version keeps the data")
   func keepsData() throws {
-    let ran = try upgrade(starts: false)
-    #expect(ran.status == 81, "\(ran.all)")
+    let result = try upgrade(starts: false)
+    #expect(result.status == 81, "\(result.all)")
     #expect(try host.rows == "old stop new old" && host.snapshots.count == 1)
   }
 
   @Test("a rollback across a minor version restores the snapshot and backs up the replaced data")
   func restoresAcrossMinor() throws {
-    let ran = try upgrade(starts: false, crossesMinor: true)
-    #expect(ran.status == 81 && ran.output.contains("the replaced data is in"), "\(ran.all)")
+    let result = try upgrade(starts: false, crossesMinor: true)
+    #expect(
+      result.status == 81 && result.output.contains("the replaced data is in"), "\(result.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
     #expect(try host.rows(inSnapshot: "before-restore-") == "old stop new")
     let record = "var/lib/helix-infra/k3s-restore"
     #expect(try host.read("\(record).done") == host.read(record))
-    #expect(!ran.output.contains("must still restart"))
+    #expect(!result.output.contains("must still restart"))
   }
 
   /// Upgrades the binary and the config, after which the kubelet evicts a pod.
@@ -186,15 +187,15 @@ struct SQLiteShellTests {
   func keepsMinorUpgrade() throws {
     try host.write("", to: "var/lib/helix-infra/k3s-components")
     try host.output(of: "touch -t 200101010000 /var/lib/helix-infra/k3s-components")
-    let ran = try upgradeWithEviction(crossesMinor: true)
+    let result = try upgradeWithEviction(crossesMinor: true)
     #expect(try host.ask(K3sHostState.fact).hasKeptFailedUpgrade)
-    #expect(ran.status == 88 && ran.output.contains("evicted: default/web"), "\(ran.all)")
+    #expect(result.status == 88 && result.output.contains("evicted: default/web"), "\(result.all)")
     #expect(try host.rows == "old stop new" && host.isRunning)
     let resumed = try host.apply([K3sRestart.resume(on: node, service: "k3s")])
     #expect(resumed.status == 88 && resumed.output.contains("to keep the new version"))
 
-    let revert = try #require(ran.output.firstMatch(of: /master-1 -- sh \S*(\/var\/lib\/\S+)/)).1
-    let snapshot = try #require(ran.output.firstMatch(of: /etcd restore (\S+)/)).1
+    let revert = try #require(result.output.firstMatch(of: /master-1 -- sh \S*(\/var\/lib\/\S+)/)).1
+    let snapshot = try #require(result.output.firstMatch(of: /etcd restore (\S+)/)).1
     for _ in 1...2 { try host.output(of: "sh \(revert)") }
     #expect(try !host.ask(K3sHostState.fact).hasKeptFailedUpgrade)
     #expect(try restore(String(snapshot)).status == 0)
@@ -204,16 +205,16 @@ struct SQLiteShellTests {
 
   @Test("rolls back the binary of a patch upgrade if only workloads fail")
   func rollsBackPatchUpgrade() throws {
-    let ran = try upgradeWithEviction(crossesMinor: false)
-    #expect(ran.status == 81, "\(ran.all)")
+    let result = try upgradeWithEviction(crossesMinor: false)
+    #expect(result.status == 81, "\(result.all)")
     #expect(try host.rows == "old stop new stop old" && host.isRunning)
   }
 
   @Test("a rollback restores the data if the old version fails with the new data")
   func restoresForOldBinary() throws {
     try host.installK3s("old", as: "k3s", check: "! sql | grep -q new")
-    let ran = try upgrade(starts: false)
-    #expect(ran.status == 81, "\(ran.all)")
+    let result = try upgrade(starts: false)
+    #expect(result.status == 81, "\(result.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
     #expect(try host.rows(inSnapshot: "before-restore-") == "old stop new old")
   }
@@ -232,9 +233,9 @@ struct SQLiteShellTests {
     // The next plan stages the binary again, unless it is installed.
     let isInstalled = try host.read(Self.binary) != old
     let isRollingBack = (try? host.read("var/lib/helix-infra/k3s-trial"))?.contains("back\n")
-    let ran = try upgrade(
+    let result = try upgrade(
       starts: isInstalled || isRollingBack == true ? nil : false, crossesMinor: true)
-    #expect(ran.status == 81, "\(ran.all)")
+    #expect(result.status == 81, "\(result.all)")
     let rows = try host.rows
     #expect(rows.hasPrefix("old stop old") && !rows.contains("new"))
     #expect(try host.read(Self.binary) == old && host.isRunning)
@@ -249,8 +250,8 @@ struct SQLiteShellTests {
     try #require(try save().status == 0)
     try host.output(of: "sql later")
     try host.write("second", to: "\(Self.server)/cred/passwd")
-    let ran = try restore(try #require(host.snapshots.first))
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try restore(try #require(host.snapshots.first))
+    #expect(result.status == 0, "\(result.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
     #expect(try host.rows(inSnapshot: "before-restore-") == "old stop old later stop")
     #expect(try host.read("\(Self.server)/cred/passwd") == "first")
@@ -272,8 +273,8 @@ struct SQLiteShellTests {
   func unusable(preparation: String, name: String, error: String) throws {
     try #require(try save().status == 0)
     try host.output(of: "SERVER=/\(Self.server); cd \"$SERVER/db/snapshots\"; \(preparation)")
-    let ran = try restore(name)
-    #expect(ran.status == 1 && ran.all.contains(error), "\(ran.all)")
+    let result = try restore(name)
+    #expect(result.status == 1 && result.all.contains(error), "\(result.all)")
     #expect(try host.rows == "old stop old" && host.isRunning)
   }
 
@@ -291,14 +292,14 @@ struct SQLiteShellTests {
     try #require(try save().status == 0)
     try host.output(
       of: "sql later; systemctl stop; cd \"/\(Self.server)/db\"; mv state.db state.db.migrated")
-    let ran = try restore(try #require(host.snapshots.first))
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try restore(try #require(host.snapshots.first))
+    #expect(result.status == 0, "\(result.all)")
     try host.output(of: "systemctl --no-block start k3s.service")
     #expect(try host.rows == "old stop old")
   }
 
   @Test("if the backup fails, a restore keeps the current data and restarts k3s")
-  func cannotKeep() throws {
+  func failedBackup() throws {
     try #require(try save().status == 0)
     try host.program("tar", #"[ "$1" != -chf ] && exec /bin/tar "$@""#)
     #expect(try restore(try #require(host.snapshots.first)).status == 1)

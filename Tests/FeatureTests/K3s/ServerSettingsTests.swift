@@ -26,7 +26,9 @@ struct ServerSettingsTests {
       try scenario.writtenConfig(on: "master-1")?["server"]?.plain == "https://192.0.2.12:6443")
   }
 
-  @Test("an adopted server with an unmigrated unit gets a join address without a restart", arguments: [nil, "# mine\ndebug: false"])
+  @Test(
+    "an adopted server with an unmigrated unit gets a join address without a restart",
+    arguments: [nil, "# mine\ndebug: false"])
   func adoptedJoinAddress(config: String?) throws {
     var (scenario, adopted) = (
       try scenario(), K3sInstallation(command: "server --node-name master-1")

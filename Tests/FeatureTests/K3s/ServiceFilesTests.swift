@@ -40,8 +40,8 @@ struct ServiceFilesTests {
     let answer = FactAnswer(status: 0, output: try host.askRaw(K3sHostState.fact).1)
     let scripts = ServiceFiles.missingRecords(
       in: Observation(hosts: ["master-1": .answered([K3sHostState.fact.request.id: answer])]))
-    let ran = try host.apply(scripts.values.map { .run(script: $0) })
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try host.apply(scripts.values.map { .run(script: $0) })
+    #expect(result.status == 0, "\(result.all)")
     return !scripts.isEmpty
   }
 
@@ -78,8 +78,9 @@ struct ServiceFilesTests {
     #expect(try changed() == ["\(Self.directory)/a.conf", Self.file])
   }
 
-  @Test("ignores a change if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
-  func restartedByOthers(day: String) throws {
+  @Test(
+    "ignores a change if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
+  func externalRestart(day: String) throws {
     try record()
     try host.write("A=1\n", to: Self.file)
     try restart(id: "second", at: day)

@@ -9,7 +9,7 @@ import Testing
 @Suite("secrets in the settings of a host")
 struct SettingsRedactionTests {
   private static let config = K3sInstallation.config
-  private static let own = "token-file: /etc/rancher/k3s/token\n"
+  private static let tokenFileLine = "token-file: /etc/rancher/k3s/token\n"
 
   /// Returns the raw output of the host's settings facts for a cluster with the given declarations.
   private func report(of adopted: K3sInstallation, declaring lines: String = "") throws -> String {
@@ -28,8 +28,8 @@ struct SettingsRedactionTests {
       "listen-metrics-urls=http://a,http://canary", "--service-account-issuer=https://canary",
       "--encryption-provider-config=/canary", "feature-gates=canary,b", "--v=7341",
     ])
-  func released(value: String) throws {
-    let text = "kubelet-arg:\n  - '\(value)'\n  - removed=plain\n\(Self.own)"
+  func releasedSecret(value: String) throws {
+    let text = "kubelet-arg:\n  - '\(value)'\n  - removed=plain\n\(Self.tokenFileLine)"
     let report = try report(
       of: releasedHost(text, applied: text.replacing(value, with: "‹secret argument›")),
       declaring: "config kubelet-arg [client-id=b,v=2]")
@@ -48,8 +48,9 @@ struct SettingsRedactionTests {
       "etcd-s3-secret-key: '‹secret s3›'\n\(arguments)", "server: https://a:6443\n"
     )
     let host = releasedHost(
-      "etcd-s3-secret-key: 'canary'\n\(arguments)\(server)\(Self.own)",
-      applied: (isFirstServer ? "cluster-init: true\n" + named : named + server) + Self.own)
+      "etcd-s3-secret-key: 'canary'\n\(arguments)\(server)\(Self.tokenFileLine)",
+      applied: (isFirstServer ? "cluster-init: true\n" + named : named + server)
+        + Self.tokenFileLine)
     let report = try report(of: host, declaring: "server-config etcd-s3-secret-key {s3}")
     #expect(
       report.contains("eviction-hard=a<5%") && report.contains("--id=a,b")
@@ -75,16 +76,18 @@ struct SettingsRedactionTests {
   }
 
   @Test("redacts a value without a secret marker if its key is declared as a secret")
-  func declared() throws {
+  func declaredSecret() throws {
     let host = K3sInstallation(
-      command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.own)"])
+      command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.tokenFileLine)"])
     #expect(try !report(of: host, declaring: "config kubelet-arg {argument}").contains("canary"))
   }
 
-  @Test("redacts a secret without a marker even if the same argument is also declared in plain text")
-  func repeated() throws {
+  @Test(
+    "redacts a secret without a marker even if the same argument is also declared in plain text")
+  func repeatedArgument() throws {
     let host = K3sInstallation(
-      command: "server", files: [Self.config: "kubelet-arg: [id=canary, id=b]\n\(Self.own)"])
+      command: "server",
+      files: [Self.config: "kubelet-arg: [id=canary, id=b]\n\(Self.tokenFileLine)"])
     let lines = "config kubelet-arg [{argument},id=b]"
     #expect(try !report(of: host, declaring: lines).contains("canary"))
   }
@@ -110,7 +113,7 @@ struct SettingsRedactionTests {
   }
 
   @Test("adds the secret marker without a restart when a value becomes a secret")
-  func marked() throws {
+  func addsSecretMarker() throws {
     var scenario = try K3sScenario("server master-1 server", "config kubelet-arg {argument}")
     scenario.secrets["argument"] = "id=it's"
     try scenario.setConfig(of: "master-1", adding: "kubelet-arg: id=it's")

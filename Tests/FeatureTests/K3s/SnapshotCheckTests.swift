@@ -16,7 +16,7 @@ struct SnapshotCheckTests {
 
   /// Fills a bucket with plain, compressed and truncated copies of a snapshot whose token is `password`.
   private func fillBucket(password: String) throws {
-    let ran = try host.apply([
+    let result = try host.apply([
       .run(
         script: """
           mkdir -p "$ROOT/bucket" && cd "$ROOT/bucket"
@@ -25,7 +25,7 @@ struct SnapshotCheckTests {
           head -c 2000 one.zip >truncated.zip
           """)
     ])
-    try #require(ran.status == 0, "\(ran.all)")
+    try #require(result.status == 0, "\(result.all)")
   }
 
   init() throws {
@@ -67,15 +67,17 @@ struct SnapshotCheckTests {
   /// Runs the check, and expects that it leaves no file and puts no secret into an argument.
   private func check(_ name: String) throws -> ProcessResult {
     guard case .change(let change) = try compare(name) else { throw Diagnostic("no change") }
-    let ran = try host.apply(change.steps.flatMap(\.instructions))
+    let result = try host.apply(change.steps.flatMap(\.instructions))
     #expect(try host.files(below: ["var/lib"]).isEmpty)
-    let left = try host.apply([.run(script: "ls /var/lib/helix-infra")])
-    #expect(left.output.isEmpty, "\(left.all)")
+    let leftovers = try host.apply([.run(script: "ls /var/lib/helix-infra")])
+    #expect(leftovers.output.isEmpty, "\(leftovers.all)")
     #expect(try host.calls.allSatisfy { !$0.contains("-value") })
-    return ran
+    return result
   }
 
-  @Test("accepts a snapshot only if it was saved with the current token", arguments: ["plain", "one.zip"])
+  @Test(
+    "accepts a snapshot only if it was saved with the current token",
+    arguments: ["plain", "one.zip"])
   func token(name: String) throws {
     try fillBucket(password: "k3s-token-value")
     let accepted = try check(name)
@@ -93,8 +95,8 @@ struct SnapshotCheckTests {
     ])
   func unusable(name: String, message: String) throws {
     try fillBucket(password: "k3s-token-value")
-    let ran = try check(name)
-    #expect(ran.status == 1 && ran.errors.contains(message), "\(ran.all)")
+    let result = try check(name)
+    #expect(result.status == 1 && result.errors.contains(message), "\(result.all)")
   }
 
   @Test("downloads through the proxy of k3s.environment")
@@ -106,9 +108,9 @@ struct SnapshotCheckTests {
 
   @Test("refuses to run without S3 credentials")
   func withoutKeys() throws {
-    guard case .refused(let why) = try compare("plain", keys: "") else {
+    guard case .refused(let diagnostic) = try compare("plain", keys: "") else {
       throw Diagnostic("not refused")
     }
-    #expect(why.remedy?.contains("etcd-s3-access-key") == true)
+    #expect(diagnostic.remedy?.contains("etcd-s3-access-key") == true)
   }
 }

@@ -86,10 +86,10 @@ struct SnapshotShellTests {
 
   /// Returns the fields of an ETCDSnapshotFile by JSONPath (k3s pkg/etcd/snapshot/types.go, `ToETCDSnapshotFile`).
   private func object(
-    _ name: String, in place: String?, second: Int = 0, error: String? = nil
+    _ name: String, in location: String?, second: Int = 0, error: String? = nil
   ) -> [String: String] {
     [
-      ".spec.snapshotName": name, ".spec.location": place.map { "\($0)/\(name)" } ?? "",
+      ".spec.snapshotName": name, ".spec.location": location.map { "\($0)/\(name)" } ?? "",
       ".status.creationTime": "1970-01-01T00:00:0\(second)Z",
       ".status.readyToUse": "\(error == nil)", ".status.error.message": error ?? "",
     ]
@@ -108,8 +108,9 @@ struct SnapshotShellTests {
   func configuredDirectory() throws {
     try installK3s()
     try host.write("etcd-snapshot-dir: /\(Self.directory)\n", to: "etc/rancher/k3s/config.yaml")
-    let ran = try save(Self.customDirectory)
-    #expect(ran.status == 0 && exists("\(Self.directory)/kept-master-1-1766200000"), "\(ran.all)")
+    let result = try save(Self.customDirectory)
+    #expect(
+      result.status == 0 && exists("\(Self.directory)/kept-master-1-1766200000"), "\(result.all)")
   }
 
   @Test(
@@ -118,8 +119,8 @@ struct SnapshotShellTests {
   func localServer(flag: String, port: Int) throws {
     try installK3s(serverFlag: flag, port: port)
     try host.write("server: https://192.0.2.12:\(port)\n", to: "etc/rancher/k3s/config.yaml")
-    let ran = try save()
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try save()
+    #expect(result.status == 0, "\(result.all)")
   }
 
   @Test("prints the errors of k3s, but not its warnings about the server's settings")
@@ -150,25 +151,25 @@ struct SnapshotShellTests {
     try list(others.0, others.1)
     #expect(try save(Self.s3).status == 1)
     try list(others.0, others.1, object(name, in: "s3://backups", error: "Access Denied."))
-    let ran = try save(Self.s3)
-    #expect(ran.status == 1 && ran.errors.contains("Access Denied."), "\(ran.all)")
+    let result = try save(Self.s3)
+    #expect(result.status == 1 && result.errors.contains("Access Denied."), "\(result.all)")
   }
 
   @Test(
     "status does not count failed uploads as snapshots, and reports the newest error",
     arguments: ["s3://backups", nil])
-  func failedUpload(place: String?) throws {
+  func failedUpload(location: String?) throws {
     try installK3s()
     try list(
       object("good", in: "s3://backups", second: 1),
-      object("second", in: place, second: 3, error: "Access Denied."),
-      object("first", in: place, second: 2, error: "timed out"),
+      object("second", in: location, second: 3, error: "Access Denied."),
+      object("first", in: location, second: 2, error: "timed out"),
       object("second", in: "file:///snapshots", second: 4))
     #expect(try host.askRaw(CopiedSnapshot.fact).1 == "saved 1\nfailed 3 Access Denied.\n")
   }
 
   @Test("status distinguishes a failed snapshot query from an empty list")
-  func unreadSnapshots() throws {
+  func failedSnapshotQuery() throws {
     try installK3s()
     try host.program("k3s", "exit 1")
     #expect(try host.askRaw(CopiedSnapshot.fact).1 == "unread\n")
@@ -241,8 +242,8 @@ struct SnapshotShellTests {
 
   @Test("restores on a new machine, without the token in any argument")
   func newMachine() throws {
-    let ran = try restore("plain")
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try restore("plain")
+    #expect(result.status == 0, "\(result.all)")
     #expect(try host.calls.allSatisfy { !$0.contains("k3s-token-value") })
   }
 
@@ -250,8 +251,8 @@ struct SnapshotShellTests {
     "restores from S3 into a configured directory, compressed or not",
     arguments: ["plain", "one.zip"])
   func fromS3(name: String) throws {
-    let ran = try restore(name, Self.customDirectory)
-    try #require(ran.status == 0, "\(ran.all)")
+    let result = try restore(name, Self.customDirectory)
+    try #require(result.status == 0, "\(result.all)")
     #expect(try host.read("restored") == "data")
   }
 

@@ -97,7 +97,8 @@ struct UndeclaredVirtualIPTests {
     #expect(removals(planned) == ["master-1", "master-2"])
   }
 
-  @Test("reports and removes only a configuration that helix-infra wrote", arguments: [true, false])
+  @Test(
+    "reports and removes only a configuration that helix-infra wrote", arguments: [true, false])
   func onHost(isOurs: Bool) throws {
     let host = try ShellHost.withSystemd()
     let config =

@@ -59,7 +59,7 @@ struct UninstallTests {
       "/etc/rancher/k3s/certs", "/etc/rancher/node/a", "/run/flannel/a", "/var/lib/cni/a",
       "/var/lib/kubelet/a",
     ])
-  func refuses(_ scripts: Scripts, _ path: String) throws {
+  func refusesWithMount(_ scripts: Scripts, _ path: String) throws {
     try install(scripts)
     let result = try uninstall(after: mount(at: path))
     #expect(result.status != 0 && result.errors.contains(path), "\(result.all)")
@@ -112,7 +112,7 @@ struct UninstallTests {
   }
 
   @Test("the uninstall script also checks for mounts when run manually")
-  func byHand() throws {
+  func manualRun() throws {
     try install(.current)
     let result = try host.applyIsolated(
       "\(mount(at: "\(Self.data)/storage/shared"))\n\(Self.uninstallScript)")

@@ -61,11 +61,12 @@ struct UnsupportedLayoutTests {
 
   /// Returns three servers and an agent; `host` has no data in the default directory.
   private func scenario(
-    _ source: Source, on host: String = "master-2", activity: String = "active", _ more: String = ""
+    _ source: Source, on host: String = "master-2", activity: String = "active",
+    _ extraLines: String = ""
   ) throws -> K3sScenario {
     var scenario = try K3sScenario(
       "server master-1 server", "server master-2 server", "server master-3 server",
-      "agent worker-1 agent", more)
+      "agent worker-1 agent", extraLines)
     for member in scenario.cluster.hosts {
       try scenario.setConfig(of: member.name.rawValue, adding: "node-ip: \(member.address)")
     }

@@ -34,8 +34,8 @@ struct UpgradeHintTests {
 
   /// Returns the suffix of the refusal's fix that starts at `key`.
   private func hint(for cluster: K3sCluster, from key: String) throws -> String {
-    guard case .refused(let why) = try next(cluster) else { throw Diagnostic("not refused") }
-    let remedy = try #require(why.remedy)
+    guard case .refused(let diagnostic) = try next(cluster) else { throw Diagnostic("not refused") }
+    let remedy = try #require(diagnostic.remedy)
     return String(remedy[try #require(remedy.firstRange(of: key), "\(remedy)").lowerBound...])
   }
 

@@ -44,7 +44,7 @@ struct UpgradeShellTests {
   }
 
   @Test("a node whose state cannot be read is not cordoned")
-  func cordonWithoutAnswer() throws {
+  func cordonWithUnreadableNode() throws {
     try host.program("k3s", "exit 1")
     #expect(try host.run(drain().cordonAndDrain[0]).status != 0)
     let calls = try host.calls
@@ -143,71 +143,8 @@ struct UpgradeShellTests {
 
   // MARK: - Facts
 
-  @Test("reports budgets that allow no eviction, and lists pods only in their namespaces")
-  func evictions() throws {
-    try host.program("systemctl", "true")
-    try host.program(
-      "k3s",
-      #"""
-      case "$*" in
-      *poddisruptionbudgets*)
-        printf 'row\t0\tshop\tdb\t{"matchLabels":{"app":"db"}}\nrow\t\tnew\tfresh\t{}\nrow\t2\tweb\tfine\t{}\n'
-        printf 'row\t0\tlonghorn-system\tinstance-manager-1a2b\t%s\nend\n' '{"matchLabels":{"longhorn.io/component":"instance-manager","longhorn.io/node":"worker-1"}}' ;;
-      *'-n shop '*) printf 'pod\tshop\tdb-0\tworker-1\tRunning\tStatefulSet\t{"app":"db"}\npod\tshop\tdb-1\tworker-2\tPending\tStatefulSet\t{"app":"db"}\n' ;;
-      *'-n new '*) ;;
-      *) exit 1 ;;
-      esac
-      """#)
-    let view = try #require(try host.ask(DisruptionBudgets.fact))
-    // Longhorn's budget is ignored because Longhorn deletes it during the drain.
-    #expect(view.budgets.map(\.name).sorted() == ["db", "fresh"])
-    #expect(view.obstacles(on: "worker-1").map(\.budget) == ["shop/db"])
-    #expect(view.obstacles(on: "worker-2").isEmpty)
-    // A partial pod list is discarded, because it could hide a pod that makes the drain time out.
-    for failing in ["new", "shop"] {
-      try host.program(
-        "k3s",
-        #"""
-        case "$*" in
-        *poddisruptionbudgets*)
-          printf 'row\t0\tshop\tdb\t{}\nrow\t0\tnew\tfresh\t{}\nend\n' ;;
-        *'-n \#(failing) '*) exit 1 ;;
-        esac
-        """#)
-      #expect(try host.ask(DisruptionBudgets.fact) == nil, "\(failing)")
-    }
-    try host.program("k3s", "exit 1")
-    #expect(try host.ask(DisruptionBudgets.fact) == nil)
-    try host.program("k3s", "case \"$*\" in *poddisruptionbudgets*) echo end ;; *) exit 1 ;; esac")
-    #expect(try host.ask(DisruptionBudgets.fact)?.budgets == [])
-  }
-
-  @Test(
-    "matches budget selectors with Kubernetes semantics",
-    arguments: [
-      ("{}", true), (#"{"matchLabels":{"app":"db"}}"#, true),
-      (#"{"matchLabels":{"app":"db","tier":"x"}}"#, false),
-      (#"{"matchExpressions":[{"key":"app","operator":"NotIn","values":["db"]}]}"#, false),
-      (#"{"matchExpressions":[{"key":"app","operator":"In","values":["a","db"]}]}"#, true),
-      (#"{"matchExpressions":[{"key":"tier","operator":"Exists"}]}"#, false),
-      (#"{"matchExpressions":[{"key":"tier","operator":"DoesNotExist"}]}"#, true),
-    ])
-  func selectors(_ selector: String, _ covers: Bool) throws {
-    let answer = """
-      budget\tshop\tdb\t\(selector)
-      pod\tshop\tdb-0\tworker-1\tRunning\tStatefulSet\t{"app":"db"}
-      pod\tother\tdb-0\tworker-2\tRunning\tStatefulSet\t{"app":"db"}
-      answered
-
-      """
-    let view = try #require(
-      try DisruptionBudgets.fact.parse(FactAnswer(status: 0, output: answer)))
-    #expect(view.obstacles(on: "worker-1").isEmpty != covers)
-    #expect(view.obstacles(on: "worker-2").isEmpty)
-  }
-
   @Test("requested APIs that will be removed are found in the metrics")
-  func deprecated() throws {
+  func deprecatedAPIs() throws {
     try host.program("systemctl", "true")
     try host.program(
       "k3s",
@@ -228,48 +165,5 @@ struct UpgradeShellTests {
     // API server metrics are many megabytes, so a patch upgrade does not fetch them.
     let same = try #require(K3sVersion("v1.29.20+k3s1"))
     #expect(try host.ask(DeprecatedAPIs.fact(same)).apis.isEmpty)
-  }
-
-  @Test("redacts possible secrets in registries.yaml on the host")
-  func registriesStay() throws {
-    let canary = "canary-c0ffee"
-    try host.write(
-      """
-      # password: \(canary)
-      mirrors:
-        docker.io:
-          endpoint:
-            - "https://puller:\(canary)@mirror.example.org"
-            - https://plain.example.org   # fine
-        "ghcr.io": { endpoint: ["https://\(canary)"] }
-        quay.io:
-          endpoint: ["https://x:\(canary)@quay.example.org"]
-      configs:
-        mirror.example.org:
-          auth: { username: puller, password: \(canary) }
-          tls:
-            insecure_skip_verify: true
-        other.example.org:
-          auth:
-            username: puller
-            password: >-
-              \(canary)
-              - \(canary)
-              endpoint \(canary)
-            'identity_token': \(canary)
-
-      """, to: "etc/rancher/k3s/registries.yaml")
-    let (installed, raw) = try host.askRaw(InstalledRegistries.fact)
-    #expect(!raw.contains(canary), "\(raw)")
-    let shown = try #require(installed?.shown.description)
-    #expect(shown.contains("    endpoint:\n      - \"https://…@mirror.example.org\"\n"))
-    #expect(shown.contains("      - https://plain.example.org"))
-    #expect(shown.contains("endpoint: [\"https://…@quay.example.org\"]"))
-    #expect(shown.contains("insecure_skip_verify: true\n"))
-    #expect(shown.contains("auth: \(RedactedText.placeholder)\n"))
-    let same = try #require(try host.askRaw(InstalledRegistries.fact).0)
-    #expect(same == installed)
-    try host.write("mirrors:\n", to: "etc/rancher/k3s/registries.yaml")
-    #expect(try host.askRaw(InstalledRegistries.fact).0?.fingerprint != installed?.fingerprint)
   }
 }

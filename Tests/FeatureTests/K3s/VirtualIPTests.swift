@@ -8,8 +8,8 @@ import Testing
 @Suite("the virtual IP of the API")
 struct VirtualIPTests {
   private static let address = "192.0.2.100"
-  private static let unheld = "source 192.0.2.1\ninterface eth0\n"
-  private static let held = "holds\n\(unheld)"
+  private static let unassigned = "source 192.0.2.1\ninterface eth0\n"
+  private static let assigned = "holds\n\(unassigned)"
 
   /// Plans three servers with the given fact output; servers not in `answers` report the virtual IP as free.
   private func plan(_ answers: [HostName: String], profile: String = "fresh") throws -> Plan {
@@ -19,13 +19,13 @@ struct VirtualIPTests {
     cluster.holdsEndpoint = true
     let observation = try cluster.observation { host, fact in
       guard "\(fact)".hasPrefix("shared-address") else { return nil }
-      return "\(answers[host] ?? Self.unheld)whole\n"
+      return "\(answers[host] ?? Self.unassigned)whole\n"
     }
     return try planCluster(cluster, observation)
   }
 
   @Test("configures a free virtual IP with a distinct priority for each server")
-  func free() throws {
+  func freeAddress() throws {
     let texts = try configurations(plan([:]))
     #expect(texts.count == 3)
     let priorities = texts.values.compactMap { $0.firstMatch(of: /priority (\d+)/)?.1 }
@@ -36,12 +36,12 @@ struct VirtualIPTests {
   @Test(
     "refuses a virtual IP that is in use or that keepalived cannot manage",
     arguments: [
-      ("answered\n\(unheld)", "virtual IP \(address) is in use by another machine"),
-      (held, "virtual IP \(address) is already assigned to master-2"),
-      ("elsewhere\n\(unheld)", "virtual IP \(address) is not on the same network as master-2"),
-      ("\(unheld)uninstallable\n", "cannot install keepalived and curl on master-2"),
+      ("answered\n\(unassigned)", "virtual IP \(address) is in use by another machine"),
+      (assigned, "virtual IP \(address) is already assigned to master-2"),
+      ("elsewhere\n\(unassigned)", "virtual IP \(address) is not on the same network as master-2"),
+      ("\(unassigned)uninstallable\n", "cannot install keepalived and curl on master-2"),
       (
-        "\(unheld)config vrrp_instance mine {\n",
+        "\(unassigned)config vrrp_instance mine {\n",
         "master-2 has an unmanaged keepalived configuration"
       ),
     ])
@@ -62,14 +62,14 @@ struct VirtualIPTests {
       let lines =
         config.split(separator: "\n").map { "config \($0)\n" }
         + check.split(separator: "\n").map { "check \($0)\n" }
-      answers[host] = "\(Self.held)active\n" + lines.joined()
+      answers[host] = "\(Self.assigned)active\n" + lines.joined()
     }
     return answers
   }
 
   @Test("the plan shows the packages that it installs")
   func packages() throws {
-    let changes = try plan(["master-2": "\(Self.unheld)missing keepalived\n"]).changes
+    let changes = try plan(["master-2": "\(Self.unassigned)missing keepalived\n"]).changes
     let installing = changes.filter {
       $0.fields.contains(FieldChange("package keepalived", after: "installed"))
     }
@@ -77,7 +77,7 @@ struct VirtualIPTests {
   }
 
   @Test("warns about dropped VRRP traffic if several servers hold the virtual IP")
-  func twice() throws {
+  func multipleHolders() throws {
     let plan = try plan(running())
     #expect(
       plan.warnings.contains { $0.reason?.contains("dropping VRRP") == true }, "\(plan.warnings)")

@@ -36,11 +36,12 @@ struct WorkloadCheckTests {
     try scenario.report(healthy + web)
     try scenario.report(state, from: 20)
     try scenario.report(healthy + evictedWeb, afterRestart: 2)
-    let ran = try scenario.change()
-    #expect(ran.status == 81 && ran.output.contains(evidence), "\(ran.all)")
+    let result = try scenario.change()
+    #expect(result.status == 81 && result.output.contains(evidence), "\(result.all)")
     #expect(try scenario.activeConfig == "old\n")
-    let left = try scenario.host.files(below: ["var/lib/helix-infra"]).keys
-    #expect(!left.contains { $0.contains("baseline") || $0.contains("digest") }, "\(left)")
+    let leftovers = try scenario.host.files(below: ["var/lib/helix-infra"]).keys
+    #expect(
+      !leftovers.contains { $0.contains("baseline") || $0.contains("digest") }, "\(leftovers)")
   }
 
   @Test("detects an eviction in the kubelet's log after the pod was deleted")
@@ -49,8 +50,8 @@ struct WorkloadCheckTests {
     try scenario.report(healthy)
     try scenario.report(healthy, afterRestart: 2)
     try scenario.host.write(RestartScenario.evictionLog + "\n", to: "journal")
-    let ran = try scenario.change()
-    #expect(ran.status == 81 && ran.output.contains("evicted: default/web"), "\(ran.all)")
+    let result = try scenario.change()
+    #expect(result.status == 81 && result.output.contains("evicted: default/web"), "\(result.all)")
   }
 
   private static let withoutNetwork = healthy.replacing("Ready|True", with: "Ready|False")
@@ -89,15 +90,15 @@ struct WorkloadCheckTests {
   ]
 
   @Test("keeps the change despite unrelated failures", arguments: harmless.keys.sorted())
-  func keeps(situation: String) throws {
+  func ignoresUnrelatedFailures(situation: String) throws {
     let states = try #require(Self.harmless[situation])
     var scenario = try RestartScenario(before: states[0])
     if situation == "no network plugin" {
       scenario.node.cluster.serverSettings["flannel-backend"] = .text("none")
     }
     try scenario.report(states[1])
-    let ran = try scenario.change(watch: 10)
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try scenario.change(watch: 10)
+    #expect(result.status == 0, "\(result.all)")
     #expect(try scenario.activeConfig == "new\n")
   }
 
@@ -108,8 +109,8 @@ struct WorkloadCheckTests {
     try scenario.report("", from: 5)
     try scenario.report(healthy + unreadyWeb, from: 100)
     try scenario.report(healthy + web, from: 300)
-    let ran = try scenario.change(watch: 10)
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try scenario.change(watch: 10)
+    #expect(result.status == 0, "\(result.all)")
   }
 
   @Test("neither commits nor rolls back while the API stays unreachable", arguments: [0, 10])
@@ -117,8 +118,8 @@ struct WorkloadCheckTests {
     let scenario = try RestartScenario()
     try scenario.report(healthy + web)
     try scenario.report("", from: 5)
-    let ran = try scenario.change(watch: watch)
-    #expect(ran.status == 86, "\(ran.all)")
+    let result = try scenario.change(watch: watch)
+    #expect(result.status == 86, "\(result.all)")
     #expect(
       try scenario.activeConfig == "new\n"
         && scenario.host.read("\(RestartScenario.config).old") == "old\n")
@@ -131,11 +132,11 @@ struct WorkloadCheckTests {
       HookCommand("echo connection refused; grep -q \(passingConfig) \(K3sPaths.config)")
     ]
     for restart in 1...2 { try scenario.report(healthy + web, afterRestart: restart) }
-    let ran = try scenario.change(watch: 10)
-    #expect(ran.status == (passingConfig == "old" ? 81 : 0), "\(ran.all)")
+    let result = try scenario.change(watch: 10)
+    #expect(result.status == (passingConfig == "old" ? 81 : 0), "\(result.all)")
     #expect(
-      ran.output.contains("in a row: exit status 1\n> connection refused")
-        == (passingConfig == "old"), "\(ran.all)")
+      result.output.contains("in a row: exit status 1\n> connection refused")
+        == (passingConfig == "old"), "\(result.all)")
   }
 
   @Test("runs the checks only once the pods are ready again")
@@ -149,8 +150,8 @@ struct WorkloadCheckTests {
     try scenario.report(healthy + web)
     try scenario.report(healthy + unreadyWeb, from: 5)
     try scenario.report(healthy + web, from: 90)
-    let ran = try scenario.change(watch: 10)
-    #expect(ran.status == 0 && !ran.all.contains("is ignored"), "\(ran.all)")
+    let result = try scenario.change(watch: 10)
+    #expect(result.status == 0 && !result.all.contains("is ignored"), "\(result.all)")
   }
 
   @Test("stops an OS update if the canary reports a new pressure condition")
@@ -160,8 +161,9 @@ struct WorkloadCheckTests {
       service: "k3s-agent")
     #expect(try scenario.run(canary.before).status == 0)
     try scenario.report(pressure + web, afterRestart: 0)
-    let ran = try scenario.run(canary.after)
-    #expect(ran.status == 1 && ran.output.hasSuffix("worker-1: DiskPressure\n"), "\(ran.all)")
+    let result = try scenario.run(canary.after)
+    #expect(
+      result.status == 1 && result.output.hasSuffix("worker-1: DiskPressure\n"), "\(result.all)")
   }
 }
 
@@ -185,10 +187,11 @@ extension WorkloadCheckTests {
   func quorum(voters: Int, connected: Int, isAllowed: Bool) throws {
     let scenario = try serverUnderPressure()
     try scenario.runEtcd(voters: voters, connected: connected)
-    let ran = try scenario.change(watch: 5)
-    #expect(ran.status == (isAllowed ? 81 : 83), "\(ran.all)")
-    #expect(ran.output.contains("new condition on master-1: DiskPressure"), "\(ran.all)")
-    #expect(ran.output.contains("etcd has \(voters) voting members") == !isAllowed, "\(ran.all)")
+    let result = try scenario.change(watch: 5)
+    #expect(result.status == (isAllowed ? 81 : 83), "\(result.all)")
+    #expect(result.output.contains("new condition on master-1: DiskPressure"), "\(result.all)")
+    #expect(
+      result.output.contains("etcd has \(voters) voting members") == !isAllowed, "\(result.all)")
     #expect(try scenario.activeConfig == (isAllowed ? "old\n" : "new\n"))
   }
 
@@ -207,7 +210,7 @@ extension WorkloadCheckTests {
   }
 
   @Test("does not stop a member that quorum needs after a single crash or during an election")
-  func neededVoter() throws {
+  func memberNeededForQuorum() throws {
     let scenario = try serverUnderPressure()
     try scenario.runEtcd(voters: 3, connected: 1)
     let (systemctl, curl) = (
@@ -236,8 +239,9 @@ extension WorkloadCheckTests {
     upgrade.etcdSnapshot = "before-v1.35.10-k3s1"
     #expect(try scenario.run(upgrade.instruction).status == 83)
     try scenario.runEtcd(voters: 3, connected: 2, version: "3.6")
-    let ran = try scenario.resume()
-    #expect(ran.status == 84 && ran.output.contains("converted its data to 3.6"), "\(ran.all)")
+    let result = try scenario.resume()
+    #expect(
+      result.status == 84 && result.output.contains("converted its data to 3.6"), "\(result.all)")
     #expect(try scenario.activeConfig == "new\n")
   }
 
@@ -248,8 +252,9 @@ extension WorkloadCheckTests {
     #expect(try scenario.change(watch: 5).status == 83)
     #expect(try scenario.resume().status == 83)
     try scenario.runEtcd(voters: 3, connected: 2, leads: true)
-    let ran = try scenario.resume()
-    #expect(ran.status == 81 && ran.output.contains("master-1: DiskPressure"), "\(ran.all)")
+    let result = try scenario.resume()
+    #expect(
+      result.status == 81 && result.output.contains("master-1: DiskPressure"), "\(result.all)")
     #expect(try scenario.activeConfig == "old\n")
     let calls = try scenario.host.calls.compactMap {
       $0.firstMatch(of: /transfer-leadership|block restart/).map { String($0.output) }
@@ -267,8 +272,8 @@ extension WorkloadCheckTests {
     try scenario.interruptChange()
     try scenario.report(pressure + evictedWeb)
     try scenario.report(healthy + evictedWeb, afterRestart: 2)
-    let ran = try scenario.resume()
-    #expect(ran.status == 81 && ran.output.contains("DiskPressure"), "\(ran.all)")
+    let result = try scenario.resume()
+    #expect(result.status == 81 && result.output.contains("DiskPressure"), "\(result.all)")
     let digest = RolledBackChange.digest(of: try scenario.restart().files)
     #expect(try scenario.host.read("var/lib/helix-infra/k3s-taken-back").hasPrefix(digest))
   }
@@ -279,8 +284,9 @@ extension WorkloadCheckTests {
     try scenario.report(pressure + web)
     try scenario.report(healthy + web, afterRestart: 2)
     #expect(try scenario.change().status == 81)
-    let ran = try scenario.resume()
-    #expect(ran.status == 81 && ran.output.contains("worker-1: DiskPressure"), "\(ran.all)")
+    let result = try scenario.resume()
+    #expect(
+      result.status == 81 && result.output.contains("worker-1: DiskPressure"), "\(result.all)")
     let record = try scenario.host.read("var/lib/helix-infra/k3s-taken-back")
     let files = try scenario.restart().files
     let warning = RolledBackChange(record)?.confirmationReason(for: files, on: scenario.node)
@@ -309,8 +315,8 @@ extension WorkloadCheckTests {
     try scenario.report(pressure + evictedWeb, afterRestart: 2)
     if removesPressure { try scenario.report(healthy + evictedWeb, afterRestart: 2, from: 10) }
     try scenario.report(healthy + evictedWeb, afterRestart: 3)
-    let ran = try scenario.change(to: "corrected\n")
-    #expect(ran.status == (removesPressure ? 0 : 81), "\(ran.all)")
+    let result = try scenario.change(to: "corrected\n")
+    #expect(result.status == (removesPressure ? 0 : 81), "\(result.all)")
     #expect(try scenario.activeConfig == (removesPressure ? "corrected\n" : "old\n"))
   }
 
@@ -320,9 +326,10 @@ extension WorkloadCheckTests {
     try scenario.report(pressure + web)
     try scenario.report(healthy + web, afterRestart: 2)
     try scenario.report(pressure + web, afterRestart: 2, from: 20)
-    let ran = try scenario.change()
-    #expect(ran.status == 82, "\(ran.all)")
-    #expect(ran.output.hasSuffix("after the rollback:\nnew condition on worker-1: DiskPressure\n"))
+    let result = try scenario.change()
+    #expect(result.status == 82, "\(result.all)")
+    #expect(
+      result.output.hasSuffix("after the rollback:\nnew condition on worker-1: DiskPressure\n"))
     #expect(try scenario.resume().status == 82)
   }
 
@@ -344,12 +351,12 @@ extension WorkloadCheckTests {
       """)
     var restart = try scenario.restart()
     restart.etcdSnapshot = "before-v1.35.10-k3s1"
-    let ran = try scenario.run(restart.instruction)
-    let shown = ran.output.split(separator: "\n").suffix(20).joined(separator: "\n")
+    let result = try scenario.run(restart.instruction)
+    let shown = result.output.split(separator: "\n").suffix(20).joined(separator: "\n")
     let evidence =
       /(?s)with the change:.*--fail-cgroupv1.*after the rollback:.*invalid downgrade/
-    #expect(ran.status == 82 && shown.contains(evidence), "\(ran.all)")
-    #expect(shown.hasSuffix("helix-infra etcd restore \(snapshot)"), "\(ran.all)")
+    #expect(result.status == 82 && shown.contains(evidence), "\(result.all)")
+    #expect(shown.hasSuffix("helix-infra etcd restore \(snapshot)"), "\(result.all)")
     guard case .launch(let launch) = restart.instruction else { throw Diagnostic("no launch") }
     let failure = try #require(launch.failures?[82])
     #expect(failure.reason?.contains("cause") == false)

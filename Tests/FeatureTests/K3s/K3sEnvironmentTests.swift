@@ -7,16 +7,16 @@ import Testing
 @testable import HelixK3s
 
 @Suite("k3s.environment")
-struct EnvironmentTests {
+struct K3sEnvironmentTests {
   private static let path = K3sPaths.declaredEnvironment
   private static let proxy = #""HTTPS_PROXY":"http://proxy.example:3128""#
   private static let cluster = "10.42.0.0/16,10.43.0.0/16,.svc,.cluster.local"
 
   /// Returns a server and an agent in 192.0.2.0/24 that do not have the environment file yet.
-  private func scenario(_ variables: String?, _ more: String = "") throws -> K3sScenario {
+  private func scenario(_ variables: String?, _ extraLines: String = "") throws -> K3sScenario {
     var scenario = try K3sScenario(
       "server master-1 server", "agent worker-1 agent",
-      variables.map { "environment {\($0)}" } ?? "", more)
+      variables.map { "environment {\($0)}" } ?? "", extraLines)
     try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")
     try scenario.setConfig(of: "worker-1", adding: "node-ip: '{address}'")
     for host in scenario.cluster.hosts {
@@ -48,7 +48,9 @@ struct EnvironmentTests {
         .first?.script)
   }
 
-  @Test("adding variables stages a file and a drop-in, restarts every node and leaves the unit unchanged")
+  @Test(
+    "adding variables stages a file and a drop-in, restarts every node and leaves the unit unchanged"
+  )
   func added() throws {
     let scenario = try scenario(#""GOGC":"50""#)
     let plan = try scenario.plan()
@@ -122,8 +124,9 @@ struct EnvironmentTests {
       Self.path, K3sPaths.environmentDropIn("k3s-agent"), "/var/lib/helix-infra/k3s-service-files",
     ].map { String($0.dropFirst()) }
     for file in files { try host.root.write("text", to: file) }
-    let ran = try host.applyIsolated(try #require(NodeScripts.uninstallation(.agent).script))
-    #expect(ran.status == 0 && files.allSatisfy { host.root.text(of: $0) != "text" }, "\(ran.all)")
+    let result = try host.applyIsolated(try #require(NodeScripts.uninstallation(.agent).script))
+    #expect(
+      result.status == 0 && files.allSatisfy { host.root.text(of: $0) != "text" }, "\(result.all)")
   }
 
   @Test("writes the drop-in under the name of an adopted unit")
@@ -167,7 +170,7 @@ struct EnvironmentTests {
   // MARK: - NO_PROXY
 
   @Test("with a proxy, NO_PROXY has the user's entries, the node's subnet and the cluster")
-  func derived() throws {
+  func derivedNoProxy() throws {
     let derived = "localhost,127.0.0.0/8,::1,192.0.2.0/24,\(Self.cluster)"
     #expect(try value("NO_PROXY", scenario(Self.proxy)) == derived)
     let own = try scenario(
@@ -190,7 +193,7 @@ struct EnvironmentTests {
       ("agent worker-2 fresh at=198.51.100.7", "", "198.51.100.7"),
       ("agent worker-2 fresh at=198.51.100.7", "198.51.100.0/24", nil),
     ] as [(String, String, String?)])
-  func uncovered(line: String, own: String, address: String?) throws {
+  func uncoveredAddress(line: String, own: String, address: String?) throws {
     let plan = try scenario(#"\#(Self.proxy),"NO_PROXY":"\#(own)""#, line).plan()
     #expect(
       plan.warnings.map(\.summary).filter { $0.hasPrefix("NO_PROXY") }

@@ -5,35 +5,37 @@ import Testing
 
 /// Checks properties that must hold for every combination of host states.
 @Suite("invariants of k3s plans")
-struct K3sLawTests {
+struct K3sInvariantTests {
   static let seeds = 0..<tries(150)
   /// The random clusters, planned once for all tests.
   private static let clusters = seeds.map { RandomCluster(seed: UInt64($0 + 1)) }
 
-  @Test("at most one server initializes a cluster, and none does if a cluster may exist", arguments: seeds)
-  func oneBeginning(seed: Int) throws {
+  @Test(
+    "at most one server initializes a cluster, and none does if a cluster may exist",
+    arguments: seeds)
+  func singleClusterInit(seed: Int) throws {
     let hosts = Self.clusters[seed]
     let plan = try hosts.plan.get()
-    let begins = plan.graph.steps.filter(\.beginsCluster)
-    let mayBegin = hosts.serverProfiles.allSatisfy { $0 == "fresh" }
-    #expect(begins.map(\.host) == (mayBegin ? ["master-1"] : []), "\(hosts.serverProfiles)")
+    let initSteps = plan.graph.steps.filter(\.initializesCluster)
+    let mayInitialize = hosts.serverProfiles.allSatisfy { $0 == "fresh" }
+    #expect(initSteps.map(\.host) == (mayInitialize ? ["master-1"] : []), "\(hosts.serverProfiles)")
     let files = plan.graph.steps.filter(\.writesClusterInit)
     #expect(files.count <= 1)
-    #expect(files.isEmpty || mayBegin || hosts.serverProfiles.count == 1)
+    #expect(files.isEmpty || mayInitialize || hosts.serverProfiles.count == 1)
   }
 
   @Test("server restarts never run concurrently", arguments: seeds)
-  func oneVoteAtATime(seed: Int) throws {
+  func serialServerRestarts(seed: Int) throws {
     let hosts = Self.clusters[seed]
     let plan = try hosts.plan.get()
     for step in plan.graph.steps where step.title.hasPrefix("restart k3s on master") {
       #expect(step.spends != nil)
-      #expect(step.disruptsAlone(in: plan.graph), "\(step.id)")
+      #expect(step.isSerialized(in: plan.graph), "\(step.id)")
     }
   }
 
   @Test("a stopped server is started before another one is restarted", arguments: seeds)
-  func mendingFirst(seed: Int) throws {
+  func startsStoppedServersFirst(seed: Int) throws {
     let hosts = Self.clusters[seed]
     let graph = try hosts.plan.get().graph
     let starts = graph.steps.filter { $0.title.hasPrefix("start k3s on master") }
@@ -43,7 +45,7 @@ struct K3sLawTests {
   }
 
   @Test("no server step is planned while any server is unreachable", arguments: seeds)
-  func silentServer(seed: Int) throws {
+  func unreachableServer(seed: Int) throws {
     let hosts = Self.clusters[seed]
     guard hosts.serverProfiles.contains("silent") else { return }
     let plan = try hosts.plan.get()
@@ -55,12 +57,12 @@ struct K3sLawTests {
   }
 
   @Test("no existing node is upgraded while all servers are down", arguments: seeds)
-  func releasesStay(seed: Int) throws {
+  func noUpgradeWhileServersAreDown(seed: Int) throws {
     let hosts = Self.clusters[seed]
-    let isAsleep =
+    let allServersDown =
       !hosts.serverProfiles.contains("server")
       && hosts.serverProfiles.contains("stopped-server")
-    guard isAsleep else { return }
+    guard allServersDown else { return }
     let plan = try hosts.plan.get()
     let members = Set(
       hosts.cluster.hosts.filter { ["stopped-server", "agent"].contains($0.profile) }.map(\.name))
@@ -72,11 +74,11 @@ struct K3sLawTests {
   }
 
   @Test("a step's timeout exceeds the sum of its instruction timeouts", arguments: seeds)
-  func stepsOutlastWaits(seed: Int) throws {
+  func stepTimeouts(seed: Int) throws {
     let hosts = Self.clusters[seed]
     for step in try hosts.plan.get().graph.steps {
-      for row in [step.instructions, step.undo] {
-        #expect(step.timeout > row.reduce(0) { $0 + $1.seconds }, "\(step.id)")
+      for instructions in [step.instructions, step.undo] {
+        #expect(step.timeout > instructions.reduce(0) { $0 + $1.timeoutSeconds }, "\(step.id)")
       }
     }
   }
@@ -91,7 +93,7 @@ struct K3sLawTests {
   }
 
   @Test("the random clusters include upgrades with drains")
-  func upgradesAmongThem() throws {
+  func includesUpgrades() throws {
     let steps = try Self.clusters.flatMap { try $0.plan.get().graph.steps }
     let launches = steps.flatMap(\.instructions).filter { instruction in
       if case .launch = instruction { true } else { false }
@@ -102,7 +104,7 @@ struct K3sLawTests {
 
 extension Instruction {
   /// The instruction's own timeout in seconds, or 0 if it has none.
-  fileprivate var seconds: Int {
+  fileprivate var timeoutSeconds: Int {
     switch self {
     case .wait(let wait): wait.timeout
     case .launch(let launch): launch.timeout
@@ -115,7 +117,7 @@ extension Instruction {
 
 extension Step {
   /// Whether the step initializes a cluster; no other step has a `learn` instruction.
-  fileprivate var beginsCluster: Bool {
+  fileprivate var initializesCluster: Bool {
     instructions.contains { if case .learn = $0 { true } else { false } }
   }
 
@@ -127,7 +129,7 @@ extension Step {
   }
 
   /// Returns whether every other server restart is ordered before or after this step.
-  fileprivate func disruptsAlone(in graph: StepGraph) -> Bool {
+  fileprivate func isSerialized(in graph: StepGraph) -> Bool {
     let others = graph.steps.filter { $0.id != id && $0.title.hasPrefix("restart k3s on master") }
     return others.allSatisfy { $0.waits(for: id, in: graph) || waits(for: $0.id, in: graph) }
   }

@@ -8,37 +8,37 @@ import Testing
 
 /// Checks properties that must hold for every upgrade over SSH, regardless of its settings.
 @Suite("invariants of upgrades over SSH")
-struct UpgradeLawTests {
+struct UpgradeInvariantTests {
   static let upgrades: [Upgrade] = cases([2], long: [1, 3]).flatMap { concurrency in
-    ["", " drain=60", " cordon=false"].flatMap { words in
+    ["", " drain=60", " cordon=false"].flatMap { options in
       [0, 1, 3, 7].map { agents in
-        Upgrade(concurrency: concurrency, words: words, agents: agents)
+        Upgrade(concurrency: concurrency, options: options, agents: agents)
       }
     }
   }
 
   /// The plan of each upgrade, computed once for all tests.
   private static let plans = Dictionary(
-    uniqueKeysWithValues: upgrades.map { upgrade in (upgrade, Result { try upgrade.planAnew() }) })
+    uniqueKeysWithValues: upgrades.map { upgrade in (upgrade, Result { try upgrade.makePlan() }) })
 
   struct Upgrade: CustomTestStringConvertible, Hashable, Sendable {
     var concurrency: Int
-    var words: String
+    var options: String
     var agents: Int
 
-    var testDescription: String { "\(agents) agents, \(concurrency) at once,\(words)" }
+    var testDescription: String { "\(agents) agents, \(concurrency) at once,\(options)" }
 
-    func plan() throws -> Plan { try UpgradeLawTests.plans[self]?.get() ?? planAnew() }
+    func plan() throws -> Plan { try UpgradeInvariantTests.plans[self]?.get() ?? makePlan() }
 
-    fileprivate func planAnew() throws -> Plan {
+    fileprivate func makePlan() throws -> Plan {
       let servers = (1...3).map { "server master-\($0) server\n" }.joined()
       let agents = (0..<agents).map { "agent worker-\($0 + 1) agent\n" }.joined()
       let cluster = try K3sCaseCluster(
         """
         version v1.29.15+k3s1
         runs v1.29.1+k3s2
-        upgrade-servers concurrency=\(concurrency)\(words)
-        upgrade-agents concurrency=\(concurrency)\(words)
+        upgrade-servers concurrency=\(concurrency)\(options)
+        upgrade-agents concurrency=\(concurrency)\(options)
         endpoint 192.0.2.10
         config kubelet-arg [image-gc-high-threshold=55]
         server-config disable [traefik,servicelb]
@@ -53,27 +53,27 @@ struct UpgradeLawTests {
     "upgrades servers one at a time, and agents only after all servers", arguments: upgrades
   )
   func serversThenAgents(_ upgrade: Upgrade) throws {
-    let turns = try Turns(upgrade.plan().graph)
-    #expect(turns.hosts.count == 3 + upgrade.agents)
-    for (place, server) in ["master-1", "master-2", "master-3"].enumerated() {
-      let others = turns.hosts.filter { $0 > HostName(server) }
-      for other in others { #expect(turns.ends(HostName(server), before: other), "\(place)") }
+    let order = try HostOrder(upgrade.plan().graph)
+    #expect(order.hosts.count == 3 + upgrade.agents)
+    for (index, server) in ["master-1", "master-2", "master-3"].enumerated() {
+      let others = order.hosts.filter { $0 > HostName(server) }
+      for other in others { #expect(order.finishes(HostName(server), before: other), "\(index)") }
     }
   }
 
   @Test("no more agents are down at once than cluster.yaml allows", arguments: upgrades)
   func concurrency(_ upgrade: Upgrade) throws {
-    let turns = try Turns(upgrade.plan().graph)
+    let order = try HostOrder(upgrade.plan().graph)
     let agents = (0..<upgrade.agents).map { HostName("worker-\($0 + 1)") }
-    for (place, agent) in agents.enumerated() {
-      let together = agents.filter {
-        $0 != agent && !turns.ends($0, before: agent) && !turns.ends(agent, before: $0)
+    for (index, agent) in agents.enumerated() {
+      let concurrent = agents.filter {
+        $0 != agent && !order.finishes($0, before: agent) && !order.finishes(agent, before: $0)
       }
       // The canary runs alone. Other agents overlap with at most `concurrency - 1` agents on each side.
-      #expect(together.count <= (place == 0 ? 0 : 2 * (upgrade.concurrency - 1)))
-      if place >= upgrade.concurrency {
-        for earlier in agents[...(place - upgrade.concurrency)] {
-          #expect(turns.ends(earlier, before: agent), "\(earlier) before \(agent)")
+      #expect(concurrent.count <= (index == 0 ? 0 : 2 * (upgrade.concurrency - 1)))
+      if index >= upgrade.concurrency {
+        for earlier in agents[...(index - upgrade.concurrency)] {
+          #expect(order.finishes(earlier, before: agent), "\(earlier) before \(agent)")
         }
       }
     }
@@ -84,7 +84,7 @@ struct UpgradeLawTests {
     let steps = try upgrade.plan().graph.steps
     let cordons = steps.filter { $0.id.address.kind == K3sDrain.kind }
     let uncordons = steps.filter { $0.id.address.kind == K3sUncordon.kind }
-    #expect(cordons.count == (upgrade.words == " cordon=false" ? 0 : 3 + upgrade.agents))
+    #expect(cordons.count == (upgrade.options == " cordon=false" ? 0 : 3 + upgrade.agents))
     #expect(cordons.map(\.id.address.host) == uncordons.map(\.id.address.host))
     for (cordon, uncordon) in zip(cordons, uncordons) {
       #expect(!cordon.undo.isEmpty && uncordon.after == [cordon.id])
@@ -95,7 +95,8 @@ struct UpgradeLawTests {
   }
 
   @Test(
-    "every restart verifies the version, and only the first server and agent are canaries", arguments: upgrades)
+    "every restart verifies the version, and only the first server and agent are canaries",
+    arguments: upgrades)
   func restarts(_ upgrade: Upgrade) throws {
     let steps = try upgrade.plan().graph.steps
     let restarts = steps.filter { $0.id.name == "restart" }
@@ -121,14 +122,14 @@ struct UpgradeLawTests {
     let saves = graph.steps.filter { $0.id.address == ClusterSnapshot.address }
     let save = try #require(saves.first)
     #expect(saves.count == 1)
-    let known = Dictionary(uniqueKeysWithValues: graph.steps.map { ($0.id, $0) })
+    let stepsByID = Dictionary(uniqueKeysWithValues: graph.steps.map { ($0.id, $0) })
     for step in graph.steps where step.id != save.id {
-      #expect(step.waits(for: save.id, among: known), "\(step.id)")
+      #expect(step.waits(for: save.id, among: stepsByID), "\(step.id)")
     }
   }
 
   @Test("a config change restarts nodes without a drain or a snapshot")
-  func configAlone() throws {
+  func configChangeOnly() throws {
     let cluster = try K3sCaseCluster(
       """
       upgrade-servers drain=60
@@ -149,7 +150,7 @@ struct UpgradeLawTests {
 }
 
 /// The ordering between the steps of different hosts.
-private struct Turns {
+private struct HostOrder {
   let hosts: [HostName]
   private let steps: [StepID: Step]
 
@@ -159,7 +160,7 @@ private struct Turns {
   }
 
   /// Returns whether every step of `host` must succeed before any step of `other` starts.
-  func ends(_ host: HostName, before other: HostName) -> Bool {
+  func finishes(_ host: HostName, before other: HostName) -> Bool {
     let earlier = steps.values.filter { $0.id.address.host == host }
     let later = steps.values.filter { $0.id.address.host == other }
     return later.allSatisfy { step in

@@ -8,7 +8,7 @@ import Testing
 
 /// Runs node removal and restore steps in a real shell with stubs for systemd and k3s.
 @Suite("removals and restores, in a shell")
-struct LeavingAndRestoreTests {
+struct RemovalAndRestoreTests {
   private let host: ShellHost
 
   init() throws {
@@ -23,7 +23,7 @@ struct LeavingAndRestoreTests {
   }
 
   @Test("removing a node disables its k3s service")
-  func leftForGood() throws {
+  func disablesService() throws {
     for instruction in try step("stop", of: "remove-a-worker").instructions {
       #expect(try host.run(instruction).status == 0)
     }
@@ -31,7 +31,7 @@ struct LeavingAndRestoreTests {
   }
 
   @Test("deletes a lost node only if its Ready status is Unknown")
-  func silentBeforeItIsDeleted() throws {
+  func deletesOnlyUnreachableNode() throws {
     let first = try #require(try step("delete", of: "lost-server").instructions.first)
     try host.program("k3s", "echo True")
     #expect(try host.run(first).status == 1)
@@ -42,7 +42,7 @@ struct LeavingAndRestoreTests {
   @Test(
     "a restore moves the other servers' etcd data aside so that they cannot restart the old cluster"
   )
-  func dataAside() throws {
+  func movesOldDataAside() throws {
     let data = "var/lib/rancher/k3s/server/db"
     try host.write("old", to: "\(data)/etcd/member/db")
     for instruction in try step("stop-master-1", of: "restore-a-snapshot").instructions {
@@ -67,8 +67,8 @@ struct LeavingAndRestoreTests {
     try host.program("awk", isMounted ? "echo /var/lib/kubelet/pods/one/volumes/data" : "true")
     // The stub kills the shell that called it.
     try host.program("k3s-agent-uninstall.sh", "echo uninstalled; kill $PPID")
-    let ran = try host.run(NodeScripts.uninstallation(.agent))
-    #expect(ran.output.contains("uninstalled") == !isMounted, "\(ran.all)")
+    let result = try host.run(NodeScripts.uninstallation(.agent))
+    #expect(result.output.contains("uninstalled") == !isMounted, "\(result.all)")
   }
 
   @Test("a failed restore recovers the previous data")
@@ -86,7 +86,7 @@ struct LeavingAndRestoreTests {
   @Test(
     "a server that rejoins after a restore moves aside credentials that may be newer than the snapshot",
     arguments: ["encryption-config.json", "passwd"])
-  func newerKey(file: String) throws {
+  func newerCredentials(file: String) throws {
     let server = "var/lib/rancher/k3s/server"
     try host.write("-----BEGIN CERTIFICATE-----", to: "\(server)/tls/server-ca.crt")
     try host.write("key", to: "\(server)/cred/\(file)")
@@ -116,7 +116,8 @@ struct LeavingAndRestoreTests {
     #expect(files.keys.map { $0.contains("/before-restore-") } == [!isSameCluster])
   }
 
-  @Test("a restore deletes the Nodes of replaced machines and unreachable Nodes outside the inventory")
+  @Test(
+    "a restore deletes the Nodes of replaced machines and unreachable Nodes outside the inventory")
   func staleNodes() throws {
     let etcd = "var/lib/rancher/k3s/server/db/etcd"
     try host.write("", to: "\(etcd)/helix-restored")
@@ -128,8 +129,8 @@ struct LeavingAndRestoreTests {
       *'get nodes '*) printf '%s Unknown\n' master-1 retired ;;
       esac
       """#)
-    let ran = try host.apply(try step("forget", of: "restore-a-snapshot").instructions)
-    #expect(ran.status == 0, "\(ran.all)")
+    let result = try host.apply(try step("forget", of: "restore-a-snapshot").instructions)
+    #expect(result.status == 0, "\(result.all)")
     let deleted = try host.calls.compactMap { $0.firstMatch(of: /delete node (\S+)/)?.1 }
     #expect(deleted == ["worker-1", "retired"])
     #expect(try host.files(below: [etcd]).isEmpty)

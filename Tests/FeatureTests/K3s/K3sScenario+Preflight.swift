@@ -39,8 +39,8 @@ extension Plan {
   private var preflightDiagnostics: [(status: String, diagnostic: Diagnostic)] {
     changes.filter { $0.address.kind == K3sPreflight.kind }.compactMap { change in
       switch change.status {
-      case .refused(let why): ("refused", why)
-      case .deferred(let why): ("deferred", why)
+      case .refused(let diagnostic): ("refused", diagnostic)
+      case .deferred(let diagnostic): ("deferred", diagnostic)
       case .planned: warnings.first { $0.summary == change.reason }.map { ("warning", $0) }
       }
     }

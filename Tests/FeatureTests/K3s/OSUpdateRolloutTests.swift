@@ -9,7 +9,7 @@ import Testing
 
 /// Runs the OS update scripts in a real shell with a stub for apt.
 @Suite("OS updates")
-struct RolloutShellTests {
+struct OSUpdateRolloutTests {
   private let host: ShellHost
 
   init() throws {
@@ -58,7 +58,7 @@ struct RolloutShellTests {
   }
 
   @Test("reports missing package lists, half-installed packages and apt errors")
-  func troubles() throws {
+  func packageErrors() throws {
     try host.program(
       "apt-get", "echo 'E: Unmet dependencies.' >&2; echo 'W: something' >&2; exit 100")
     try host.program("dpkg", "echo 'The following packages are only half configured'")
@@ -88,16 +88,16 @@ struct RolloutShellTests {
       }
     }
     let workers = reboots.dropFirst(3).sorted { $0.id < $1.id }
-    for (place, worker) in workers.enumerated() {
-      let together = workers.filter {
+    for (index, worker) in workers.enumerated() {
+      let concurrent = workers.filter {
         $0.id != worker.id && !$0.waits(for: worker.id, among: steps)
           && !worker.waits(for: $0.id, among: steps)
       }
-      #expect(together.count <= 2 && worker.spends == nil, "\(place)")
+      #expect(concurrent.count <= 2 && worker.spends == nil, "\(index)")
     }
     for canary: HostName in ["master-1", "worker-1"] {
-      let own = plan.graph.steps.filter { $0.id.address.host == canary }
-      let titles = own.flatMap(\.instructions).map(\.summary)
+      let canarySteps = plan.graph.steps.filter { $0.id.address.host == canary }
+      let titles = canarySteps.flatMap(\.instructions).map(\.summary)
       let rest = titles.drop { !$0.contains("only schedulable node") }
       #expect(rest.dropFirst().first?.contains("watch \(canary)") == true, "\(titles)")
     }
