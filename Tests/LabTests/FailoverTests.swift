@@ -192,7 +192,7 @@ extension EndToEndTests {
       for host in workingCopy.hosts { try lab.control("kill", host) }
       try removeTokenHashes()
       let moved = try failOverWithInterruption()
-      #expect(moved.output.contains("  verify snapshot on-demand-master-1-"), "\(moved.all)")
+      #expect(moved.errors.contains("== verify snapshot on-demand-master-1-"), "\(moved.all)")
       // The example has a Linode pool but no API token, which causes a warning.
       #expect(
         moved.errors.contains("warning: the instances of the Linode pools were not"), "\(moved.all)"
