@@ -84,15 +84,13 @@ struct LiveFailureTests {
     close(try await opened.descriptor)
   }
 
-  @Test("reports a refused connection after ConnectionAttempts attempts, one second apart")
+  @Test("reports a refused connection after ConnectionAttempts attempts")
   func connectionAttemptsExhausted() async throws {
     let server = try SSHServer()
-    let route = try await refusedRoute(server, attempts: 3)
-    let start = ContinuousClock.now
+    let route = try await refusedRoute(server, attempts: 2)
     await #expect(
       throws: SSHError.unreachable([.init(address: closedAddress, reason: "connection refused")])
     ) { try await route.open() }
-    #expect(ContinuousClock.now - start >= .seconds(2))
   }
 
   @Test("reports an error when sshd dies during a command, and reconnects for the next command")

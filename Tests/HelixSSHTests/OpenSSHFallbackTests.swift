@@ -280,6 +280,23 @@ struct OpenSSHFallbackTests {
     await session.close()
   }
 
+  @Test("connection attempts outlast the login timeout, and their error is reported once")
+  func connectionAttempts() async throws {
+    let server = try SSHServer()
+    // The test's sshd does not listen on this loopback address.
+    var host = try server.host(options: ["ConnectionAttempts=3"], transport: .ssh)
+    host.connection.address = "127.0.0.5"
+    var settings = try SSHSettings(host, local: server.local, policy: .strict)
+    settings.loginTimeout = .seconds(1)
+    let session = OpenSSHSession(settings, loop: .next())
+    await #expect(
+      throws: SSHError.unreachable([.init(address: "127.0.0.5", reason: "connection refused")])
+    ) {
+      _ = try await session.logIn(KeyStore())
+    }
+    await session.close()
+  }
+
   @Test("applies inventory options that only OpenSSH supports")
   func arguments() async throws {
     let server = try SSHServer(config: ["AcceptEnv HELIX_*"])

@@ -32,6 +32,10 @@ struct SSHSettings: Hashable, Sendable {
   /// The number of connection attempts, one second apart.
   var connectionAttempts = 1
   var loginTimeout = Duration.seconds(30)
+  /// The login timeout plus the time for further connection attempts, which the system `ssh` makes itself.
+  var openSSHLoginTimeout: Duration {
+    loginTimeout + (connectTimeout + .seconds(1)) * min(connectionAttempts - 1, 10_000)
+  }
   var serverAliveInterval = Duration.seconds(15)
   var serverAliveCountMax = 4
   /// Privilege escalation after the login.

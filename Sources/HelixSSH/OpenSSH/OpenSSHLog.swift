@@ -193,7 +193,7 @@ extension OpenSSHLog {
     if find("timed out during banner exchange") != nil {
       return .timedOut(.greet, after: settings.connectTimeout)
     }
-    let attempts = debugLines.filter { $0.hasPrefix("connect to address ") }.map { line in
+    let attempts = debugLines.filter { $0.hasPrefix("connect to address ") }.uniqued().map { line in
       SSHError.Attempt(
         address: String(line.split(separator: " ")[3]), reason: Self.tail(of: line).lowercased())
     }

@@ -129,7 +129,7 @@ extension OpenSSHSession {
   }
 
   private func setTimer() {
-    loginTimer = loop.schedule(after: settings.loginTimeout) {
+    loginTimer = loop.schedule(after: settings.openSSHLoginTimeout) {
       self.assumeIsolated { $0.handleLoginTimeout() }
     }
   }
@@ -137,7 +137,7 @@ extension OpenSSHSession {
   private func handleLoginTimeout() {
     // Restart the timer while a prompt is waiting for the user.
     guard openPromptCount == 0 else { return setTimer() }
-    fail(.timedOut(sshLog.stage, after: settings.loginTimeout))
+    fail(.timedOut(sshLog.stage, after: settings.openSSHLoginTimeout))
   }
 
   private func masterExited(_ status: Int) {
