@@ -135,6 +135,7 @@ struct HostShellTests {
     try await runner.expectConvergence(
       "file", link.merging(["src": .text("-n it's\nnew")]) { $1 }, .update)
     #expect(try folder.names == ["link", "old"], "no extra entry is created")
+    #expect(try FileManager.default.contentsOfDirectory(atPath: folder("old")).isEmpty)
   }
 
   @Test("deletes a directory without following the symlinks in it")

@@ -43,8 +43,11 @@ struct K3sFixtureTests {
   }
 
   @Test("finds the fixture directories")
-  func findsFixtures() {
+  func findsFixtures() throws {
     #expect(K3sCase.all.count >= 17)
+    let names = try FileManager.default.contentsOfDirectory(
+      atPath: featureFixtures.appending(path: "k3s").path)
+    #expect(K3sCase.all.map(\.name) == names.sorted(), "every fixture loads")
   }
 
   private func json(_ value: some Encodable) throws -> String {

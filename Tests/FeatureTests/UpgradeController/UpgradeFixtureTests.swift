@@ -83,7 +83,12 @@ struct UpgradeFixtureTests {
   }
 
   @Test("finds the fixtures")
-  func cases() { #expect(UpgradeCase.all.count >= 15) }
+  func cases() throws {
+    #expect(UpgradeCase.all.count >= 15)
+    let names = try FileManager.default.contentsOfDirectory(
+      atPath: featureFixtures.appending(path: "system-upgrade").path)
+    #expect(UpgradeCase.all.map(\.name) == names.sorted(), "every fixture loads")
+  }
 
   private func json(_ value: some Encodable) throws -> String {
     let encoder = JSONEncoder()
