@@ -42,6 +42,8 @@ struct PlayReading {
       scope.extraVariables[name] ?? entry.variables[name] ?? entry.mapping["vars"]?.mapping?[name]
   }
 
+  var warnings: [Diagnostic] { renderer.warnings }
+
   /// Returns the play, or records errors and returns nil if neither engine can run it.
   ///
   /// With `afterOthers`, an undefined variable causes delegation, because an earlier delegated play may define it.

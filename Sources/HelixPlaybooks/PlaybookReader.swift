@@ -78,6 +78,7 @@ package struct PlaybookReader: Sendable {
         let isDelegated = playCalls.contains(where: \.isDelegated)
         guard let play = reading.playCall(afterOthers: isDelegated) else { continue }
         playCalls.append(play)
+        if !play.isDelegated { warnings += reading.warnings }
         seen[folder]?.hosts.formUnion(play.hosts)
         context.makesGroups = context.makesGroups || entry.makesGroups
         if play.isDelegated, noted.insert(folder).inserted {
@@ -89,7 +90,7 @@ package struct PlaybookReader: Sendable {
       try inventory.reached(as: seen.sorted { $0.key < $1.key }.map(\.value))
     }
     try problems.throwIfAny()
-    return (playCalls, warnings, reached ?? inventory)
+    return (playCalls, warnings.uniqued(), reached ?? inventory)
   }
 
   /// Returns the inventory with a playbook directory's group_vars/ and host_vars/ applied.

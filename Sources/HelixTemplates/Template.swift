@@ -17,6 +17,8 @@ package struct Template: Sendable {
   let parts: [Part]
   /// The variables that the template references.
   let variables: Set<String>
+  /// The warnings about unmatched tags, which are not errors because released versions accept them.
+  let warnings: [Diagnostic]
   /// The number of trailing newlines, all of which Ansible preserves.
   private let finalLineEnds: Int
 
@@ -32,6 +34,7 @@ package struct Template: Sendable {
     // Ansible does not pass a text without template syntax to Jinja2, so its CR LF line ends are kept.
     guard TemplatedNode.mayBeTemplate(text) || text.hasPrefix("#jinja2:") else {
       (self.parts, variables, finalLineEnds) = ([.text(text)], [], 0)
+      warnings = []
       return
     }
     // Jinja2 drops one trailing newline; `endingLines` restores it.
@@ -55,6 +58,13 @@ package struct Template: Sendable {
       throw Diagnostics(errors.map { source.diagnostic($0, at: whole) })
     }
     self.parts = parts
+    warnings = scanner.skippedTags.map { (tag: (name: String, span: Span)) -> Diagnostic in
+      Diagnostic(
+        "\"{% \(tag.name) %}\" has no opening statement",
+        reason: "helix-infra ignores the tag, but Ansible rejects the template",
+        remedy: "remove the tag, or add its opening statement",
+        at: source.location(of: tag.span), severity: .warning)
+    }
     // A template without output evaluates to none, to which Ansible adds no line ends.
     finalLineEnds = parts.isEmpty ? 0 : scalars.reversed().prefix { $0 == "\n" }.count
     variables = Set(

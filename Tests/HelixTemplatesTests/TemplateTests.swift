@@ -33,6 +33,18 @@ struct TemplateTests {
       PythonText.string(of: result), at: fixtures.appending(path: "texts/\(name).expected.txt"))
   }
 
+  @Test("skips an unmatched tag with one warning", arguments: ["endif", "endfor", "else", "elif"])
+  func unmatchedTag(name: String) throws {
+    let template = try Template("a{% \(name) %}b", origin: .file("a.j2"))
+    let renderer = Renderer()
+    for _ in 0..<2 {
+      let result: YAMLNode = try renderer.render(template, in: Variables(Mapping()))
+      #expect(result.text == "ab")
+    }
+    #expect(renderer.warnings.map(\.summary) == ["\"{% \(name) %}\" has no opening statement"])
+    #expect(renderer.warnings.first?.location?.column == 2)
+  }
+
   @Test("errors are reported at their location", arguments: try cases(in: "broken", ending: ".j2"))
   func broken(name: String) throws {
     let variables = try fixtureVariables()

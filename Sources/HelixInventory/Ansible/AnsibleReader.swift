@@ -109,6 +109,7 @@ struct AnsibleReader {
       hosts[position].connectionProblems = own + renderingProblems.map { placed($0, at: host) }
       warnings += connection.warnings.map { placed($0, at: host) }
     }
+    warnings += templates.warnings
   }
 
   // MARK: - The hosts file

@@ -56,6 +56,8 @@ struct ConnectionTemplates {
     renderer = Renderer(sources: reader)
   }
 
+  var warnings: [Diagnostic] { renderer.warnings }
+
   /// Returns a host's rendered variables and any errors, which matter only when connecting to the host.
   func rendered(_ host: Host) -> (variables: Mapping, problems: [Diagnostic]) {
     var variables = host.variables

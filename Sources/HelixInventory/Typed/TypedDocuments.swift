@@ -35,6 +35,7 @@ struct TypedDocuments {
       let hostConfigs = checkingHosts ? templates.hostConfigs(document) : [:]
       let renderingProblems = templates.problems
       problems += renderingProblems
+      inventory.warnings += templates.warnings
       if var checks = ClusterChecks(document, in: inventory, hostConfigs: hostConfigs) {
         checks.check(checkingHosts: checkingHosts)
         // Suppress further errors for values that failed to render.

@@ -27,6 +27,8 @@ package final class Renderer {
   private var shared: [Key: Value] = [:]
   /// The names of the user-defined variables that any template has read so far.
   package private(set) var usedVariables: Set<String> = []
+  /// The warnings of all templates rendered so far, without duplicates.
+  package private(set) var warnings: [Diagnostic] = []
 
   /// - Parameter sources: Lets diagnostics point inside YAML scalars; see `TextOrigin`.
   package init(sources: (any SourceReader)? = nil) { self.sources = sources }
@@ -79,6 +81,7 @@ package final class Renderer {
   }
 
   func value(of template: Template, in scope: any VariableScope) throws(Diagnostic) -> Value {
+    for warning in template.warnings where !warnings.contains(warning) { warnings.append(warning) }
     guard template.variables.isSubset(of: scope.sharedNames) else {
       return try evaluated(template, in: scope)
     }

@@ -16,6 +16,8 @@ struct Scanner {
   private var stripsIndent = false
   private var pieces: [Piece] = []
   private(set) var errors: [TemplateError] = []
+  /// The skipped `else`, `elif` and `end…` tags; they are unmatched if `errors` is empty.
+  private(set) var skippedTags: [(name: String, span: Span)] = []
 
   init(_ scalars: [Unicode.Scalar], readsEscapes: Bool) {
     self.scalars = scalars
@@ -164,8 +166,11 @@ struct Scanner {
     while position < scalars.count, scalars[position].properties.isXIDContinue { position += 1 }
     let word = String(String.UnicodeScalarView(scalars[nameStart..<position]))
     skipTag(from: start, past: "%}")
-    // The statement's opening tag has already been reported.
-    guard !word.hasPrefix("end"), word != "else", word != "elif" else { return }
+    // A statement is reported once, at its opening tag.
+    guard !word.hasPrefix("end"), word != "else", word != "elif" else {
+      skippedTags.append((name: word, span: Span(start: start, end: start + 2)))
+      return
+    }
     errors.append(
       TemplateError(
         "the statement \"{% \(word) %}\" is not supported",
