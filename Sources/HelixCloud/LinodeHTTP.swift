@@ -9,10 +9,12 @@ internal import HelixModel
 struct LinodeHTTP: Sendable {
   /// The maximum number of attempts after server errors; `attemptsWithoutResponse` applies if there is no response.
   ///
-  /// All attempts finish within cluster-autoscaler's 30 s timeout, so that it receives the actual error.
+  /// These limits let cluster-autoscaler receive the actual error within its 30 s timeout.
   private static let attempts = 4
   private static let attemptsWithoutResponse = 2
   /// The maximum total retry delay of one request, in seconds.
+  ///
+  /// This is the only limit on retries after a 429 or "Linode busy.", because large pools exceed the rate limit.
   private static let longestWait = 600.0
 
   private let base: URL
