@@ -43,6 +43,14 @@ struct RobustnessTests {
     return replacements.map { Array(lines[..<line]) + $0 + Array(lines[(line + 1)...]) }
   }
 
+  @Test("does not traverse a rejected directory whose name is accepted for a file")
+  func rejectedDirectory() throws {
+    let tooDeep: String = "vars/old.yaml/" + String(repeating: "loop/", count: 20) + "b.yaml"
+    let reader = MemoryReader(files: ["vars/a.yaml": "", tooDeep: ""])
+    let found: [String]? = try reader.files(below: "vars") { _, isFolder in !isFolder }
+    #expect(found == ["vars/a.yaml"])
+  }
+
   @Test("a malformed line never crashes the reader, and every error has a location and summary")
   func malformedLines() throws {
     let good = try files(FixtureFolder.released.url)

@@ -14,6 +14,10 @@ package protocol SourceReader: Sendable {
   ///
   /// - Throws: a `Diagnostic` if the directory exists but cannot be read.
   func names(in folder: String) throws(Diagnostic) -> [String]?
+  /// Returns whether the path is a directory.
+  ///
+  /// - Throws: a `Diagnostic` if the file type cannot be determined.
+  func isDirectory(at path: String) throws(Diagnostic) -> Bool
   /// The paths that Ansible searches for ansible.cfg, in order.
   var ansibleConfigurations: [String] { get }
   /// Runs the user's `kubectl kustomize` on a directory and returns its output.
@@ -68,6 +72,10 @@ extension SourceReader {
       "cannot run the dynamic inventory \(files.joined(separator: " ")) in this context")
   }
 
+  package func isDirectory(at path: String) throws(Diagnostic) -> Bool {
+    try names(in: path) != nil
+  }
+
   package func isExecutable(_ path: String) -> Bool { false }
 
   package func kustomized(_ folder: String) throws(Diagnostic) -> String {
@@ -109,8 +117,10 @@ extension SourceReader {
       // Do not open an entry that the filter rejects both as a file and as a directory; it may be unreadable.
       let wanted = (file: isWanted(name, false), folder: isWanted(name, true))
       guard wanted.file || wanted.folder else { continue }
-      if let inner = try self.files(below: path, depth: depth + 1, where: isWanted) {
-        if wanted.folder { files += inner }
+      if !wanted.folder {
+        if try !isDirectory(at: path) { files.append(path) }
+      } else if let inner = try self.files(below: path, depth: depth + 1, where: isWanted) {
+        files += inner
       } else if wanted.file {
         files.append(path)
       }
