@@ -450,6 +450,21 @@ struct SecretsCommandTests {
     }
   }
 
+  @Test("reads the public key of an encrypted PEM key from its .pub file")
+  func encryptedPEMKey() throws {
+    let fixture = try SecretsFixture()
+    try fixture.prepare()
+    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    for (source, name) in [("rsa-pem-locked", "id_rsa"), ("rsa.pub", "id_rsa.pub")] {
+      let file: URL = repository.appending(path: "Tests/HelixAgeTests/Fixtures/\(source)")
+      try fixture.write(String(contentsOf: file, encoding: .utf8), to: "home/.ssh/\(name)")
+      // The file has another recipient, so the error lists the key without a passphrase prompt.
+      let result = try fixture.secrets("decrypt", "secrets/a.yaml", with: ["SOPS_AGE_KEY_FILE": ""])
+      #expect(result.status == 128, "\(result.all)")
+      #expect(result.errors.contains("cannot determine the public key") == (name == "id_rsa"))
+    }
+  }
+
   @Test("SOPS_AGE_KEY can hold a whole key file")
   func keyInEnvironment() throws {
     let fixture = try SecretsFixture()

@@ -140,7 +140,12 @@ package struct IdentitySources: Sendable {
   ) -> IdentityFinding {
     finding(as: source, isFromEnvironment: isFromEnvironment) { () throws(Diagnostic) in
       let file = try AtomicFile(reading: path)
-      return try keys.identities(in: SecretValue(file.bytes), path: path)
+      // Only an encrypted PEM key needs the .pub file, and `identities` reports its absence.
+      let publicFile: AtomicFile? = try? AtomicFile(reading: path + ".pub")
+      let publicKey: String? = publicFile.map {
+        String(decoding: $0.bytes, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)
+      }
+      return try keys.identities(in: SecretValue(file.bytes), path: path, publicKey: publicKey)
     }
   }
 
