@@ -12,7 +12,7 @@ package struct GPGProgram: Sendable {
   ///   overrides the key directory.
   package init(environment: [String: String]) {
     let customProgram = environment["SOPS_GPG_EXEC"] ?? ""
-    program = customProgram.hasPrefix("/") ? customProgram : "gpg"
+    program = customProgram.isEmpty ? "gpg" : customProgram
     self.environment = environment
   }
 
@@ -45,9 +45,16 @@ package struct GPGProgram: Sendable {
   private func run(_ arguments: [String], _ input: [UInt8]) throws(PGPProblem) -> [UInt8] {
     guard input.count <= Self.maxLength else { throw .tooLong }
     let lines = environment.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-    let gpg = Program(
-      [program] + arguments, environment: lines, input: .bytes(input), outputLimit: Self.maxLength)
-    guard var result = try? gpg.run() else { throw .cannotStart(program: program) }
+    func command(_ name: String) -> Program {
+      Program(
+        [name] + arguments, environment: lines, input: .bytes(input), outputLimit: Self.maxLength)
+    }
+    // Released versions ignored a value that is not absolute, so one that names no program must keep working.
+    let hasFallback: Bool = program != "gpg" && !program.hasPrefix("/")
+    guard
+      var result = (try? command(program).run())
+        ?? (hasFallback ? (try? command("gpg").run()) : nil)
+    else { throw .cannotStart(program: program) }
     guard result.status == 0 else {
       result.output.wipe()
       let errorLines = String(decoding: result.errors, as: UTF8.self).split(separator: "\n")

@@ -100,6 +100,12 @@ struct GPGTests {
     }
   }
 
+  @Test("searches PATH for the program in SOPS_GPG_EXEC")
+  func programInPath() throws {
+    let output: [UInt8] = try GPGProgram(environment: ["SOPS_GPG_EXEC": "echo"]).decrypt("")
+    #expect(String(decoding: output, as: UTF8.self) == "--batch --quiet --decrypt\n")
+  }
+
   @Test("reports a missing gpg")
   func noProgram() {
     let program = GPGProgram(environment: ["SOPS_GPG_EXEC": "/nowhere/gpg"])
