@@ -46,7 +46,7 @@ struct SecretsCommandTests {
     #expect(!sealed.contains("hunter2") && sealed.contains("motd_unencrypted: welcome\n"))
     let decrypted = try fixture.secrets("decrypt", "secrets/a.yaml")
     #expect(decrypted.status == 0 && decrypted.errors.isEmpty, "\(decrypted.all)")
-    #expect(decrypted.output == Self.plain.replacing("'admin'", with: "'admin'"))
+    #expect(decrypted.output == Self.plain)
     let part = try fixture.secrets("decrypt", "--extract", #"["db"]["password"]"#, "secrets/a.yaml")
     #expect(part.output == "hunter2-hunter2")
     #expect(try fixture.secrets("decrypt", "-i", "secrets/a.yaml").status == 0)

@@ -197,6 +197,7 @@ struct SOPSConfigTests {
       _ = try SOPSConfig.read(
         "creation_rules:\n- age: age1a,age-secret-key-1canary\n- pgp: AGE-SECRET-KEY-1CANARY",
         file: ".sops.yaml")
+      Issue.record("the secret keys were accepted as recipients")
     } catch {
       #expect(error.all.count == 2)
       #expect(!"\(error.all)".lowercased().contains("canary"))

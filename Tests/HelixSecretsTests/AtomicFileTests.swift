@@ -67,6 +67,21 @@ struct AtomicFileTests {
     #expect(names == ["a", "b", "c"])
   }
 
+  @Test("rolls back the replaced files when a later rename fails")
+  func rollback() throws {
+    let files = [try write("1", to: "a"), try write("2", to: "b"), try write("3", to: "c")]
+    let last: String = path("c")
+    let error = #expect(throws: Diagnostic.self) {
+      try AtomicFile.replaceAll([(files[0], [65]), (files[1], [66]), (files[2], [67])]) {
+        _ = unlink(last)
+        _ = mkdir(last, 0o700)
+      }
+    }
+    #expect(error?.reason == "Is a directory")
+    #expect(try [text("a"), text("b")] == ["1", "2"])
+    #expect(names == ["a", "b", "c"])
+  }
+
   @Test("a new file never overwrites another")
   func newFile() throws {
     try NewFile.write([65], to: path("a"))

@@ -48,6 +48,13 @@ package struct AtomicFile: Sendable {
   ///
   /// - Throws: a `Diagnostic` if any file changed after it was read or cannot be written. All files are left unchanged.
   package static func replaceAll(_ files: [(file: AtomicFile, bytes: [UInt8])]) throws(Diagnostic) {
+    try replaceAll(files, beforeRenaming: {})
+  }
+
+  /// Calls `beforeRenaming` after all checks, so that a test can make a rename fail.
+  static func replaceAll(
+    _ files: [(file: AtomicFile, bytes: [UInt8])], beforeRenaming: () -> Void
+  ) throws(Diagnostic) {
     var stagedFiles: [StagedFile] = []
     defer { for staged in stagedFiles { staged.discard() } }
     for (file, bytes) in files {
@@ -55,6 +62,7 @@ package struct AtomicFile: Sendable {
         try StagedFile(of: file.target, bytes, mode: file.mode, keepingOld: files.count > 1))
     }
     for (file, _) in files { try file.checkUnmodified() }
+    beforeRenaming()
     for (number, staged) in stagedFiles.enumerated() {
       do throws(Diagnostic) {
         try staged.install()

@@ -237,7 +237,7 @@ struct ArtifactInstallTests {
   }
 
   @Test(
-    "a running program keeps its old file, and partial uploads are removed",
+    "a running program keeps its old file",
     .needsRootOrUserNamespace)
   func running() async throws {
     let scratch = try ScratchFolder()

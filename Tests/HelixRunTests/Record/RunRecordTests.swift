@@ -230,7 +230,8 @@ struct RunLockTests {
 
   @Test("allows concurrent runs only for different clusters")
   func clusters() async throws {
-    let folder = try ScratchFolder()("state")
+    let scratch = try ScratchFolder()
+    let folder = scratch("state")
     try await RunLock.held(for: "home", in: folder) {
       try await RunLock.held(for: "lab", in: folder) {
         await #expect(throws: RunLock.Taken.self) {
