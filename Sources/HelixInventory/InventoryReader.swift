@@ -37,6 +37,11 @@ package enum InventoryReader {
     // Report an invalid value once, even if many hosts share it.
     let problems = (ansible.problems(withNodesOf: inventory) + documents.problems).uniqued()
     guard problems.isEmpty else { throw Diagnostics(problems) }
+    let conflicts: [Diagnostic?] = [
+      inventory.aws == nil ? nil : inventory.nameConflict(with: "aws", severity: .warning),
+      inventory.linode == nil ? nil : inventory.nameConflict(with: "linode", severity: .warning),
+    ]
+    inventory.warnings += conflicts.compactMap { $0 }
     inventory.warnings = Diagnostics(inventory.warnings.uniqued()).all
     return inventory
   }

@@ -55,7 +55,11 @@ extension StringCodable {
   package init(from decoder: any Decoder) throws {
     let container = try decoder.singleValueContainer()
     let text = try container.decode(String.self)
-    guard let value = Self(text) else {
+    var known: [String: any Sendable]?
+    if let key = CodingUserInfoKey.knownValues {
+      known = decoder.userInfo[key] as? [String: any Sendable]
+    }
+    guard let value: Self = (known?[text] as? Self) ?? Self(text) else {
       throw DecodingError.dataCorruptedError(
         in: container, debugDescription: "\"\(text)\" is not \(Self.noun)")
     }
@@ -66,4 +70,9 @@ extension StringCodable {
     var container = encoder.singleValueContainer()
     try container.encode(description)
   }
+}
+
+extension CodingUserInfoKey {
+  /// The key of a dictionary that maps ambiguous strings to the `StringCodable` values that they decode to.
+  package static let knownValues: CodingUserInfoKey? = CodingUserInfoKey(rawValue: "known values")
 }

@@ -79,7 +79,7 @@ extension ResourceAddress: CustomStringConvertible, Comparable {
 extension ResourceAddress: StringCodable {
   package static let noun = "an address"
 
-  /// The scope names of providers, which are not allowed as host names.
+  /// The scope names of providers; when an address is parsed, they take precedence over host names.
   package static let providerNames: Set<String> = ["aws", "linode"]
   /// The scope name of cluster-wide resources.
   package static let clusterPrefix = "cluster"

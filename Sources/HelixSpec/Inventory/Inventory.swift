@@ -67,6 +67,19 @@ package struct Inventory: Sendable {
   }
 
   package func host(_ name: HostName) -> Host? { hosts.first { $0.name == name } }
+
+  /// Returns a diagnostic if an inventory host has the name of the given pseudo-host.
+  package func nameConflict(
+    with pseudoHost: HostName, severity: Diagnostic.Severity = .error
+  ) -> Diagnostic? {
+    guard let conflicting: Host = host(pseudoHost) else { return nil }
+    return Diagnostic(
+      "the host name \"\(pseudoHost)\" conflicts with a built-in name",
+      reason: "helix-infra uses this name for its own calls to \(pseudoHost)",
+      remedy:
+        "rename the host, and set its address in ansible_host; if it is a node, keep its node name",
+      at: conflicting.location, severity: severity)
+  }
 }
 
 /// A local executable that is uploaded to hosts.
