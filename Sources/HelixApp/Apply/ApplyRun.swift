@@ -151,7 +151,8 @@ package struct ApplyRun: Sendable {
     _ session: CommandContext, lockErrors: [Diagnostic]
   ) async throws -> (Plan, RunOverview?, AppliedState?) {
     let (currentPlan, applied) = try await session.plan(
-      isUnattended: settings.autoApprove && saved == nil)
+      isUnattended: settings.autoApprove && self.saved == nil)
+    let saved: SavedPlan? = try self.saved?.resolvingAddresses(as: currentPlan)
     if let saved {
       try saved.refuseApplied(now: currentPlan)
       try saved.refuseChangedFacts(now: currentPlan, key: session.fingerprints)

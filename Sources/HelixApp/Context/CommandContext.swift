@@ -31,6 +31,7 @@ package struct CommandContext {
     _ project: Project, _ connection: ConnectionSettings, secretsDirectory: String,
     events: any EventSink
   ) async throws {
+    try project.refuseHostNameConflicts()
     let environment = ProcessInfo.processInfo.environment
     self.project = project
     self.events = events
@@ -63,14 +64,16 @@ package struct CommandContext {
     let observer = Observer(shells: connections.shells, key: fingerprints.key, events: events)
     var requests = project.desired.requiredFacts
     for query in RootOnlyTasks(project.tasks).facts { requests[query.host]?.append(query.request) }
-    let fromLinode = requests.removeValue(forKey: .linode)
+    // Without a client, `linode` is an ordinary inventory host.
+    let fromLinode: [FactRequest]? =
+      self.linode == nil ? nil : requests.removeValue(forKey: .linode)
     async let linode = linode?.observe(fromLinode ?? [])
     var observation = try await observer.observe(
       Dictionary(
         uniqueKeysWithValues: requests.map { host, facts in
           (host, host == .ansible ? facts : facts + [AppliedState.request])
         }))
-    observation.hosts[.linode] = await linode
+    if let answers = await linode { observation.hosts[.linode] = answers }
     withholdSecretFiles(from: &observation)
     let needed = project.desired.artifacts(observation, fingerprints: fingerprints)
     for artifact in needed.sorted(by: { ($0.release, $0.file) < ($1.release, $1.file) }) {

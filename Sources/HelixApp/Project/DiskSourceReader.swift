@@ -62,6 +62,12 @@ package final class DiskSourceReader: SourceReader {
 
   package func isExecutable(_ path: String) -> Bool { access(path, X_OK) == 0 }
 
+  /// Uses `stat`, which also succeeds for an unreadable directory.
+  package func isDirectory(at path: String) throws(Diagnostic) -> Bool {
+    if let onDisk: Bool = try isDirectory(path) { return onDisk }
+    return try names(in: path) != nil
+  }
+
   package func kustomized(_ folder: String) throws(Diagnostic) -> String {
     let call = "kubectl kustomize \(folder)"
     let result: Program.Result

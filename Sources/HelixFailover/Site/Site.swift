@@ -23,6 +23,9 @@ struct Site {
     self.settings = settings
     let reader = DiskSourceReader(vault: settings.vault, unsaved: text.map { [path: $0] } ?? [:])
     inventory = try Project.inventory(path, reader: reader)
+    if inventory.aws != nil, let conflict: Diagnostic = inventory.nameConflict(with: .aws) {
+      throw Diagnostics(conflict)
+    }
   }
 
   private var nodes: [HostName] { inventory.clusterMembers }
