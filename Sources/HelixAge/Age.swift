@@ -15,7 +15,7 @@ package protocol AgeIdentity: Sendable, CustomStringConvertible, CustomReflectab
   /// The corresponding recipients in text form; empty for a passphrase.
   var recipients: [String] { get }
   /// Whether the identity may prompt for a passphrase, in which case it is tried last.
-  var asks: Bool { get }
+  var mayPrompt: Bool { get }
   /// The identity as a line of an age key file; nil if it has no such encoding.
   var keyText: SecretValue? { get }
   /// Returns the file key, or nil if no stanza matches this identity.
@@ -25,7 +25,7 @@ package protocol AgeIdentity: Sendable, CustomStringConvertible, CustomReflectab
 }
 
 extension AgeIdentity {
-  package var asks: Bool { false }
+  package var mayPrompt: Bool { false }
   package var keyText: SecretValue? { nil }
   package var customMirror: Mirror { Mirror(self, children: []) }
 }

@@ -9,14 +9,14 @@ extension AgeFile {
     let key = AgeFileKey.random()
     let header = AgeHeader(try stanzas(for: recipients, key), key: key)
     var nonce = [UInt8](repeating: 0, count: Payload.nonceSize)
-    nonce.withUnsafeMutableBytes { AgeFileKey.fill($0) }
+    nonce.withUnsafeMutableBytes { AgeFileKey.fillWithRandomBytes($0) }
     let armor = armored ? ArmorWriter(sink) : nil
     let write = armor?.append ?? sink
     try (header.bytes + nonce).withUnsafeBytes { try write($0) }
     let payload = Payload(key, nonce: nonce)
     let pipeline = Pipeline(reader, chunkSize: Payload.chunkSize, size: size) { piece in
       try piece.withUnsafeBytes {
-        try write(UnsafeRawBufferPointer(rebasing: $0[Payload.head...]))
+        try write(UnsafeRawBufferPointer(rebasing: $0[Payload.noncePrefixSize...]))
       }
     } work: {
       seal($0, payload)
@@ -109,13 +109,13 @@ extension AgeFile {
     // A passphrase also authenticates the sender. A second recipient would break that guarantee.
     guard header.stanzas.count == 1 || !header.stanzas.contains(where: { $0.type == "scrypt" })
     else { throw .header("a passphrase must be the file's only recipient") }
-    let ordered = identities.filter { !$0.asks } + identities.filter(\.asks)
+    let ordered = identities.filter { !$0.mayPrompt } + identities.filter(\.mayPrompt)
     // If an identity cannot be unlocked, still try the remaining identities.
     var locked: AgeProblem?
     for identity in ordered {
       do throws(AgeProblem) {
         if let key = try identity.unwrap(header.stanzas) { return key }
-      } catch .key(let reason) where identity.asks {
+      } catch .key(let reason) where identity.mayPrompt {
         locked = locked ?? .key(reason)
       }
     }
@@ -131,7 +131,7 @@ extension AgeFile {
       let count = min(Payload.sealedSize, batch.count - start)
       let chunk = EncryptedChunk(
         memory: UnsafeMutableRawBufferPointer(
-          rebasing: batch.memory[start..<start + Payload.head + count]),
+          rebasing: batch.memory[start..<start + Payload.noncePrefixSize + count]),
         number: number, ending: start + count < batch.count ? .more : batch.ending)
       let (piece, problem) = chunk.open(payload)
       if let piece { outcome.outputChunks.append(piece) }
@@ -148,7 +148,7 @@ extension AgeFile {
     let number: UInt64
     let ending: Pipeline.Ending
 
-    private var isFull: Bool { memory.count == Payload.head + Payload.sealedSize }
+    private var isFull: Bool { memory.count == Payload.noncePrefixSize + Payload.sealedSize }
 
     /// Decrypts the chunk, returning the plaintext if it is authentic and any error in or after the chunk.
     func open(_ payload: Payload) -> (Data?, (any Error)?) {

@@ -8,11 +8,11 @@ package struct AgeFileKey: Sendable {
   let secret: AgeSecret
 
   static func random() -> AgeFileKey {
-    AgeFileKey(secret: AgeSecret(count: size) { Self.fill($0) })
+    AgeFileKey(secret: AgeSecret(count: size) { Self.fillWithRandomBytes($0) })
   }
 
   /// Fills memory with random bytes from the system.
-  static func fill(_ memory: UnsafeMutableRawBufferPointer) {
+  static func fillWithRandomBytes(_ memory: UnsafeMutableRawBufferPointer) {
     var generator = SystemRandomNumberGenerator()
     for index in memory.indices { memory[index] = generator.next() }
   }

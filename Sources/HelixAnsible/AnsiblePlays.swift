@@ -89,7 +89,7 @@ package struct AnsiblePlays: Resource {
             ? "record the pending restarts of \(gate.host)"
             : "move etcd leadership away from \(gate.host)", on: gate.host,
           after: steps.suffix(1).map(\.id),
-          [.run(script: "\(Self.recordPendingRestarts)\n\(EtcdLeadership.handOver)")]))
+          [.run(script: "\(Self.recordPendingRestarts)\n\(EtcdLeadership.transferScript)")]))
       steps.append(
         step(
           gate.name, "run \(gate.play) on \(gate.host) with Ansible", on: .ansible,
@@ -103,7 +103,7 @@ package struct AnsiblePlays: Resource {
             + (usesSQLite
               ? "" : " and the other servers have recovered from any etcd leader change"),
           on: gate.host, after: steps.suffix(1).map(\.id),
-          [.wait(Self.noPendingRestart)] + (usesSQLite ? [] : [.wait(EtcdLeadership.settled)]),
+          [.wait(Self.noPendingRestart)] + (usesSQLite ? [] : [.wait(EtcdLeadership.electionWait)]),
           timeout: Self.noPendingRestart.timeout + 120))
     }
     return steps

@@ -43,7 +43,7 @@ struct ArtifactCache: Sendable {
   }
 
   /// Flushes a completed download to disk, and then renames it to `path`.
-  func adopt(_ draft: String, as path: String) async throws {
+  func publish(_ draft: String, as path: String) async throws {
     let result = await blocking {
       Result { () throws(SystemError) in try LocalFile.publish(draft, as: path, mode: 0o644) }
     }

@@ -15,14 +15,14 @@ struct Download: Sendable {
   let list: String
 
   /// A size limit far above any release file, which prevents an endless response from filling the disk.
-  private static let largest = 8 << 30
+  private static let maximumSize = 8 << 30
   /// The number of bytes per range request.
   private static let rangeSize = 32 << 20
   /// The maximum number of times that one run resumes an interrupted download.
   private static let maximumRestarts = 5
 
   /// The time to wait for the lock, which allows for a slow download by another run.
-  private static let longestWait = Duration.seconds(3600)
+  private static let lockTimeout = Duration.seconds(3600)
 
   /// Downloads the file unless it is cached, and returns its path.
   ///
@@ -31,13 +31,13 @@ struct Download: Sendable {
     let (file, part, lock) = (cache.file(sum), cache.part(sum), cache.lock(sum))
     for path in [file, lock] { try cache.createParentFolder(for: path) }
     do {
-      let fetched = try await FileLock.holding(lock, mode: 0o644, within: Self.longestWait) { _ in
+      let fetched = try await FileLock.withLock(lock, mode: 0o644, within: Self.lockTimeout) { _ in
         if let ready = await cache.verified(sum) { return ready }
-        try await bring(to: part)
-        try await cache.adopt(part, as: file)
+        try await downloadAndVerify(to: part)
+        try await cache.publish(part, as: file)
         return file
       }
-      guard let fetched else { throw Problem.locked(lock, for: Self.longestWait) }
+      guard let fetched else { throw Problem.locked(lock, for: Self.lockTimeout) }
       return fetched
     } catch let error as SystemError {
       throw Problem.cannotWrite(lock, code: error.code)
@@ -45,14 +45,14 @@ struct Download: Sendable {
   }
 
   /// Completes the partial download and verifies its checksum.
-  private func bring(to part: String) async throws {
+  private func downloadAndVerify(to part: String) async throws {
     if size(of: part) > 0, await blocking({ fileDigest(part) }) == sum { return }
-    let wasResumed = try await fill(part)
+    let wasResumed = try await downloadRanges(part)
     var found = await blocking { fileDigest(part) }
     if found != sum, wasResumed {
       // A resumed download may mix two versions of the file, so download it again from the start.
       unlink(part)
-      _ = try await fill(part)
+      _ = try await downloadRanges(part)
       found = await blocking { fileDigest(part) }
     }
     guard found == sum else {
@@ -62,7 +62,7 @@ struct Download: Sendable {
   }
 
   /// Downloads the remaining ranges, and returns whether an interrupted download was resumed.
-  private func fill(_ part: String) async throws -> Bool {
+  private func downloadRanges(_ part: String) async throws -> Bool {
     var wasResumed = size(of: part) > 0
     var restarts = 0
     while true {
@@ -70,7 +70,7 @@ struct Download: Sendable {
       do {
         let isComplete = try await Transfer.fetch(
           source.url, into: part, piece: Self.rangeSize, caFile: caFile, idleTimeout: idleTimeout,
-          limit: Self.largest)
+          limit: Self.maximumSize)
         if isComplete { return wasResumed }
         guard size(of: part) > before else { throw TransferFailure.staleRange }
       } catch TransferFailure.staleRange where restarts < Self.maximumRestarts {

@@ -127,7 +127,7 @@ extension ReleaseArtifactStore {
       throw Problem.transfer(failure, of: artifact.checksums, from: source, into: draft)
     }
     let list = try readList(draft, shown: source.shown)
-    try await cache.adopt(draft, as: path)
+    try await cache.publish(draft, as: path)
     return try sum(of: artifact, in: list, shown: source.shown)
   }
 

@@ -20,7 +20,7 @@ struct ReleaseMirror: Sendable {
     guard var parts = URLComponents(string: String(trimmed)),
       ["http", "https"].contains(parts.scheme?.lowercased()), parts.host?.isEmpty == false,
       parts.query == nil, parts.fragment == nil
-    else { throw Self.notAMirror(text) }
+    else { throw Self.invalidURL(text) }
     base = String(trimmed)
     parts.user = nil
     parts.password = nil
@@ -30,11 +30,11 @@ struct ReleaseMirror: Sendable {
   /// Returns the URL of a release file, in the layout of GitHub release downloads.
   func address(of file: String, in release: String) throws(Diagnostic) -> RemoteFile {
     let path = "/\(percentEncoded(release))/\(percentEncoded(file))"
-    guard let url = URL(string: base + path) else { throw Self.notAMirror(shown) }
+    guard let url = URL(string: base + path) else { throw Self.invalidURL(shown) }
     return RemoteFile(url: url, shown: shown + path)
   }
 
-  private static func notAMirror(_ text: String) -> Diagnostic {
+  private static func invalidURL(_ text: String) -> Diagnostic {
     // A password may precede "@", and cannot be removed reliably from an invalid URL.
     let shown = text.contains("@") ? "(hidden because it may contain a password)" : "\"\(text)\""
     return Diagnostic(

@@ -28,11 +28,11 @@ struct Console: Sendable {
   init() { (output, errors, quotableFiles) = (.plain, .plain, []) }
 
   /// Writes sanitized text to stdout, after an optional terminal control sequence.
-  func answer(_ text: String, after control: String = "") {
-    answer(Data((control + displayed(text, on: STDOUT_FILENO)).utf8))
+  func writeOutput(_ text: String, after control: String = "") {
+    writeOutput(Data((control + displayed(text, on: STDOUT_FILENO)).utf8))
   }
 
-  func answer(_ data: Data) {
+  func writeOutput(_ data: Data) {
     // A closed pipe, for example after the user quits a pager, must not abort or fail the command.
     if let code = write(data, to: STDOUT_FILENO), code != EPIPE { writeErrors.record(code) }
   }

@@ -45,7 +45,7 @@ actor Progress: RunProgress {
     case .hostSilent(let event):
       queried.removeAll { $0 == event.host }
       console.report([event.diagnostic])
-    default: state?.take(event, now: now)
+    default: state?.apply(event, now: now)
     }
     let lines = permanentLines(for: event)
     guard bufferedLines == nil else { return bufferedLines?.append(contentsOf: lines) ?? () }
@@ -138,6 +138,6 @@ struct EventLines: EventSink {
   func report(_ event: Event) async {
     guard event.isRecorded else { return }
     guard let line = try? event.jsonLine() else { return }
-    console.answer(line)
+    console.writeOutput(line)
   }
 }

@@ -19,7 +19,7 @@ struct TerminalInterface: ApplyInterface {
       of: plan, hostCount: hostCount, style: options.json ? console.errors : console.output,
       parallelism: options.parallelism.parallelism, errors: plan.refusals)
     // With --json, stdout is reserved for events.
-    if options.json { console.note(text) } else { console.answer(text) }
+    if options.json { console.note(text) } else { console.writeOutput(text) }
   }
 
   func show(_ summary: RunSummary, recordPath: String) {
@@ -43,7 +43,7 @@ extension TerminalInterface: FailoverInterface {
   var canAsk: Bool { console.canAsk }
 
   func show(_ notice: FailoverNotice) {
-    console.answer(
+    console.writeOutput(
       FailoverText(style: console.output, now: Int(Date().timeIntervalSince1970)).render(notice))
   }
 }

@@ -85,7 +85,7 @@ struct KnownMachines: Sendable {
 }
 
 /// Tracks how long items have been missing.
-struct Absences<ID: Hashable> {
+struct AbsenceTracker<ID: Hashable> {
   /// The grace period after which a missing item is overdue.
   let limit: Duration
   private var since: [ID: ContinuousClock.Instant] = [:]

@@ -28,7 +28,7 @@ extension LinodeClient {
   ) async throws -> (machines: [LinodeMachine], others: [String]) {
     let names = pools.map { #"{"label":{"+contains":\#(quoted("\($0)-"))}}"# }
     let tag = #"{"tags":\#(quoted(Tags.cluster(cluster)))}"#
-    let instances: [Instance] = try await all(
+    let instances: [Instance] = try await listAll(
       "linode/instances", filter: #"{"+or":[\#(([tag] + names).joined(separator: ","))]}"#)
     let machines = instances.compactMap { instance in
       instance.tags.contains(Tags.cluster(cluster)) ? instance.machine : nil
@@ -67,17 +67,17 @@ extension LinodeClient {
         let request = LinodeRequest(
           method: "POST", path: "linode/instances", body: try JSONEncoder().encode(body))
         return try JSONDecoder().decode(Created.self, from: try await http.send(request)).id
-      } catch let refusal as LinodeRefusal {
+      } catch let refusal as LinodeAPIError {
         // An account whose `interfaces_for_new_linodes` is `linode_only` rejects legacy interfaces (OpenAPI,
         // post-linode-instance), and a pool's token lacks the scope to read that setting.
-        if refusal.isAboutInterfaces, !refusal.isLabelTaken, let other = body.withLinodeInterface {
+        if refusal.isInterfaceError, !refusal.isLabelTaken, let other = body.withLinodeInterface {
           body = other
           continue
         }
-        if refusal.isSettled, !refusal.isLabelTaken { throw refusal.diagnostic }
+        if refusal.hadNoEffect, !refusal.isLabelTaken { throw refusal.diagnostic }
         // A machine that is being deleted keeps its label until it is gone.
         if let existing = try await instance(named: name), existing.status != "deleting" {
-          guard Tags(existing.tags).isSame(as: body.tags) else { throw taken(name) }
+          guard Tags(existing.tags).isSame(as: body.tags) else { throw labelInUse(name) }
           return existing.id
         }
         attempt += 1
@@ -91,18 +91,18 @@ extension LinodeClient {
   package func deleteMachine(_ id: Int) async throws {
     do {
       _ = try await http.send(LinodeRequest(method: "DELETE", path: "linode/instances/\(id)"))
-    } catch let refusal as LinodeRefusal {
+    } catch let refusal as LinodeAPIError {
       guard refusal.status == 404 else { throw refusal.diagnostic }
     }
   }
 
   private func instance(named name: String) async throws -> Instance? {
-    let found: [Instance] = try await all(
+    let found: [Instance] = try await listAll(
       "linode/instances", filter: #"{"label":\#(quoted(name))}"#)
     return found.first
   }
 
-  private func taken(_ name: String) -> Diagnostic {
+  private func labelInUse(_ name: String) -> Diagnostic {
     Diagnostic(
       "Linode label \(name) is already in use",
       reason: "the instance with that label does not belong to this cluster's node pool",
@@ -131,7 +131,7 @@ extension LinodeClient {
       return LinodeType(
         id: id, price: Int((price.hourly * 1_000_000).rounded()), memory: found.memory,
         disk: found.disk, cores: found.vcpus)
-    } catch let refusal as LinodeRefusal {
+    } catch let refusal as LinodeAPIError {
       guard refusal.status == 404 else { throw refusal.diagnostic }
       throw Diagnostic(
         "unknown Linode type \"\(id)\"",
@@ -151,14 +151,14 @@ extension LinodeClient {
       let data = try await http.send(LinodeRequest(path: "images/\(id)", isAnonymous: true))
       let found = try JSONDecoder().decode(Found.self, from: data)
       return found.capabilities.contains("cloud-init") ? .cloudInit : .noCloudInit
-    } catch let refusal as LinodeRefusal {
+    } catch let refusal as LinodeAPIError {
       guard refusal.status == 404 else { throw refusal.diagnostic }
       return .notFound
     }
   }
 
   private func firewall(_ label: String) async throws -> Firewall? {
-    let found: [Firewall] = try await all(
+    let found: [Firewall] = try await listAll(
       "networking/firewalls", filter: #"{"label":\#(quoted(label))}"#)
     return found.first
   }
@@ -184,7 +184,7 @@ extension LinodeClient {
             method: "POST", path: "networking/firewalls",
             body: try JSONEncoder().encode(NewFirewall(label: firewall.label, rules: rules))))
       }
-    } catch let refusal as LinodeRefusal {
+    } catch let refusal as LinodeAPIError {
       // If the firewall was created but the response was lost, the next run finds it.
       throw refusal.diagnostic
     }
@@ -195,7 +195,7 @@ extension LinodeClient {
 
 extension LinodeClient {
   /// Fetches all pages of a list, ordered by ID so that elements do not move between pages.
-  private func all<Element: Decodable & Identifiable>(
+  private func listAll<Element: Decodable & Identifiable>(
     _ path: String, filter: String
   ) async throws -> [Element] where Element.ID == Int {
     var elements: [Element] = []
@@ -216,7 +216,7 @@ extension LinodeClient {
         elements += page.data.filter { seen.insert($0.id).inserted }
         pages = page.pages
         number += 1
-      } catch let refusal as LinodeRefusal {
+      } catch let refusal as LinodeAPIError {
         throw refusal.diagnostic
       } catch let error as DecodingError {
         throw Diagnostic("cannot parse the Linode API response", reason: "GET /\(path): \(error)")

@@ -15,7 +15,7 @@ struct LinodeHTTP: Sendable {
   /// The maximum total retry delay of one request, in seconds.
   ///
   /// This is the only limit on retries after a 429 or "Linode busy.", because large pools exceed the rate limit.
-  private static let longestWait = 600.0
+  private static let maximumTotalDelay = 600.0
 
   private let base: URL
   private let token: SecretValue
@@ -49,22 +49,22 @@ struct LinodeHTTP: Sendable {
 
   /// Sends a request with retries, and returns the response body.
   ///
-  /// - Throws: a `LinodeRefusal`, or `CancellationError`.
+  /// - Throws: a `LinodeAPIError`, or `CancellationError`.
   func send(_ request: LinodeRequest) async throws -> Data {
     var waited = 0.0
     for attempt in 1... {
       let (data, response): (Data, HTTPURLResponse)
       do {
-        (data, response) = try await once(request)
-      } catch let refusal as LinodeRefusal {
-        guard request.isRepeatable, attempt < Self.attemptsWithoutResponse else { throw refusal }
+        (data, response) = try await sendOnce(request)
+      } catch let refusal as LinodeAPIError {
+        guard request.isIdempotent, attempt < Self.attemptsWithoutResponse else { throw refusal }
         try await Task.sleep(for: .seconds(Self.backoff(attempt)))
         continue
       }
       if (200..<300).contains(response.statusCode) { return data }
       let refusal = Self.refusal(of: request, response, data)
       guard let pause = Self.retryDelay(after: refusal, response, attempt),
-        waited + pause < Self.longestWait
+        waited + pause < Self.maximumTotalDelay
       else { throw refusal }
       waited += pause
       try await Task.sleep(for: .seconds(pause))
@@ -72,14 +72,14 @@ struct LinodeHTTP: Sendable {
     throw CancellationError()
   }
 
-  private func once(_ request: LinodeRequest) async throws -> (Data, HTTPURLResponse) {
+  private func sendOnce(_ request: LinodeRequest) async throws -> (Data, HTTPURLResponse) {
     var url = base.appending(path: request.path)
     if !request.query.isEmpty { url.append(queryItems: request.query) }
     var message = URLRequest(url: url, cachePolicy: .reloadIgnoringLocalCacheData)
     message.httpMethod = request.method
     message.httpBody = request.body
     // Stay within cluster-autoscaler's 30 s timeout, except for creation requests, which can be slow.
-    message.timeoutInterval = request.isRepeatable ? 12 : 60
+    message.timeoutInterval = request.isIdempotent ? 12 : 60
     if !request.isAnonymous {
       message.setValue(
         "Bearer \(String(decoding: token.reveal(), as: UTF8.self))",
@@ -97,27 +97,27 @@ struct LinodeHTTP: Sendable {
     } catch {
       try Task.checkCancellation()
       let reason = (error as? URLError).map { "\($0.localizedDescription) (\($0.code.rawValue))" }
-      throw LinodeRefusal(
+      throw LinodeAPIError(
         request: request, status: nil, reasons: [.init(field: nil, reason: reason ?? "\(error)")])
     }
   }
 
   private static func refusal(
     of request: LinodeRequest, _ response: HTTPURLResponse, _ data: Data
-  ) -> LinodeRefusal {
-    struct Errors: Decodable { let errors: [LinodeRefusal.Reason] }
+  ) -> LinodeAPIError {
+    struct Errors: Decodable { let errors: [LinodeAPIError.Reason] }
     let scopes = response.value(forHTTPHeaderField: "X-OAuth-Scopes").flatMap { held in
       response.value(forHTTPHeaderField: "X-Accepted-OAuth-Scopes").map { (held, $0) }
     }
     // Proxies return their errors as HTML, so decoding may fail.
     let reasons = (try? JSONDecoder().decode(Errors.self, from: data))?.errors ?? []
-    return LinodeRefusal(
+    return LinodeAPIError(
       request: request, status: response.statusCode, reasons: reasons, scopes: scopes)
   }
 
   /// Returns the retry delay in seconds; nil if a retry is pointless or unsafe.
   private static func retryDelay(
-    after refusal: LinodeRefusal, _ response: HTTPURLResponse, _ attempt: Int
+    after refusal: LinodeAPIError, _ response: HTTPURLResponse, _ attempt: Int
   ) -> Double? {
     let isBusy = refusal.reasons.first?.reason == "Linode busy."
     switch response.statusCode {
@@ -129,7 +129,7 @@ struct LinodeHTTP: Sendable {
     case 408, 500, 502, 503, 504,
       // Linode's proxy returns 400 with an HTML body while the API is down.
       400 where refusal.reasons.isEmpty:
-      return refusal.request.isRepeatable && attempt < attempts ? backoff(attempt) : nil
+      return refusal.request.isIdempotent && attempt < attempts ? backoff(attempt) : nil
     default: return nil
     }
   }
@@ -160,11 +160,11 @@ struct LinodeRequest: Sendable {
   var isAnonymous = false
 
   /// Whether the request is idempotent.
-  var isRepeatable: Bool { method != "POST" }
+  var isIdempotent: Bool { method != "POST" }
 }
 
 /// A failed Linode API request.
-struct LinodeRefusal: Error {
+struct LinodeAPIError: Error {
   /// One entry in the `errors` array of an error response.
   struct Reason: Decodable {
     let field: String?
@@ -179,7 +179,7 @@ struct LinodeRefusal: Error {
   var scopes: (held: String, needed: String)?
 
   /// Whether the request definitely had no effect.
-  var isSettled: Bool {
+  var hadNoEffect: Bool {
     guard let status, (400..<500).contains(status), status != 408 else { return false }
     // A 400 without reasons comes from a proxy.
     return status != 400 || !reasons.isEmpty
@@ -195,7 +195,7 @@ struct LinodeRefusal: Error {
   /// Whether Linode rejected the network interfaces of a new machine.
   ///
   /// The OpenAPI document does not specify this error, so any mention of interfaces counts.
-  var isAboutInterfaces: Bool {
+  var isInterfaceError: Bool {
     status == 400 && ["interface", "legacy"].contains { text.lowercased().contains($0) }
   }
 
@@ -209,7 +209,7 @@ struct LinodeRefusal: Error {
   }
 }
 
-extension LinodeRefusal {
+extension LinodeAPIError {
   var diagnostic: Diagnostic {
     let call = "\(request.method) /\(request.path)"
     switch status {

@@ -32,7 +32,7 @@ struct Tags {
 
   init(_ template: MachineTemplate, caHash: String) {
     texts = [
-      Self.cluster(template.cluster), "helix-ca:\(LinodeMachine.clusterMark(caHash))",
+      Self.cluster(template.cluster), "helix-ca:\(LinodeMachine.caHashPrefix(caHash))",
       "helix-pool:\(template.pool)", "helix-template:\(template.digest)",
     ]
   }
@@ -137,7 +137,7 @@ struct FirewallRules: Codable {
   }
 
   /// The maximum number of addresses per rule.
-  private static let mostAddresses = 255
+  private static let maximumAddresses = 255
   private static let protocols = ["TCP", "UDP", "ICMP", "IPENCAP"]
 
   private var inbound: [Rule]?
@@ -153,8 +153,8 @@ struct FirewallRules: Codable {
   }
 
   private static func inbound(from networks: [String]) -> [Rule] {
-    stride(from: 0, to: networks.count, by: mostAddresses).flatMap { start in
-      let some = networks[start...].prefix(mostAddresses)
+    stride(from: 0, to: networks.count, by: maximumAddresses).flatMap { start in
+      let some = networks[start...].prefix(maximumAddresses)
       let six = some.filter { $0.contains(":") }
       let four = some.filter { !$0.contains(":") }
       return protocols.map { name in

@@ -51,7 +51,7 @@ extension LinodePools {
     let text = String(
       decoding: try PoolConfiguration.bytes(of: "\(directory)/\(pool).user-data"), as: UTF8.self)
     let token = try await cluster.joinToken()
-    return SecretValue(text.replacing(PoolSizes.joinTokenMark, with: token))
+    return SecretValue(text.replacing(PoolSizes.joinTokenPlaceholder, with: token))
   }
 
   private func create(
@@ -63,7 +63,7 @@ extension LinodePools {
         machine, from: pool.template, cluster: caHash, userData: userData)
       known?.add(
         LinodeMachine(
-          id: id, name: machine, pool: name, cluster: LinodeMachine.clusterMark(caHash),
+          id: id, name: machine, pool: name, cluster: LinodeMachine.caHashPrefix(caHash),
           template: pool.template.digest, status: "provisioning", created: 0))
       counts.created[name, default: 0] += 1
       log("created \(machine)")

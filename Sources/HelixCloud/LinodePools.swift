@@ -33,9 +33,9 @@ public actor LinodePools {
   private var latest: Task<Void, Never>?
   var failures: [String: Failure] = [:]
   /// The pool nodes that are not ready and have no machine, by name; they are deleted after a grace period.
-  var withoutMachine: Absences<String>
+  var withoutMachine: AbsenceTracker<String>
   /// The machines without a node, by ID; cluster-autoscaler does not replace them in a pool at its minimum size.
-  var withoutNode: Absences<Int>
+  var withoutNode: AbsenceTracker<Int>
   /// The provider IDs of machines that this process deleted, whose nodes may still exist.
   var deletedIDs: Set<String> = []
   /// The machines that this process is deleting.
@@ -65,13 +65,14 @@ public actor LinodePools {
   ) throws(NodeGroupError) {
     self.directory = directory
     self.movedMarker = movedMarker
-    withoutMachine = Absences(limit: grace)
-    withoutNode = Absences(limit: joinLimit)
+    withoutMachine = AbsenceTracker(limit: grace)
+    withoutNode = AbsenceTracker(limit: joinLimit)
     self.log = log
     cluster = PoolCluster(environment: environment)
     configuration = try PoolConfiguration.read(from: directory)
-    caHash = String(decoding: try PoolConfiguration.word(in: "\(directory)/cluster"), as: UTF8.self)
-    let token = SecretValue(try PoolConfiguration.word(in: "\(directory)/token"))
+    caHash = String(
+      decoding: try PoolConfiguration.trimmedContents(in: "\(directory)/cluster"), as: UTF8.self)
+    let token = SecretValue(try PoolConfiguration.trimmedContents(in: "\(directory)/token"))
     do throws(Diagnostic) {
       client = try LinodeClient(environment: environment, token: token)
     } catch {
@@ -136,7 +137,7 @@ extension LinodePools {
       throw unavailable(error)
     }
     let sizes = try await cluster.sizes()
-    let mark = LinodeMachine.clusterMark(caHash)
+    let mark = LinodeMachine.caHashPrefix(caHash)
     let ours = found.machines.filter { $0.cluster == mark }
     // The labels of machines of another cluster with the same name are also taken.
     let others = found.others + found.machines.filter { $0.cluster != mark }.map(\.name)

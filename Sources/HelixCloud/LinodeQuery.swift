@@ -70,7 +70,7 @@ package struct LinodeMachine: Hashable, Sendable, Encodable {
   package var isLeaving: Bool { status == "deleting" }
 
   /// Returns a prefix of a CA hash that is long enough to identify a cluster and short enough for a tag.
-  package static func clusterMark(_ caHash: String) -> String {
+  package static func caHashPrefix(_ caHash: String) -> String {
     String(Substring(caHash.utf8.prefix(32)))
   }
 }

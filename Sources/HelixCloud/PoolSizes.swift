@@ -4,7 +4,7 @@ package enum PoolSizes {
   /// The label that names a node's pool.
   package static let label = "helix.infra/pool"
   /// The placeholder for the join token in user data.
-  package static let joinTokenMark = "@HELIX_JOIN_TOKEN@"
+  package static let joinTokenPlaceholder = "@HELIX_JOIN_TOKEN@"
 
   /// Returns a POSIX shell script that saves a pool's size when it runs on a server.
   package static func script(pool: String, size: Int) -> String {

@@ -207,13 +207,13 @@ package struct Failover: TargetFailover {
     _ edit: @Sendable (inout ClusterRecord) -> Void,
     _ work: (ClusterMove<FailoverSites>, FailoverSites) async throws -> Void
   ) async throws -> FailoverNotice.Phases {
-    if let run = stored.record.run, !run.isGone {
+    if let run = stored.record.run, !run.hasExited {
       ui.show(.recordHeld(by: run))
       if settings.autoApprove, !choices.takeOver { throw Failure(.locked, heldRefusal(by: run)) }
     }
     let store = try await approve(question, repair)
     let started = ContinuousClock.now
-    let held = try await HeldRecord(taking: stored, for: .here("failover"), store, edit)
+    let held = try await HeldRecord(taking: stored, for: .current("failover"), store, edit)
     let isDrill = await held.record.drill == name
     do {
       let sites = try FailoverSites(self, held, started: started)

@@ -71,10 +71,10 @@ package struct Arguments {
         remedy: "use four octal digits in quotes, such as \"0644\", or a symbolic mode such as"
           + " \"u=rw,go=r\"")
     }
-    guard !permissions.mixesCopies, permissions.isIdempotent else {
+    guard !permissions.mixesClassesAndPermissions, permissions.isIdempotent else {
       throw error(
         in: name, "the symbolic mode \"\(text ?? "")\" is not supported",
-        reason: permissions.mixesCopies
+        reason: permissions.mixesClassesAndPermissions
           ? "it combines u, g or o with other permissions in one operation"
           : "applying it a second time can change the mode again",
         remedy: "use four octal digits in quotes, such as \"0644\"", delegation: .always)

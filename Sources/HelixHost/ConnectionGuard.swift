@@ -105,10 +105,10 @@ enum ConnectionGuard {
     guard let host = step.host else { return step }
     let timer = RollbackTimer(suffix: "-\(shortDigest(path))")
     let start = Instruction.run(
-      titled: "start the rollback timer for \(path)", timer.starting(toRestore: path))
+      titled: "start the rollback timer for \(path)", timer.startScript(toRestore: path))
     return Step(
       step.id, title: "\(step.title) and verify SSH access", on: host, after: step.after,
-      [start] + step.instructions + timer.confirming(on: host, isOptional: true),
+      [start] + step.instructions + timer.confirmationInstructions(on: host, isOptional: true),
       timeout: step.timeout)
   }
 
@@ -123,12 +123,12 @@ enum ConnectionGuard {
     return [
       .launch(
         BackgroundScript(
-          title, script: timer.starting(before: script, backups, rollback), timeout: 300,
+          title, script: timer.startScript(before: script, backups, rollback), timeout: 300,
           failures: [
             BackgroundScript.rolledBackStatus: Diagnostic(
               "failed to \(title) on \(host); the change was rolled back",
               remedy: "resolve the reported error, then run apply again")
           ]))
-    ] + timer.confirming(on: host)
+    ] + timer.confirmationInstructions(on: host)
   }
 }

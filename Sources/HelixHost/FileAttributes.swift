@@ -81,7 +81,9 @@ struct FileAttributes: Sendable {
     if let group = group.map(shellQuoted) {
       commands.append("find -H \(path) -maxdepth 0 ! -group \(group) -exec chgrp \(group) {} +")
     }
-    if let permissions { commands.append("chmod \(shellQuoted(permissions.word)) \(path)") }
+    if let permissions {
+      commands.append("chmod \(shellQuoted(permissions.chmodArgument)) \(path)")
+    }
     return commands.joined(separator: "\n")
   }
 
@@ -92,7 +94,7 @@ struct FileAttributes: Sendable {
     _ name: String, _ arguments: Arguments
   ) throws(Diagnostics) -> String? {
     guard let text = arguments.text(name) else { return nil }
-    if let number = UInt32(text.trimmingBlanks) { return String(number) }
+    if let number = UInt32(text.trimmingWhitespace) { return String(number) }
     guard !text.isEmpty, text.first != "-", !text.contains(where: { ":\n\r\0".contains($0) })
     else {
       throw arguments.error(

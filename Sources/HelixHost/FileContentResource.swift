@@ -80,12 +80,12 @@ package struct FileContentResource: TaskResource, FileTask {
 
   /// The file's state, without anything that could reveal the secrets in it.
   private func fact(_ path: String) -> Fact<FileState> {
-    isSealed(path) ? .sealedFile(path) : .file(path)
+    mayContainSecrets(path) ? .secretFile(path) : .file(path)
   }
 
   /// Whether the file may have secrets before or after the task.
-  private func isSealed(_ path: String) -> Bool {
-    content.holdsSecret || bytes == nil && K3sPaths.isSecretEnvironment(path)
+  private func mayContainSecrets(_ path: String) -> Bool {
+    content.containsSecret || bytes == nil && K3sPaths.isSecretEnvironment(path)
   }
 
   package var requiredFacts: [FactQuery] {
@@ -113,7 +113,7 @@ package struct FileContentResource: TaskResource, FileTask {
       facts.newLink(above: path, on: host) == nil
     {
       guard !ConnectionGuard.covers(file: pathInDirectory) else {
-        return .refused(unprotected(pathInDirectory))
+        return .refused(lockoutProtectionError(pathInDirectory))
       }
       file.path = pathInDirectory
       observed = try facts.read(fact(pathInDirectory), on: host)
@@ -171,7 +171,7 @@ package struct FileContentResource: TaskResource, FileTask {
       at: .resource(address))
   }
 
-  private func unprotected(_ file: String) -> Diagnostic {
+  private func lockoutProtectionError(_ file: String) -> Diagnostic {
     Diagnostic(
       "\(path) is a directory",
       reason: "\(file) controls access to the host, and lockout protection requires its full path",
@@ -184,7 +184,7 @@ package struct FileContentResource: TaskResource, FileTask {
 
   private func reason(_ observed: FileState, _ provider: ResourceAddress?) -> String {
     guard observed.type == .nothing else { return "file differs" }
-    let kept = keepsExisting ? [.content] : keeping(mayExist: provider != nil)
+    let kept = keepsExisting ? [.content] : preservedParts(mayExist: provider != nil)
     guard let provider, !kept.isEmpty else { return "file does not exist" }
     let words = kept.map(\.rawValue).joined(separator: ", ")
     return
@@ -194,10 +194,11 @@ package struct FileContentResource: TaskResource, FileTask {
   /// Returns the parts that the write preserves if the file exists by then.
   ///
   /// An earlier package may install it with its own mode and owner, and a set-group-ID directory determines its group.
-  private func keeping(mayExist: Bool) -> [FileWrite.Part] {
+  private func preservedParts(mayExist: Bool) -> [FileWrite.Part] {
     var parts: [FileWrite.Part] = keepsExisting ? [.content] : []
     // A file with secrets always gets the mode that the plan shows.
-    let hasExplicitMode = attributes.permissions.map { $0.symbols == nil } ?? content.holdsSecret
+    let hasExplicitMode =
+      attributes.permissions.map { $0.symbolicArgument == nil } ?? content.containsSecret
     if mayExist, !hasExplicitMode { parts.append(.mode) }
     if mayExist, attributes.owner == nil { parts.append(.owner) }
     if attributes.group == nil { parts.append(.group) }
@@ -206,7 +207,7 @@ package struct FileContentResource: TaskResource, FileTask {
 
   /// Returns the default mode of a new file with secrets, if the task sets no mode.
   private func implicitSecretMode(_ observed: FileState) -> [FieldChange] {
-    guard content.holdsSecret, observed.type == .nothing, attributes.permissions == nil else {
+    guard content.containsSecret, observed.type == .nothing, attributes.permissions == nil else {
       return []
     }
     return [FieldChange("mode", after: Self.secretMode)]
@@ -220,7 +221,7 @@ package struct FileContentResource: TaskResource, FileTask {
       return observed.sha256 == sum
         ? [] : [FieldChange("sha256", before: observed.sha256, after: sum)]
     }
-    guard let text = content.plain, !isSealed(path) else {
+    guard let text = content.plain, !mayContainSecrets(path) else {
       return try secretDifference(from: observed, fingerprints)
     }
     return plainDifference(from: observed, to: text, sum: fingerprints.digest(of: text))
@@ -232,7 +233,7 @@ package struct FileContentResource: TaskResource, FileTask {
   ) throws(Diagnostic) -> [FieldChange] {
     let wanted = try fingerprints.fingerprint(of: content)
     guard observed.type == .nothing || observed.fingerprint != wanted else { return [] }
-    let shown = content.shown
+    let shown = content.displayText
     guard shown.utf8.count <= FileState.maxDiffBytes else {
       return [FieldChange(FieldChange.fingerprint, before: observed.fingerprint, after: wanted)]
     }
@@ -256,11 +257,13 @@ package struct FileContentResource: TaskResource, FileTask {
   }
 
   /// The default mode of a new file, which is also the base of a symbolic mode.
-  private var newMode: String { content.holdsSecret ? Self.secretMode : defaults.fileMode }
+  private var newMode: String { content.containsSecret ? Self.secretMode : defaults.fileMode }
 
   private func mode(over observed: FileState, mayExist: Bool) -> String {
     // A symbolic mode applies to whichever file exists when the step runs.
-    if mayExist, let symbols = attributes.permissions?.symbols { return "\(newMode) \(symbols)" }
+    if mayExist, let symbols = attributes.permissions?.symbolicArgument {
+      return "\(newMode) \(symbols)"
+    }
     return attributes.mode(of: observed, base: newMode) ?? newMode
   }
 
@@ -270,8 +273,9 @@ package struct FileContentResource: TaskResource, FileTask {
       mode: mode(over: observed, mayExist: mayExist),
       owner: attributes.owner ?? observed.owner?.name ?? defaults.owner,
       group: attributes.group ?? observed.group?.name ?? defaults.group,
-      keeping: observed.type == .nothing ? keeping(mayExist: mayExist) : [],
-      validation: validation, directoryMode: directoryMode?.with(umask: defaults.umask).word,
+      keeping: observed.type == .nothing ? preservedParts(mayExist: mayExist) : [],
+      validation: validation,
+      directoryMode: directoryMode?.with(umask: defaults.umask).chmodArgument,
       umask: defaults.umaskDigits, isEncoded: bytes != nil)
   }
 }

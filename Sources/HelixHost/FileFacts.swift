@@ -72,7 +72,7 @@ extension Fact where Value == FileState {
   }
 
   /// The state of a file with secrets, without its content or a plain checksum, which would expose short secrets.
-  package static func sealedFile(_ path: String) -> Fact<FileState> {
+  package static func secretFile(_ path: String) -> Fact<FileState> {
     fact(
       "sealed-file", path, checksum: \.fingerprint,
       content: #"sum=$(helix_fingerprint <"$f") && echo "fingerprint $sum""#)

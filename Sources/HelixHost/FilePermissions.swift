@@ -23,15 +23,15 @@ package struct FilePermissions: Sendable {
   /// The argument with which chmod(1) gives the same result as Ansible.
   ///
   /// chmod keeps the set-ID bits of directories unless they are cleared explicitly, or the mode has five digits.
-  var word: String {
+  var chmodArgument: String {
     switch form {
     case .octal(let bits): "0" + Self.digits(bits)
-    case .symbolic(let clauses): clauses.flatMap(words).joined(separator: ",")
+    case .symbolic(let clauses): clauses.flatMap(chmodClauses).joined(separator: ",")
     }
   }
 
   /// The argument for chmod(1) if the mode is symbolic; nil if it is octal.
-  var symbols: String? { if case .symbolic = form { word } else { nil } }
+  var symbolicArgument: String? { if case .symbolic = form { chmodArgument } else { nil } }
 
   /// Parses an octal or symbolic mode; returns nil for anything else.
   init?(_ text: String) {
@@ -56,7 +56,7 @@ package struct FilePermissions: Sendable {
   }
 
   /// Whether an operation combines `u`, `g` or `o` with other letters, which chmod(1) rejects.
-  var mixesCopies: Bool {
+  var mixesClassesAndPermissions: Bool {
     guard case .symbolic(let clauses) = form else { return false }
     return clauses.flatMap(\.operations).contains { operation in
       operation.permissions.count > 1
@@ -78,7 +78,7 @@ package struct FilePermissions: Sendable {
   }
 
   /// Returns one chmod clause per operation and class, because Ansible evaluates `X` and copies in that order.
-  private func words(of clause: Clause) -> [String] {
+  private func chmodClauses(of clause: Clause) -> [String] {
     clause.operations.flatMap { sign, permissions in
       clause.users.map { user in
         let masked = clause.isMasked ? umask >> Self.shift(of: user) : 0

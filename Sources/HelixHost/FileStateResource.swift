@@ -144,13 +144,13 @@ package struct FileStateResource: TaskResource, FileTask {
       let writer = recurses ? facts.change(below: path, on: host) ?? provider : nil
       let outcome = directory(observed, contents, attributes, defaults, writtenBy: writer)
       guard let target = contents.flatMap(attributes.mismatchedTarget) else { return outcome }
-      return outcome.adding(warning: linkLeavesDirectory(to: target))
+      return outcome.adding(warning: externalSymlinkWarning(to: target))
     case .link(let target): return link(observed, to: target)
     case .absent(let onlyDirectory):
       guard onlyDirectory, observed.type != .directory, observed.type != .nothing else {
-        return absence(observed, provider)
+        return planRemoval(observed, provider)
       }
-      return absenceOfDirectory(observed)
+      return planRemovalWithTrailingSlash(observed)
     case .present(let mustBeFile):
       // An earlier task may create this path as a missing parent directory.
       let parent = observed.type == .nothing ? facts.change(below: path, on: host) : nil
@@ -187,7 +187,7 @@ package struct FileStateResource: TaskResource, FileTask {
       PackageResources.directory_state_sh,
       [
         "path": path, "is_new": isNew, "owner": attributes.owner ?? "",
-        "group": attributes.group ?? "", "mode": attributes.permissions?.word ?? "",
+        "group": attributes.group ?? "", "mode": attributes.permissions?.chmodArgument ?? "",
         "recurses": changesContents, "mask": defaults.umaskDigits,
       ])
     let title = isNew ? "create directory \(path)" : "set mode and owner of directory \(path)"
@@ -200,7 +200,7 @@ package struct FileStateResource: TaskResource, FileTask {
   /// Returns the warning for a symlink whose target is outside the directory.
   ///
   /// Ansible's `recursive_set_attributes` also changes such targets, which may be system files.
-  private func linkLeavesDirectory(to target: String) -> Diagnostic {
+  private func externalSymlinkWarning(to target: String) -> Diagnostic {
     Diagnostic(
       "a symlink in \(path) points to \(target), which keeps its mode and owner",
       reason: "Ansible would change it, but helix-infra changes nothing outside the directory",
@@ -229,7 +229,8 @@ package struct FileStateResource: TaskResource, FileTask {
           """))
   }
 
-  private func absence(_ observed: FileState, _ provider: ResourceAddress?) -> ComparisonOutcome {
+  private func planRemoval(_ observed: FileState, _ provider: ResourceAddress?) -> ComparisonOutcome
+  {
     guard observed.type != .nothing || provider != nil else {
       return .unchanged(reason: "already absent")
     }
@@ -250,7 +251,7 @@ package struct FileStateResource: TaskResource, FileTask {
   /// Plans `state: absent` for a path that has a trailing slash but is not a directory.
   ///
   /// Ansible treats a regular file as absent; for a symlink, it empties the target directory and then fails.
-  private func absenceOfDirectory(_ observed: FileState) -> ComparisonOutcome {
+  private func planRemovalWithTrailingSlash(_ observed: FileState) -> ComparisonOutcome {
     guard observed.resolvesToDirectory else {
       return .unchanged(reason: "path ends with a slash and is not a directory")
     }

@@ -54,8 +54,9 @@ package struct HostnameResource: TaskResource {
         throw Diagnostic("cannot read the hostname")
       }
       // Without /etc/hostname, a host boots as localhost regardless of its current name.
-      let name = persistent.trimmingBlanks
-      return Names(persistent: name.isEmpty ? "localhost" : name, running: running.trimmingBlanks)
+      let name = persistent.trimmingWhitespace
+      return Names(
+        persistent: name.isEmpty ? "localhost" : name, running: running.trimmingWhitespace)
     }, summary: \.description)
 
   package var requiredFacts: [FactQuery] { [FactQuery(Self.fact, on: host)] }

@@ -10,7 +10,7 @@ struct KernelValue: Sendable {
       switch argument.lowercased() {
       case "y", "yes", "on", "t", "true": "1"
       case "n", "no", "off", "f", "false": "0"
-      default: argument.trimmingBlanks.split(whereSeparator: \.isNewline).joined(separator: " ")
+      default: argument.trimmingWhitespace.split(whereSeparator: \.isNewline).joined(separator: " ")
       }
   }
 

@@ -54,7 +54,7 @@ package struct PackageResource: TaskResource {
       }
     var seen: Set<String> = []
     let specifiers = arguments.texts("name")
-      .flatMap { $0.split(separator: ",").map(\.trimmingBlanks) }
+      .flatMap { $0.split(separator: ",").map(\.trimmingWhitespace) }
       .filter { seen.insert($0).inserted }
     address = ResourceAddress(host: host, kind: "package", name: specifiers.joined(separator: ","))
     guard call.arguments["name"] != nil else {
@@ -94,7 +94,7 @@ package struct PackageResource: TaskResource {
     change.steps.contains { $0.id.name == installing }
   }
 
-  private var isWanted: Bool { state == .present || state == .latest }
+  private var shouldInstall: Bool { state == .present || state == .latest }
 
   private var names: [String] { packages.map(\.name) }
   private var fact: Fact<PackageState> { PackageState.fact(of: names, for: state) }
@@ -104,7 +104,7 @@ package struct PackageResource: TaskResource {
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard !packages.isEmpty else { return .unchanged(reason: "package list is empty") }
     let observed = try facts.read(fact, on: host)
-    return isWanted ? installation(observed) : removal(observed, facts.newPackage(on: host))
+    return shouldInstall ? installation(observed) : removal(observed, facts.newPackage(on: host))
   }
 }
 
@@ -122,11 +122,11 @@ extension PackageResource {
     var fields = pending.map { package in
       FieldChange(
         package.name, before: observed.packages[package.name]?.description,
-        after: wanted(package, observed)
+        after: desiredVersion(package, observed)
       )
     }
     fields += automatic.map { FieldChange($0, before: "automatically installed", after: "kept") }
-    guard !pending.isEmpty else { return .change(keeping(automatic, fields)) }
+    guard !pending.isEmpty else { return .change(markAsManual(automatic, fields)) }
     let conflicting = observed.removed.filter { !names.contains($0) }
     fields += conflicting.map { FieldChange($0, before: "installed") }
     let title = "install " + pending.map(\.specifier).joined(separator: " ")
@@ -153,11 +153,11 @@ extension PackageResource {
     return package.accepts(installed.version)
   }
 
-  private func wanted(_ package: WantedPackage, _ observed: PackageState) -> String {
+  private func desiredVersion(_ package: WantedPackage, _ observed: PackageState) -> String {
     package.version ?? (state == .latest ? observed.newest[package.name] : nil) ?? "installed"
   }
 
-  private func keeping(_ automatic: [String], _ fields: [FieldChange]) -> ResourceChange {
+  private func markAsManual(_ automatic: [String], _ fields: [FieldChange]) -> ResourceChange {
     let list = automatic.joined(separator: " ")
     let title = "mark \(list) as manually installed"
     let script = "\(ScriptLibrary.packageChange)\nhelix_apt_run apt-mark -qq manual \(list)"

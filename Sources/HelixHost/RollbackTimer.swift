@@ -32,7 +32,7 @@ struct RollbackTimer {
   }
 
   /// Returns a script that backs up a file and starts the timer; it does nothing without systemd.
-  func starting(toRestore path: String) -> String {
+  func startScript(toRestore path: String) -> String {
     let backup = Backup(path: path, directory: "\(directory)/written")
     return renderScript(
       PackageResources.guard_file_sh,
@@ -43,7 +43,7 @@ struct RollbackTimer {
   }
 
   /// Returns a script that starts the timer and then runs another script.
-  func starting(before change: String, _ backups: [Backup], _ rollback: Rollback) -> String {
+  func startScript(before change: String, _ backups: [Backup], _ rollback: Rollback) -> String {
     renderScript(
       PackageResources.guard_change_sh,
       [
@@ -55,7 +55,7 @@ struct RollbackTimer {
   /// Logs in over a new connection and stops the timer; fails if the timer has rolled the change back.
   ///
   /// With `isOptional`, the timer may be missing, as on a host without systemd.
-  func confirming(on host: HostName, isOptional: Bool = false) -> [Instruction] {
+  func confirmationInstructions(on host: HostName, isOptional: Bool = false) -> [Instruction] {
     [
       .wait(
         Wait(

@@ -155,7 +155,7 @@ package struct ServiceResource: TaskResource {
     if let masked = maskError(observed) { return .refused(masked) }
     let provider = observed.isMissing ? facts.provider(ofUnit: unit, on: host) : nil
     guard !observed.isMissing || provider != nil || (mustRun == nil && mustBeEnabled == nil) else {
-      return .refused(missing)
+      return .refused(missingUnitError)
     }
     let changedUnits = reloads ? facts.newUnitFile(on: host) : nil
     let staleFile = try staleFile(observed, &facts)
@@ -230,7 +230,7 @@ package struct ServiceResource: TaskResource {
         : "add masked: false to the task, or remove the task", at: .resource(address))
   }
 
-  private var missing: Diagnostic {
+  private var missingUnitError: Diagnostic {
     Diagnostic(
       "unit \(unit) does not exist on \(host)",
       reason:
@@ -273,7 +273,7 @@ package struct ServiceResource: TaskResource {
       [
         "unit": target(observed), "verbs": verbs.joined(separator: " "),
         "reloads_systemd": reloads, "is_new": observed.isMissing && mustBeMasked != true,
-        "checks_start": starts, "stamp": UnitState.stamp(of: unit),
+        "checks_start": starts, "stamp": UnitState.stampPath(of: unit),
       ])
   }
 

@@ -36,11 +36,11 @@ package struct SysctlResource: TaskResource {
         in: "name", "invalid kernel parameter \"\(name)\"",
         remedy: "use the dotted name, for example net.ipv4.ip_forward",
         // sysctl.d(5) also allows glob patterns, and a leading "-" that ignores errors.
-        delegation: isPlain(name.trimmingBlanks, and: "_-./:@+*?[]") && !name.contains("..")
+        delegation: isPlain(name.trimmingWhitespace, and: "_-./:@+*?[]") && !name.contains("..")
           && name.contains(where: { "*?[-".contains($0) }) ? .always : .never)
     }
     self.key = key
-    writtenName = name.trimmingBlanks
+    writtenName = name.trimmingWhitespace
     value =
       arguments.text("state") == "absent" ? nil : KernelValue(try arguments.required("value"))
     file =
@@ -80,7 +80,7 @@ package struct SysctlResource: TaskResource {
         return Setting(
           running: lines.all("running").last.map(singleSpaced),
           isKnown: lines.has("running") || lines.has("known"),
-          listed: lines.all("listed").last?.trimmingBlanks,
+          listed: lines.all("listed").last?.trimmingWhitespace,
           isWriteOnly: lines["known"] == "write-only",
           isFileReadAtBoot: !lines.has("unread-at-boot"))
       },
@@ -120,7 +120,7 @@ package struct SysctlResource: TaskResource {
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let observed = try facts.read(fact, on: host)
-    guard let wanted = value else { return absence(observed) }
+    guard let wanted = value else { return planRemoval(observed) }
     let value = wanted.text
     let mayAppear =
       facts.newPackage(on: host) != nil
@@ -150,7 +150,7 @@ package struct SysctlResource: TaskResource {
       mustList ? FieldChange("in \(file)", before: observed.listed, after: value) : nil,
     ]
     // Set the running value first, so that a value the kernel rejects is not persisted for the next boot.
-    let script = [mustSet ? setting(value) : nil, mustList ? editing(to: value) : nil]
+    let script = [mustSet ? setCommand(value) : nil, mustList ? editScript(to: value) : nil]
       .compactMap(\.self).joined(separator: "\n")
     let title = "set \(key.name) to \(value)"
     var instructions = [Instruction.run(titled: title, script)]
@@ -181,7 +181,7 @@ package struct SysctlResource: TaskResource {
   }
 
   /// Removes the parameter from the file; as with Ansible, the running value remains until the next boot.
-  private func absence(_ observed: Setting) -> ComparisonOutcome {
+  private func planRemoval(_ observed: Setting) -> ComparisonOutcome {
     guard let listed = observed.listed else {
       return .unchanged(reason: "parameter is not set in \(file)")
     }
@@ -190,15 +190,15 @@ package struct SysctlResource: TaskResource {
       ResourceChange(
         .delete, fields: [FieldChange("in \(file)", before: listed)],
         reason: "task sets state: absent; the running value is kept until the next boot",
-        steps: [step("remove", title, on: host, [.run(titled: title, editing(to: nil))])]))
+        steps: [step("remove", title, on: host, [.run(titled: title, editScript(to: nil))])]))
   }
 
-  private func setting(_ value: String) -> String {
+  private func setCommand(_ value: String) -> String {
     "printf '%s\\n' \(shellQuoted(value)) >\(shellQuoted(key.file))"
   }
 
   /// Returns a script that sets the parameter in the file; nil removes it.
-  private func editing(to value: String?) -> String {
+  private func editScript(to value: String?) -> String {
     let action = value.map { "set line=\(shellQuoted("\(writtenName)=\($0)"))" } ?? "remove"
     return """
       \(ScriptLibrary.rewriteFile)
@@ -247,7 +247,7 @@ struct KernelParameter: Sendable {
   var affectsConnectivity: Bool { path.hasPrefix("net/ipv4/conf/") || path.hasPrefix("net/ipv6/") }
 
   init?(_ written: String) {
-    let text = written.trimmingBlanks
+    let text = written.trimmingWhitespace
     guard isPlain(text, and: "_-./:@+"), text.first != "-" else { return nil }
     let isPath = text.first { $0 == "." || $0 == "/" } == "/"
     path = isPath ? text : Self.swappingSeparators(text)
@@ -265,7 +265,7 @@ struct KernelParameter: Sendable {
   /// Returns the parameter's value in the content of a sysctl file; the last assignment wins.
   func value(in file: String) -> String? {
     let values = file.split(separator: "\n").compactMap { line -> String? in
-      let parts = line.split(separator: "=", maxSplits: 1).map(\.trimmingBlanks)
+      let parts = line.split(separator: "=", maxSplits: 1).map(\.trimmingWhitespace)
       guard parts.count == 2 else { return nil }
       let name = parts[0].hasPrefix("-") ? String(parts[0].dropFirst()) : parts[0]
       return KernelParameter(name)?.path == path ? parts[1] : nil

@@ -11,7 +11,7 @@ struct TaskConflicts {
   private var packages: [HostName: [String: [TaskCall]]] = [:]
   /// The sysctl tasks, each of which manages one line of a file.
   private var parameters: [TaskCall] = []
-  private(set) var found: [Diagnostic] = []
+  private(set) var diagnostics: [Diagnostic] = []
 
   mutating func add(_ call: TaskCall, _ address: ResourceAddress) {
     switch address.kind {
@@ -25,7 +25,7 @@ struct TaskConflicts {
   /// Runs the checks that need the complete set of tasks.
   mutating func compareAll(_ calls: [ResourceAddress: TaskCall]) {
     for call in parameters { checkFile(of: call, among: calls) }
-    found += SysctlResource.sharedReloads(among: parameters)
+    diagnostics += SysctlResource.sharedReloads(among: parameters)
     for host in removed.keys.sorted() {
       for (path, calls) in (present[host] ?? [:]).sorted(by: { $0.key < $1.key }) {
         calls.forEach { checkDirectories(above: path, $0) }
@@ -35,7 +35,7 @@ struct TaskConflicts {
     for (path, call) in permissions { checkPermissions(of: path, call) }
   }
 
-  mutating func refuse(_ call: TaskCall, _ first: TaskCall, _ reason: String) {
+  mutating func reportConflict(_ call: TaskCall, _ first: TaskCall, _ reason: String) {
     let location = first.location
     let diagnostic = Diagnostic(
       "this task conflicts with the task at \(location.file):\(location.line):\(location.column)",
@@ -43,7 +43,7 @@ struct TaskConflicts {
       remedy: "remove one of the tasks, or run the play with ansible-playbook", at: call.location
     ).delegated()
     // Report each pair of tasks once, even if it conflicts on many hosts.
-    if !found.contains(diagnostic) { found.append(diagnostic) }
+    if !diagnostics.contains(diagnostic) { diagnostics.append(diagnostic) }
   }
 }
 
@@ -65,7 +65,7 @@ extension TaskConflicts {
       guard let package = WantedPackage(String(specifier)) else { continue }
       for first in packages[call.host]?[package.name] ?? [] {
         guard let reason = Self.difference(of: package.name, call, first) else { continue }
-        refuse(call, first, reason)
+        reportConflict(call, first, reason)
         break
       }
       packages[call.host, default: [:]][package.name, default: []].append(call)
@@ -83,7 +83,7 @@ extension TaskConflicts {
       state == "latest"
         ? state
         : Arguments(task).texts("name").flatMap { $0.split(separator: ",") }
-          .compactMap { WantedPackage($0.trimmingBlanks) }.first { $0.name == package }?.version
+          .compactMap { WantedPackage($0.trimmingWhitespace) }.first { $0.name == package }?.version
     }
     return Set(versions).count > 1 ? "the tasks install different versions of \(package)" : nil
   }
@@ -91,7 +91,7 @@ extension TaskConflicts {
   private mutating func checkDirectories(above path: String, _ call: TaskCall) {
     for directory in directories(above: path) {
       guard let removal = removed[call.host]?[directory] else { continue }
-      return refuse(call, removal, "one task removes \(directory), which contains \(path)")
+      return reportConflict(call, removal, "one task removes \(directory), which contains \(path)")
     }
   }
 
@@ -106,7 +106,7 @@ extension TaskConflicts {
         "dest \"\(path)\" is a directory in which other tasks manage files",
         remedy: "set dest to \(path)/", at: call.location
       ).delegated()
-      if !found.contains(diagnostic) { found.append(diagnostic) }
+      if !diagnostics.contains(diagnostic) { diagnostics.append(diagnostic) }
     }
   }
 
@@ -120,7 +120,7 @@ extension TaskConflicts {
     for (other, tasks) in others.sorted(by: { $0.key < $1.key }) {
       for first in tasks where first.location != call.location {
         guard let argument = Self.difference(between: call, first) else { continue }
-        refuse(call, first, "the tasks give \(other) a different \(argument)")
+        reportConflict(call, first, "the tasks give \(other) a different \(argument)")
       }
     }
   }
@@ -148,6 +148,6 @@ extension TaskConflicts {
       let content = file.arguments["content"]?.text,
       parameter.value(in: content) != KernelValue(value).text
     else { return }
-    refuse(call, file, "one task overwrites \(path) without the line that the other sets")
+    reportConflict(call, file, "one task overwrites \(path) without the line that the other sets")
   }
 }

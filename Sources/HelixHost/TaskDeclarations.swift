@@ -42,9 +42,9 @@ package struct TaskDeclarations {
   }
 
   /// Returns the conflicts between tasks; call it after all tasks are added.
-  package mutating func findContradictions() -> [Diagnostic] {
+  package mutating func findConflicts() -> [Diagnostic] {
     conflicts.compareAll(calls)
-    return conflicts.found
+    return conflicts.diagnostics
   }
 
   /// Merges tasks for the same resource, and moves files that control access next to the service that reads them.
@@ -88,7 +88,7 @@ extension TaskDeclarations {
     let isNamed = !address.name.isEmpty
     let (new, old) = (TaskSettings(call, isNamed: isNamed), TaskSettings(first, isNamed: isNamed))
     if call.module != first.module || new.conflicts(with: old) {
-      conflicts.refuse(
+      conflicts.reportConflict(
         call, first,
         "the tasks set different states for \(address.name.isEmpty ? address.kind : address.name)")
     }

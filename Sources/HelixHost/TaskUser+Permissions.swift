@@ -4,7 +4,7 @@ import HelixPlan
 /// Predicts whether a user can make the change of a task, after the earlier tasks of the run.
 extension TaskUser {
   /// The reason that a task needs root.
-  struct Obstacle {
+  struct RootRequirement {
     var reason: String
     /// A fix other than running the task as root.
     var remedy: String?
@@ -16,29 +16,33 @@ extension TaskUser {
   private static let sticky = 0o1000
 
   /// Returns the reason that the user cannot make the change; nil if it can.
-  func obstacle(for account: Account, _ access: PathAccess, _ facts: FactReader) -> Obstacle? {
+  func rootRequirement(for account: Account, _ access: PathAccess, _ facts: FactReader)
+    -> RootRequirement?
+  {
     if attributes.owner.map(account.user.matches) == false {
-      return Obstacle(reason: "only root can set another owner")
+      return RootRequirement(reason: "only root can set another owner")
     }
     if attributes.group.map(account.isMember) == false {
-      return Obstacle(reason: "\(subject) is not in the requested group")
+      return RootRequirement(reason: "\(userDescription) is not in the requested group")
     }
     if ConnectionGuard.covers(file: path) {
-      return Obstacle(reason: "the lockout protection of the file requires root")
+      return RootRequirement(reason: "the lockout protection of the file requires root")
     }
     let (parent, isWritable) = directory(for: account, access, facts)
-    let denied = isWritable ? nil : Obstacle(reason: "\(subject) cannot write to the directory")
-    let existing = planned(path, from: access.entry, account, facts) ?? access.entry
+    let denied =
+      isWritable ? nil : RootRequirement(reason: "\(userDescription) cannot write to the directory")
+    let existing = plannedEntry(path, from: access.entry, account, facts) ?? access.entry
     if losesSetGroupID(existing, in: parent, account) {
-      return Obstacle(reason: "only root or a member of the group can set the set-group-ID bit")
+      return RootRequirement(
+        reason: "only root or a member of the group can set the set-group-ID bit")
     }
     if operation == .setAttributesRecursively, hasForeignChange(below: path, facts) {
-      return Obstacle(reason: "an earlier task writes to the directory as another user")
+      return RootRequirement(reason: "an earlier task writes to the directory as another user")
     }
     guard let entry = existing else { return denied }
-    let foreign = Obstacle(
+    let foreign = RootRequirement(
       reason: "the path or its contents belong to another user or group, which is preserved",
-      remedy: isWritable ? "set owner and group once to give the path to \(subject)" : nil)
+      remedy: isWritable ? "set owner and group once to give the path to \(userDescription)" : nil)
     let isOwned = account.owns(entry)
     switch operation {
     case .setAttributes: return isOwned || attributes.isEmpty ? nil : foreign
@@ -77,14 +81,15 @@ extension TaskUser {
     for account: Account, _ access: PathAccess, _ facts: FactReader
   ) -> (entry: Entry, isWritable: Bool) {
     let missing = directories(above: path).prefix { $0 != access.parent }
-    let created = missing.lazy.compactMap { planned($0, from: nil, account, facts) }.first
-    guard let entry = created ?? planned(access.parent, from: access.parentEntry, account, facts)
+    let created = missing.lazy.compactMap { plannedEntry($0, from: nil, account, facts) }.first
+    guard
+      let entry = created ?? plannedEntry(access.parent, from: access.parentEntry, account, facts)
     else { return (access.parentEntry, access.isParentWritable) }
     return (entry, account.canWrite(in: entry))
   }
 
   /// Returns the attributes of a path after the earlier changes of the run; nil if none affects it.
-  private func planned(
+  private func plannedEntry(
     _ path: String, from current: Entry?, _ account: Account, _ facts: FactReader
   ) -> Entry? {
     var result: Entry?

@@ -96,7 +96,7 @@ struct TaskUser: Sendable {
       owner: account.user.number, group: account.groups[0].number, umask: account.umask)
     guard !account.isRoot else { return try body(&facts, FileDefaults(umask: account.umask)) }
     let rootFailure = facts.observation.answer(Account.fact.request.id, on: host)?.failure
-    let obstacle = obstacle(for: account, access, facts)
+    let obstacle = rootRequirement(for: account, access, facts)
     if obstacle == nil || rootFailure != nil, access.isReadable {
       let outcome = try body(&facts, defaults)
       if case .unchanged = outcome { return outcome }
@@ -110,7 +110,7 @@ struct TaskUser: Sendable {
         return running(outcome, as: account, isFenced: true)
       }
     }
-    let cause = obstacle ?? Obstacle(reason: "\(subject) cannot read \(path)")
+    let cause = obstacle ?? RootRequirement(reason: "\(userDescription) cannot read \(path)")
     if var failure = rootFailure {
       failure.reason = "\(failure.summary); the task needs root because \(cause.reason)"
       failure.summary = "cannot manage \(path) without root"
@@ -122,7 +122,9 @@ struct TaskUser: Sendable {
   }
 
   /// The description of the user in messages, which must be the same for all hosts.
-  var subject: String { if case .user(let name) = become { name } else { "the login user" } }
+  var userDescription: String {
+    if case .user(let name) = become { name } else { "the login user" }
+  }
 
   private func running(
     _ outcome: ComparisonOutcome, as account: Account, isFenced: Bool
@@ -133,7 +135,7 @@ struct TaskUser: Sendable {
       change.steps[index].user = StepUser(name: name, isFenced: isFenced)
     }
     change.fields.append(
-      FieldChange("user", after: isLoginSecret ? subject : name ?? account.user.name))
+      FieldChange("user", after: isLoginSecret ? userDescription : name ?? account.user.name))
     return .change(change)
   }
 }

@@ -12,7 +12,7 @@ enum UnitRefresh: String {
 
   /// Returns the fact that lists the files that were modified after the unit last loaded them.
   func newerFiles(among files: [String], of unit: String) -> Fact<[String]> {
-    let stamp = UnitState.stamp(of: unit)
+    let stamp = UnitState.stampPath(of: unit)
     return Fact(
       "unit-files:\(rawValue) \(unit) \(files.joined(separator: " "))",
       command: renderScript(

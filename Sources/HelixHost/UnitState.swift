@@ -42,13 +42,13 @@ struct UnitState: Sendable {
 
 extension UnitState {
   /// Returns the file that records the last completed run of a oneshot unit.
-  static func stamp(of unit: String) -> String { "/run/helix-infra-oneshots/\(unit)" }
+  static func stampPath(of unit: String) -> String { "/run/helix-infra-oneshots/\(unit)" }
 
   static func fact(of unit: String, checksDefinition: Bool) -> Fact<UnitState> {
     Fact(
       "unit:\(unit)",
       command: renderScript(
-        PackageResources.service_fact_sh, ["helix_name": unit, "helix_stamp": stamp(of: unit)]),
+        PackageResources.service_fact_sh, ["helix_name": unit, "helix_stamp": stampPath(of: unit)]),
       parse: { answer throws(Diagnostic) in
         let lines = FactLines(answer.output)
         guard let load = lines["LoadState"] else {

@@ -21,7 +21,7 @@ enum ValidationCommand {
         remedy: "use a command such as validate: visudo -cf %s",
         delegation: parts.count > 1 ? .always : .never)
     }
-    guard hasOnlyLiteralWords(parts.joined(separator: "_").trimmingBlanks) else {
+    guard hasOnlyLiteralWords(parts.joined(separator: "_").trimmingWhitespace) else {
       throw arguments.error(
         in: "validate", "the validate command contains shell syntax",
         reason: "Ansible runs the command without a shell",

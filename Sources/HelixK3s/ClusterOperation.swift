@@ -5,7 +5,7 @@ package import HelixSpec
 /// The work of one command, such as `etcd restore`: an action that no playbook can declare.
 package protocol ClusterOperation: Sendable {
   /// Whether the operation connects to inventory hosts, and therefore acquires the cluster lock.
-  var involvesHosts: Bool { get }
+  var connectsToHosts: Bool { get }
   /// Whether hosts may differ from the inventory afterwards.
   var leavesDrift: Bool { get }
   /// Returns the operation's resources in dependency order.
@@ -14,6 +14,6 @@ package protocol ClusterOperation: Sendable {
 }
 
 extension ClusterOperation {
-  package var involvesHosts: Bool { true }
+  package var connectsToHosts: Bool { true }
   package var leavesDrift: Bool { false }
 }

@@ -81,7 +81,7 @@ extension K3sPhases {
   private var servers: [K3sNode] { nodes.filter { $0.role == .server } }
 
   /// Whether this play is the first with servers, which runs the cluster-wide phases of an upgrade.
-  private var leadsUpgrade: Bool {
+  private var isFirstUpgradePlay: Bool {
     let earlier = call.earlier[K3sRole.role.name] ?? []
     return cluster.upgradesOverSSH && !servers.isEmpty
       && !cluster.servers.contains { earlier.contains($0.host) }
@@ -97,7 +97,7 @@ extension K3sPhases {
 
   /// The resources that remove an undeclared virtual IP; only a run on all nodes can verify that it is unused.
   private var undeclaredVirtualIPs: [UndeclaredVirtualIP] {
-    guard !cluster.holdsEndpoint, cluster.rotation == nil,
+    guard !cluster.usesVirtualIP, cluster.rotation == nil,
       cluster.members.allSatisfy({ cluster.managed.contains($0.host) })
     else { return [] }
     return cluster.servers.map { UndeclaredVirtualIP(cluster: cluster, host: $0.host) }
@@ -109,15 +109,15 @@ extension K3sPhases {
 
   /// The virtual IP, which precedes k3s so that joining nodes can reach it.
   private var virtualIP: [any Resource] {
-    guard spec.k3s.holdsEndpoint, let endpoint = spec.k3s.endpoint else { return [] }
+    guard spec.k3s.usesVirtualIP, let endpoint = spec.k3s.endpoint else { return [] }
     return servers.map {
       VirtualIP(
-        cluster: cluster, member: $0.member, value: endpoint.value, location: endpoint.location)
+        cluster: cluster, member: $0.member, ipAddress: endpoint.value, location: endpoint.location)
     }
   }
 
   private var snapshotBeforeUpgrade: [any Resource] {
-    leadsUpgrade ? [ClusterSnapshot(cluster: cluster)] : []
+    isFirstUpgradePlay ? [ClusterSnapshot(cluster: cluster)] : []
   }
 
   /// The rolling restart, with the phases that a rotation adds around it.
@@ -132,7 +132,7 @@ extension K3sPhases {
   }
 
   private var remainingVersions: [any Resource] {
-    leadsUpgrade && cluster.upgrade?.through.isEmpty == false
+    isFirstUpgradePlay && cluster.upgrade?.through.isEmpty == false
       ? [RemainingUpgrades(cluster: cluster)] : []
   }
 

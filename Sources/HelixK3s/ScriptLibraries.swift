@@ -51,7 +51,7 @@ extension ScriptLibrary {
     "sqlite-upgrade.sh", PackageResources.sqlite_upgrade_sh, using: [.sqlite, .containerRestart])
   static let etcdStatus = ScriptLibrary(
     "etcd-status.sh", PackageResources.etcd_status_sh,
-    ["helix_unnamed_member": EtcdStatus.joining], using: [.etcdAPI, .localServer])
+    ["helix_unnamed_member": EtcdStatus.unnamedMember], using: [.etcdAPI, .localServer])
   static let etcdLeadership = ScriptLibrary(
     "etcd-leadership.sh", PackageResources.etcd_leadership_sh)
   static let drain = ScriptLibrary(

@@ -9,8 +9,8 @@ package struct AutoscalerObjects: Sendable {
   package static let namespace = "kube-system"
   /// The user and group of the container.
   package static let user = 65534
-  private static let group = "rbac.authorization.k8s.io"
-  private static let read = ["get", "list", "watch"]
+  private static let rbacGroup = "rbac.authorization.k8s.io"
+  private static let readVerbs = ["get", "list", "watch"]
 
   /// The latest cluster-autoscaler version for each Kubernetes minor version; the minor versions must match.
   private static let releases = [
@@ -121,21 +121,22 @@ extension AutoscalerObjects {
       rule("", ["events", "endpoints"], ["create", "patch"]),
       rule("", ["endpoints"], ["get", "update"], names: [name]),
       rule("", ["pods/eviction"], ["create"]), rule("", ["pods/status"], ["update"]),
-      rule("", ["nodes"], Self.read + ["update"]),
+      rule("", ["nodes"], Self.readVerbs + ["update"]),
       rule(
         "",
         [
           "namespaces", "pods", "services", "replicationcontrollers", "persistentvolumeclaims",
           "persistentvolumes",
-        ], Self.read),
-      rule("policy", ["poddisruptionbudgets"], Self.read),
-      rule("apps", ["statefulsets", "replicasets", "daemonsets"], Self.read),
-      rule("batch", ["jobs"], Self.read + ["patch"]),
+        ], Self.readVerbs),
+      rule("policy", ["poddisruptionbudgets"], Self.readVerbs),
+      rule("apps", ["statefulsets", "replicasets", "daemonsets"], Self.readVerbs),
+      rule("batch", ["jobs"], Self.readVerbs + ["patch"]),
       rule(
         "storage.k8s.io",
         ["storageclasses", "csinodes", "csidrivers", "csistoragecapacities", "volumeattachments"],
-        Self.read),
-      rule("resource.k8s.io", ["deviceclasses", "resourceclaims", "resourceslices"], Self.read),
+        Self.readVerbs),
+      rule(
+        "resource.k8s.io", ["deviceclasses", "resourceclaims", "resourceslices"], Self.readVerbs),
       rule("coordination.k8s.io", ["leases"], ["create"]),
       rule("coordination.k8s.io", ["leases"], ["get", "update"], names: [name]),
     ]
@@ -164,12 +165,12 @@ extension AutoscalerObjects {
     _ kind: String, _ namespace: String?, _ rules: [ManifestValue]
   ) -> ManifestObject {
     ManifestValue.fields([("rules", .list(rules))]).object(
-      "\(Self.group)/v1", kind, name, in: namespace, at: location)
+      "\(Self.rbacGroup)/v1", kind, name, in: namespace, at: location)
   }
 
   private func binding(_ kind: String, _ role: String, _ namespace: String?) -> ManifestObject {
     ManifestValue.fields([
-      ("roleRef", ["apiGroup": .text(Self.group), "kind": .text(role), "name": .text(name)]),
+      ("roleRef", ["apiGroup": .text(Self.rbacGroup), "kind": .text(role), "name": .text(name)]),
       (
         "subjects",
         [
@@ -179,6 +180,6 @@ extension AutoscalerObjects {
           ]
         ]
       ),
-    ]).object("\(Self.group)/v1", kind, name, in: namespace, at: location)
+    ]).object("\(Self.rbacGroup)/v1", kind, name, in: namespace, at: location)
   }
 }

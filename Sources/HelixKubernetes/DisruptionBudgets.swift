@@ -25,7 +25,7 @@ package struct DisruptionBudgets: Sendable, Hashable {
   var pods: [Pod]
 
   /// Returns the budgets that block evictions from a node, each with the affected pods, sorted by name.
-  package func obstacles(on node: String) -> [(budget: String, pods: [String])] {
+  package func blockingBudgets(on node: String) -> [(budget: String, pods: [String])] {
     let nodePods = pods.filter { $0.node == node }
     return budgets.compactMap { budget in
       let selector = LabelSelector(budget.selector.mapping)
@@ -51,9 +51,9 @@ extension DisruptionBudgets {
   ///
   /// Such a budget allows no eviction until all other pods have left the node, and Longhorn then deletes it, so it does
   /// not block a drain (longhorn-manager controller/instance_manager_controller.go).
-  package static let liftedInDrain = #""longhorn.io/component":"instance-manager""#
+  package static let longhornSelectorText = #""longhorn.io/component":"instance-manager""#
   /// A label selector that excludes the pods of those budgets.
-  package static let withoutLiftedPods = "longhorn.io/component!=instance-manager"
+  package static let nonLonghornPodSelector = "longhorn.io/component!=instance-manager"
 
   @Sendable
   private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> DisruptionBudgets? {
@@ -78,7 +78,8 @@ extension DisruptionBudgets {
         result.pods.append(
           Pod(
             namespace: cells[1], name: cells[2], node: cells[3],
-            labels: texts(try object(cells[6])), isReady: cells.count > 7 && cells[7] == "True"))
+            labels: stringFields(try object(cells[6])),
+            isReady: cells.count > 7 && cells[7] == "True"))
       default: break
       }
     }
@@ -92,7 +93,9 @@ extension DisruptionBudgets {
   // Lists only blocking budgets and their nodes, because other pods change all the time.
   private var summary: String {
     let nodes = Set(pods.map(\.node)).sorted()
-    let blocking = nodes.flatMap { node in obstacles(on: node).map { "\($0.budget) on \(node)" } }
+    let blocking = nodes.flatMap { node in
+      blockingBudgets(on: node).map { "\($0.budget) on \(node)" }
+    }
     return blocking.isEmpty ? "no blocking budgets" : blocking.joined(separator: ", ")
   }
 }

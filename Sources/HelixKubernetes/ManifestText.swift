@@ -35,7 +35,7 @@ package enum ManifestText {
   private static func scalar(_ node: YAMLNode) -> [String] {
     switch node.value {
     case .text(let text): block(text) ?? [yamlText(text)]
-    case .sensitive(let text): [text.shown]
+    case .sensitive(let text): [text.displayText]
     case .null, .bool, .integer, .number, .list, .mapping: [JSONText.write(node)]
     }
   }

@@ -5,17 +5,17 @@ package enum NodeLabels {
   /// The former control-plane label, which recent versions no longer set.
   package static let legacyControlPlane = "node-role.kubernetes.io/master"
   package static let hostname = "kubernetes.io/hostname"
-  /// The node annotation that records its state before the upgrade job; see `Before`.
-  package static let before = "helix.infra/before-upgrade"
+  /// The node annotation that records its state before the upgrade job; see `PreUpgradeState`.
+  package static let preUpgradeState = "helix.infra/before-upgrade"
   /// The UpgradePlan annotation with the upgrade target for which the nodes' cordon states were recorded.
-  package static let noted = "helix.infra/cordons-noted"
+  package static let cordonsRecorded = "helix.infra/cordons-noted"
   /// The UpgradePlan annotation that marks the version in its status as not yet resolved from the channel.
-  package static let unasked = "helix.infra/channel-unasked"
+  package static let channelUnresolved = "helix.infra/channel-unasked"
   /// The label value that excludes a node from a plan.
   package static let disabled = "disabled"
 
   /// A node's state before its upgrade, recorded because the controller uncordons every node that it upgrades.
-  package enum Before: String, Sendable {
+  package enum PreUpgradeState: String, Sendable {
     /// The node was already cordoned, and is cordoned again afterwards.
     case cordoned
     /// The node was schedulable, so any cordon comes from a job.

@@ -6,5 +6,5 @@ extension ScriptLibrary {
   /// Defines `helix_blocking_budgets` and `helix_report_blocking_budgets`.
   package static let disruptionBudgets = ScriptLibrary(
     "disruption-budgets.sh", PackageResources.disruption_budgets_sh,
-    ["helix_lifted_budget": DisruptionBudgets.liftedInDrain], using: [.kubectl])
+    ["helix_lifted_budget": DisruptionBudgets.longhornSelectorText], using: [.kubectl])
 }

@@ -54,7 +54,8 @@ package struct AutoscalerService: Resource {
       (isBinaryOutdated
         ? [
           FieldChange(
-            Self.binary, before: installed.binary.map(short), after: short(program.sha256)
+            Self.binary, before: installed.binary.map(abbreviatedHash),
+            after: abbreviatedHash(program.sha256)
           ).generated
         ] : [])
       + writes.map { file in
@@ -123,7 +124,7 @@ extension AutoscalerService {
     for pool in pools {
       var template = try pool.template(&facts)
       configured.append(pool.configuration(template))
-      template.script.token = TemplateText(PoolSizes.joinTokenMark)
+      template.script.token = TemplateText(PoolSizes.joinTokenPlaceholder)
       userData.append(secret(userDataPath(pool.pool), template.script.userData(of: pool.pool)))
     }
     let ca = try ClusterState.read(pools[0].api.cluster, &facts).identity
@@ -282,9 +283,14 @@ struct InstalledAutoscaler: Sendable, Hashable {
           binary: lines["binary"], isActive: lines.has("active"))
       },
       summary: { found in
-        let files = found.files.sorted { $0.key < $1.key }.map { "\($0.key) \(short($0.value))" }
+        let files = found.files.sorted { $0.key < $1.key }.map {
+          "\($0.key) \(abbreviatedHash($0.value))"
+        }
         return
-          ([found.binary.map(short) ?? "no binary", found.isActive ? "active" : "inactive"]
+          ([
+            found.binary.map(abbreviatedHash) ?? "no binary",
+            found.isActive ? "active" : "inactive",
+          ]
           + files).joined(separator: ", ")
       })
   }

@@ -46,7 +46,7 @@ struct StrandedMachines: Resource {
     let clusterState = try ClusterState.read(api.cluster, &facts)
     guard let identity = clusterState.identity, let server = clusterState.runningServers.first
     else { return .refused(noServer) }
-    let clusterTag = LinodeMachine.clusterMark(identity)
+    let clusterTag = LinodeMachine.caHashPrefix(identity)
     let clusterMachines = try facts.read(machines, on: .linode).machines
       .filter { $0.cluster == clusterTag && !$0.isLeaving }.sorted { $0.name < $1.name }
     let nodes = clusterState.nodes.filter { _, node in

@@ -32,7 +32,7 @@ package struct LinodePool: Resource {
   }
   package var location: SourceLocation? { pool.name.location }
   package var dependencies: [Dependency] {
-    Dependency.on(after) + Dependency.on(api.waits, .selected)
+    Dependency.on(after) + Dependency.on(api.serverServices, .selected)
   }
 
   private var machines: Fact<PoolMachines> {
@@ -65,12 +65,12 @@ package struct LinodePool: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     // Without the node list, every machine would appear not to have joined.
     guard clusterState.isNew || !clusterState.runningServers.isEmpty else {
-      return .deferred(Self.noNodes(of: cluster))
+      return .deferred(Self.nodeListUnavailable(of: cluster))
     }
     let all = try facts.read(machines, on: .linode)
     let type = try facts.read(type, on: .linode)
     let template = try template(&facts)
-    let clusterTag = clusterState.identity.map(LinodeMachine.clusterMark)
+    let clusterTag = clusterState.identity.map(LinodeMachine.caHashPrefix)
     let clusterMachines = all.machines.filter { $0.cluster == clusterTag }
     let others = all.machines.filter { $0.cluster != clusterTag && $0.pool == name }
     let now = try facts.read(ClockReading.fact, on: host).host
@@ -80,24 +80,26 @@ package struct LinodePool: Resource {
       now: now)
     // A site that resumes with its own etcd data lists the nodes of deleted machines as ready, until
     // kube-controller-manager's --node-monitor-grace-period has elapsed.
-    let starts = clusterState.states.values.compactMap { $0.started }
+    let starts = clusterState.states.values.compactMap { $0.startTime }
     if let latest = starts.max(), now - latest < Self.staleStatusPeriod {
       state.presumeUnknownNodesLost()
     }
-    guard state.unknownNodes.isEmpty else { return .deferred(otherAccount(state.unknownNodes)) }
+    guard state.unknownNodes.isEmpty else {
+      return .deferred(wrongAccountError(state.unknownNodes))
+    }
     let problem = imageProblem(try facts.read(image, on: .linode), state)
     if let problem, problem.severity == .error { return .refused(problem) }
     let warnings = [
-      problem, others.isEmpty ? nil : ofOtherCluster(others),
+      problem, others.isEmpty ? nil : otherClusterWarning(others),
       commaInLabel(template, clusterMachines),
     ].compactMap { $0 }
-    guard !state.created.isEmpty || !state.leaving.isEmpty || !state.lostNodes.isEmpty else {
+    guard !state.namesToCreate.isEmpty || !state.removals.isEmpty || !state.lostNodes.isEmpty else {
       return .unchanged(reason: description(state, type), warning: warnings.first)
     }
     var change = change(
       state, type, clusterState,
       MachineCreation(
-        names: state.created, template: template.machine,
+        names: state.namesToCreate, template: template.machine,
         cluster: clusterState.identity.map { TemplateText($0) }
           ?? "\(learned: JoinPoint.Identity.name)",
         userData: template.script.userData(of: pool)), on: host)
@@ -139,7 +141,8 @@ extension LinodePool {
       cluster: cluster, pool: pool, mirror: mirror, installs: installs,
       token: "\(learned: Self.joinToken)")
     do throws(Diagnostic) {
-      try MachineTemplate.check(userDataSize: script.userData(of: pool).shown.utf8.count, of: name)
+      try MachineTemplate.check(
+        userDataSize: script.userData(of: pool).displayText.utf8.count, of: name)
     } catch {
       throw Diagnostic(
         error.summary, reason: error.reason, remedy: error.remedy,
@@ -147,8 +150,8 @@ extension LinodePool {
     }
     // The digest covers the settings, not the generated script, so that upgrading helix-infra replaces no machine.
     let parts = [
-      pool.type.value, pool.region.value, pool.image.value, script.unsplitSettings.shown,
-      pool.userData?.value.shown ?? "", cluster.registries?.content.shown ?? "",
+      pool.type.value, pool.region.value, pool.image.value, script.unsplitSettings.displayText,
+      pool.userData?.value.displayText ?? "", cluster.registries?.content.displayText ?? "",
     ]
     return PoolTemplate(
       script: script,
@@ -162,7 +165,7 @@ extension LinodePool {
 // MARK: - Diagnostics
 
 extension LinodePool {
-  static func noNodes(of cluster: K3sCluster) -> Diagnostic {
+  static func nodeListUnavailable(of cluster: K3sCluster) -> Diagnostic {
     Diagnostic(
       "no server of cluster \(cluster.name) is responding",
       reason: "without the node list, helix-infra cannot determine which instances have joined",
@@ -170,7 +173,7 @@ extension LinodePool {
     )
   }
 
-  private func otherAccount(_ nodes: [String]) -> Diagnostic {
+  private func wrongAccountError(_ nodes: [String]) -> Diagnostic {
     Diagnostic(
       "Linode lists no instances for these nodes: \(nodes.joined(separator: ", "))",
       reason: "the nodes are running, so the API token probably belongs to another account",
@@ -195,7 +198,7 @@ extension LinodePool {
       at: pool.name.location, severity: .warning)
   }
 
-  private func ofOtherCluster(_ machines: [LinodeMachine]) -> Diagnostic {
+  private func otherClusterWarning(_ machines: [LinodeMachine]) -> Diagnostic {
     Diagnostic(
       "Linode instances belong to another cluster that is also named \(cluster.name): "
         + machines.map(\.name).joined(separator: ", "),

@@ -62,7 +62,7 @@ struct FormerPools: Resource {
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
     let clusterState = try ClusterState.read(api.cluster, &facts)
-    let mark = clusterState.identity.map(LinodeMachine.clusterMark)
+    let mark = clusterState.identity.map(LinodeMachine.caHashPrefix)
     let former = try facts.read(machines, on: .linode).machines.filter {
       $0.cluster == mark && !pools.contains($0.pool) && !$0.isLeaving
     }
@@ -70,7 +70,7 @@ struct FormerPools: Resource {
       return .unchanged(reason: "no instances belong to a removed pool")
     }
     guard case .available(let server) = try api.availability(&facts) else {
-      return .deferred(LinodePool.noNodes(of: api.cluster))
+      return .deferred(LinodePool.nodeListUnavailable(of: api.cluster))
     }
     let names = former.map(\.name).joined(separator: ", ")
     return .change(

@@ -35,7 +35,7 @@ extension LinodePool {
       return Diagnostic(
         "unknown Linode image \"\(pool.image.value)\"",
         reason: "pool \(pool.name.value) cannot create instances", remedy: remedy,
-        at: pool.image.location, severity: state.created.isEmpty ? .warning : .error)
+        at: pool.image.location, severity: state.namesToCreate.isEmpty ? .warning : .error)
     }
   }
 }

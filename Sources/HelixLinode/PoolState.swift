@@ -9,7 +9,7 @@ struct PoolState: Sendable {
   static let joinTimeout = 900
 
   /// The reason to delete a machine.
-  enum Departure: Sendable, Hashable {
+  enum RemovalReason: Sendable, Hashable {
     /// The pool is larger than its desired size.
     case surplus
     /// The machine was created from an earlier template.
@@ -18,17 +18,17 @@ struct PoolState: Sendable {
     case withoutNode
   }
 
-  struct Leaving: Sendable, Hashable {
+  struct Removal: Sendable, Hashable {
     var machine: LinodeMachine
-    var why: Departure
+    var reason: RemovalReason
   }
 
   /// The machines that count towards the size: nodes, and machines that are still joining.
   private(set) var members: [LinodeMachine] = []
   private(set) var joining: [LinodeMachine] = []
   /// The names of the machines to create.
-  private(set) var created: [String] = []
-  private(set) var leaving: [Leaving] = []
+  private(set) var namesToCreate: [String] = []
+  private(set) var removals: [Removal] = []
   /// Nodes whose machines are gone.
   private(set) var lostNodes: [String] = []
   /// Running nodes whose machines Linode does not list.
@@ -57,7 +57,7 @@ struct PoolState: Sendable {
         members.append(machine)
         joining.append(machine)
       } else {
-        leaving.append(Leaving(machine: machine, why: .withoutNode))
+        removals.append(Removal(machine: machine, reason: .withoutNode))
       }
     }
     let known = Set(machines.map(\.providerID))
@@ -75,10 +75,10 @@ struct PoolState: Sendable {
       guard isReady(left.name) == isReady(right.name) else { return isReady(left.name) }
       return (left.name.utf8.count, left.name) < (right.name.utf8.count, right.name)
     }
-    leaving += current.dropFirst(wanted).map { Leaving(machine: $0, why: .surplus) }
-    leaving += members.filter { $0.template != digest }
-      .map { Leaving(machine: $0, why: .outdated) }
-    created = MachineTemplate.names(
+    removals += current.dropFirst(wanted).map { Removal(machine: $0, reason: .surplus) }
+    removals += members.filter { $0.template != digest }
+      .map { Removal(machine: $0, reason: .outdated) }
+    namesToCreate = MachineTemplate.names(
       max(0, wanted - current.count), pool: name,
       taken: taken.union(machines.map(\.name)).union(nodes.keys))
   }
@@ -91,5 +91,7 @@ struct PoolState: Sendable {
   }
 
   /// The number of machines after the change.
-  var size: Int { members.count + created.count - leaving.count { $0.why != .withoutNode } }
+  var size: Int {
+    members.count + namesToCreate.count - removals.count { $0.reason != .withoutNode }
+  }
 }

@@ -16,26 +16,27 @@ extension LinodePool {
       dependencies: Dependency.on(
         api.cluster.managed.contains(server) && clusterState.runningServers.isEmpty
           ? [ClusterState.service(server)] : [])
-        + Dependency.on(api.waits, .succeededIfChanged), steps: steps.all(creation))
-    let drained = state.leaving.filter { $0.why != .withoutNode }.map(\.machine.name)
+        + Dependency.on(api.serverServices, .succeededIfChanged), steps: steps.all(creation))
+    let drained = state.removals.filter { $0.reason != .withoutNode }.map(\.machine.name)
     if !drained.isEmpty { change.disruption = "drains \(drained.joined(separator: ", "))" }
     return change
   }
 
   private func action(_ state: PoolState) -> Action {
-    if state.members.isEmpty, !state.created.isEmpty { return .create }
+    if state.members.isEmpty, !state.namesToCreate.isEmpty { return .create }
     if state.size == 0 { return .delete }
-    let isReplacement = state.leaving.allSatisfy { $0.why == .outdated } && !state.created.isEmpty
-    return isReplacement && !state.leaving.isEmpty ? .replace : .update
+    let isReplacement =
+      state.removals.allSatisfy { $0.reason == .outdated } && !state.namesToCreate.isEmpty
+    return isReplacement && !state.removals.isEmpty ? .replace : .update
   }
 
   private func fields(_ state: PoolState, _ type: LinodeType) -> [FieldChange] {
-    let before = state.members.count + state.leaving.count { $0.why == .withoutNode }
-    let leaving = { (why: PoolState.Departure) in
-      state.leaving.filter { $0.why == why }.map(\.machine.name)
+    let before = state.members.count + state.removals.count { $0.reason == .withoutNode }
+    let leaving = { (why: PoolState.RemovalReason) in
+      state.removals.filter { $0.reason == why }.map(\.machine.name)
     }
     let machines: [(names: [String], before: String?, after: String?)] = [
-      (state.created, nil, "\(type.id) in \(pool.region.value)"),
+      (state.namesToCreate, nil, "\(type.id) in \(pool.region.value)"),
       (leaving(.outdated), "instance with an outdated template", nil),
       (leaving(.surplus), "surplus instance", nil),
       (leaving(.withoutNode), "instance without a node", nil),
@@ -56,13 +57,13 @@ extension LinodePool {
   }
 
   private func reason(_ state: PoolState) -> String {
-    if state.leaving.contains(where: { $0.why == .outdated }) {
+    if state.removals.contains(where: { $0.reason == .outdated }) {
       return
         "instance template has changed; new instances are created before the old ones are drained"
     }
     if let size { return "\(machineCount(size)) \(size == 1 ? "is" : "are") requested" }
-    if !state.created.isEmpty { return "pool minimum is \(pool.minimum)" }
-    if state.leaving.contains(where: { $0.why == .surplus }) {
+    if !state.namesToCreate.isEmpty { return "pool minimum is \(pool.minimum)" }
+    if state.removals.contains(where: { $0.reason == .surplus }) {
       return "pool maximum is \(pool.maximum)"
     }
     return "Linode instances do not match the cluster's nodes"
@@ -81,10 +82,10 @@ package struct PoolSteps {
   private func id(_ step: String) -> StepID { StepID(pool.address, step) }
 
   func all(_ creation: MachineCreation) -> [Step] {
-    let new = state.created.isEmpty ? [] : [create(creation), join]
+    let new = state.namesToCreate.isEmpty ? [] : [create(creation), join]
     let last = new.last?.id ?? id("size")
     return confirmation + [saveSize] + new
-      + state.leaving.map {
+      + state.removals.map {
         MachineRemoval($0.machine, in: clusterState)
           .step(of: pool.address, on: server, after: [last])
       }
@@ -122,7 +123,7 @@ package struct PoolSteps {
   ///
   /// A password remains if its machine was deleted while the cluster ran at another site.
   private var deleteStalePasswords: Instruction {
-    let secrets = state.created.map { shellQuoted("\($0).node-password.k3s") }
+    let secrets = state.namesToCreate.map { shellQuoted("\($0).node-password.k3s") }
     return .run(
       script: "NO_PROXY='*' timeout 100 \(K3sPaths.binary) kubectl -n kube-system delete secret "
         + "\(secrets.joined(separator: " ")) --ignore-not-found --wait=false")
@@ -138,7 +139,7 @@ package struct PoolSteps {
       id("size"), title: "save the desired size of pool \(name), on \(server)", on: server,
       after: confirmation.map(\.id),
       [.run(script: PoolSizes.script(pool: name, size: state.size))]
-        + (state.created.isEmpty ? [] : [deleteStalePasswords, token]))
+        + (state.namesToCreate.isEmpty ? [] : [deleteStalePasswords, token]))
   }
 
   private func create(_ creation: MachineCreation) -> Step {
@@ -150,10 +151,10 @@ package struct PoolSteps {
   }
 
   private var join: Step {
-    let names = state.created.map(shellQuoted).joined(separator: " ")
+    let names = state.namesToCreate.map(shellQuoted).joined(separator: " ")
     let acceptedStatuses = pool.api.cluster.providesNetwork ? "True" : "True | False"
     let wait = Wait(
-      "\(state.created.joined(separator: ", ")) \(state.created.count == 1 ? "is" : "are") ready",
+      "\(state.namesToCreate.joined(separator: ", ")) \(state.namesToCreate.count == 1 ? "is" : "are") ready",
       script: """
         \(ScriptLibrary.kubectl)
         for node in \(names); do
@@ -165,7 +166,7 @@ package struct PoolSteps {
           esac
         done
         """, timeout: PoolState.joinTimeout, interval: 3, diagnosis: Self.diagnosis.name,
-      of: state.created)
+      of: state.namesToCreate)
     return Step(
       id("join"), title: "wait until \(wait.condition), on \(server)", on: server,
       after: [id("create")], [.wait(wait)])

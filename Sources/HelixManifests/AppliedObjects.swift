@@ -122,7 +122,7 @@ struct AppliedObjectsConfigMap: Resource {
   var bootstrap: [SecretManifest] = []
 
   var address: ResourceAddress { Self.address }
-  var dependencies: [Dependency] { Dependency.on(api.waits, .selected) }
+  var dependencies: [Dependency] { Dependency.on(api.serverServices, .selected) }
 
   var fact: Fact<AppliedObjects> {
     AppliedObjects.fact(wanted: objects.map(AppliedObjects.key).sorted())
@@ -149,11 +149,11 @@ struct AppliedObjectsConfigMap: Resource {
     _ facts: inout FactReader
   ) throws(Diagnostic) -> (objects: AppliedObjects, host: HostName)? {
     guard case .available(let host) = try api.availability(&facts) else { return nil }
-    return (try known(&facts, on: host), host)
+    return (try readRecord(&facts, on: host), host)
   }
 
   /// Reads the record; objects that were handed over to other managers stay in it and are never pruned.
-  private func known(
+  private func readRecord(
     _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> AppliedObjects {
     var applied = try facts.read(fact, on: host)
@@ -163,7 +163,9 @@ struct AppliedObjectsConfigMap: Resource {
       else { continue }
       applied.stale[key] = .bootstrap
     }
-    for key in try facts.read(PhaseRecord.fact, on: host).left { applied.stale[key] = nil }
+    for key in try facts.read(PhaseRecord.fact, on: host).handedOverKeys {
+      applied.stale[key] = nil
+    }
     return applied
   }
 
@@ -173,13 +175,13 @@ struct AppliedObjectsConfigMap: Resource {
     case .starting(let host):
       return .change(change(from: AppliedObjects(entries: [:], stale: [:]), on: host))
     case .available(let host):
-      let applied = try known(&facts, on: host)
+      let applied = try readRecord(&facts, on: host)
       var change = change(from: applied, on: host)
       // Clear the completion of a Job that was removed from the files or whose namespace is gone, so that it runs
       // again when it is recreated. This must happen before the namespace is created.
       let jobs = expiringJobs
       let keys = Set(objects.map(AppliedObjects.key))
-      for completion in try facts.read(PhaseRecord.fact, on: host).done.sorted() {
+      for completion in try facts.read(PhaseRecord.fact, on: host).completedJobs.sorted() {
         let key = ExpiringJob.key(in: completion)
         if keys.contains(key) {
           guard let job = jobs.first(where: { $0.key == key }),
@@ -187,8 +189,8 @@ struct AppliedObjectsConfigMap: Resource {
           else { continue }
         }
         change.fields.append(
-          FieldChange("recorded as complete", before: applied.entries[key].map(shown) ?? key))
-        change.steps[0].instructions.insert(ExpiringJob.forget(completion), at: 0)
+          FieldChange("recorded as complete", before: applied.entries[key].map(displayName) ?? key))
+        change.steps[0].instructions.insert(ExpiringJob.clearCompletion(completion), at: 0)
       }
       return change.fields.isEmpty ? .unchanged(reason: "already up to date") : .change(change)
     }
@@ -202,16 +204,19 @@ struct AppliedObjectsConfigMap: Resource {
     for (key, value) in wanted.sorted(by: { $0.key < $1.key }) where applied.entries[key] != value {
       fields.append(
         FieldChange(
-          FieldChange.trackedObject, before: applied.entries[key].map(shown), after: shown(value)))
+          FieldChange.trackedObject, before: applied.entries[key].map(displayName),
+          after: displayName(value)))
     }
     for (key, value) in applied.entries.sorted(by: { $0.key < $1.key }) where wanted[key] == nil {
       switch applied.stale[key] {
-      case .gone: fields.append(FieldChange("untracked (no longer exists)", before: shown(value)))
+      case .gone:
+        fields.append(FieldChange("untracked (no longer exists)", before: displayName(value)))
       case .others:
         fields.append(
-          FieldChange("untracked (has another manager)", before: shown(value)))
+          FieldChange("untracked (has another manager)", before: displayName(value)))
       case .bootstrap:
-        fields.append(FieldChange("untracked (moved to secrets.bootstrap)", before: shown(value)))
+        fields.append(
+          FieldChange("untracked (moved to secrets.bootstrap)", before: displayName(value)))
       case .ours, nil: wanted[key] = value
       }
     }
@@ -219,15 +224,17 @@ struct AppliedObjectsConfigMap: Resource {
       applied.entries.isEmpty ? .create : .update, fields: fields,
       reason: "the list of managed objects is updated before they are applied",
       dependencies: api.writeDependencies,
-      steps: [step("remember", "record the applied objects", on: host, [.feed(feed(wanted))])])
+      steps: [
+        step("remember", "record the applied objects", on: host, [.feed(applyScript(wanted))])
+      ])
   }
 
   /// Formats a recorded value, for example as `Deployment shop/web`.
-  private func shown(_ value: String) -> String {
+  private func displayName(_ value: String) -> String {
     AppliedObjects.object(value)?.title ?? value
   }
 
-  private func feed(_ entries: [String: String]) -> StdinScript {
+  private func applyScript(_ entries: [String: String]) -> StdinScript {
     let quoted = { (text: String) in JSONText.write(.text(text)) }
     let data = entries.sorted { $0.key < $1.key }.map { "\(quoted($0.key)):\(quoted($0.value))" }
     let json =

@@ -20,11 +20,11 @@ struct ApplyFailure {
     if isTransient { return .deferred(dryRunFailed) }
     if message.contains("because it is being terminated") { return .deferred(terminatingNamespace) }
     if let conflict { return .refused(conflict) }
-    if message.contains("does not support dry run") { return .refused(webhook) }
+    if message.contains("does not support dry run") { return .refused(dryRunUnsupported) }
     if Self.immutableMessages.contains(where: { message.contains($0) }) {
-      return .refused(immutable)
+      return .refused(immutableFieldError)
     }
-    return .refused(other)
+    return .refused(genericRejection)
   }
 
   /// The messages of v1.29 and v1.34 for immutable fields, for which the API has no reason code.
@@ -95,9 +95,9 @@ extension ApplyFailure {
           String(rest[rest.index(after: $0.lowerBound)...])
         }
         found.append(Conflict(manager: manager, fields: []))
-        if let field { found[found.count - 1].fields.append(Self.plain(field)) }
+        if let field { found[found.count - 1].fields.append(Self.fieldPath(field)) }
       } else if line.hasPrefix("- ."), !found.isEmpty {
-        found[found.count - 1].fields.append(Self.plain(String(line.dropFirst(2))))
+        found[found.count - 1].fields.append(Self.fieldPath(String(line.dropFirst(2))))
       }
     }
     return found
@@ -113,7 +113,7 @@ extension ApplyFailure {
   }
 
   /// Converts ` .spec.replicas` to `spec.replicas`.
-  private static func plain(_ field: String) -> String {
+  private static func fieldPath(_ field: String) -> String {
     String(field.drop { $0 == " " || $0 == "." })
   }
 
@@ -135,7 +135,7 @@ extension ApplyFailure {
 // MARK: - Other refusals
 
 extension ApplyFailure {
-  private var immutable: Diagnostic {
+  private var immutableFieldError: Diagnostic {
     let namespaceFlag = object.manifest.namespace.map { "-n \(shellQuoted($0)) " } ?? ""
     let group = object.manifest.group
     let word = object.manifest.kind.lowercased() + (group.isEmpty ? "" : ".\(group)")
@@ -171,7 +171,7 @@ extension ApplyFailure {
     "storage",
   ].map { "\($0).k8s.io" }
 
-  private var webhook: Diagnostic {
+  private var dryRunUnsupported: Diagnostic {
     Diagnostic(
       "cannot determine what applying \(object.title) would change",
       reason: "an admission webhook does not support dry runs: \(details)",
@@ -209,7 +209,7 @@ extension ApplyFailure {
     )
   }
 
-  private var other: Diagnostic {
+  private var genericRejection: Diagnostic {
     Diagnostic(
       "the API server rejected \(object.title)", reason: details,
       remedy: "correct the manifest", at: .source(object.manifest.location))

@@ -5,7 +5,7 @@ import HelixSpec
 enum ApplyPhase: Comparable {
   case namespaces, definitions, configuration, secrets, workloads
   /// Webhooks and API services, which intercept requests for other objects, so their backends must run first.
-  case gates
+  case interceptors
 
   private static let configurationKinds: Set<String> = [
     "/ServiceAccount", "/ConfigMap", "/LimitRange", "/ResourceQuota", "/PersistentVolume",
@@ -13,7 +13,7 @@ enum ApplyPhase: Comparable {
     "rbac.authorization.k8s.io/RoleBinding", "policy/PodDisruptionBudget",
     "networking.k8s.io/NetworkPolicy", "helm.cattle.io/HelmChartConfig",
   ]
-  private static let gateKinds: Set<String> = [
+  private static let interceptorKinds: Set<String> = [
     "admissionregistration.k8s.io/MutatingWebhookConfiguration",
     "admissionregistration.k8s.io/ValidatingWebhookConfiguration",
     "apiregistration.k8s.io/APIService",
@@ -23,12 +23,12 @@ enum ApplyPhase: Comparable {
     let kind = "\(object.group)/\(object.kind)"
     if kind == "/Namespace" {
       self = .namespaces
-    } else if object.defined != nil || kind == "apiextensions.k8s.io/CustomResourceDefinition" {
+    } else if object.definedKind != nil || kind == "apiextensions.k8s.io/CustomResourceDefinition" {
       self = .definitions
     } else if object.isSecret {
       self = .secrets
-    } else if Self.gateKinds.contains(kind) {
-      self = .gates
+    } else if Self.interceptorKinds.contains(kind) {
+      self = .interceptors
     } else if Self.configurationKinds.contains(kind)
       || KindScope.of(group: object.group, kind: object.kind) == .cluster
     {
@@ -48,7 +48,7 @@ struct ApplyOrder {
   private var configuration: [String: [ResourceAddress]] = [:]
   private var secrets: [String: [ResourceAddress]] = [:]
   private var chartConfigs: [String: ResourceAddress] = [:]
-  private var servers: [String: [ResourceAddress]] = [:]
+  private var workloadsByNamespace: [String: [ResourceAddress]] = [:]
 
   init(_ objects: [ManifestObject]) {
     self.objects = objects.sorted { ApplyPhase(of: $0) < ApplyPhase(of: $1) }
@@ -58,14 +58,16 @@ struct ApplyOrder {
       switch ApplyPhase(of: object) {
       case .namespaces: namespaces[object.name] = address
       case .definitions:
-        if let kind = object.defined { definitions["\(kind.group)/\(kind.kind)"] = object }
+        if let kind = object.definedKind { definitions["\(kind.group)/\(kind.kind)"] = object }
       case .configuration where object.kind == "HelmChartConfig":
         chartConfigs["\(namespace)/\(object.name)"] = address
       case .configuration: configuration[namespace, default: []].append(address)
       case .secrets: secrets[namespace, default: []].append(address)
       case .workloads:
-        if ObjectRollout(of: object) != nil { servers[namespace, default: []].append(address) }
-      case .gates: break
+        if ObjectRollout(of: object) != nil {
+          workloadsByNamespace[namespace, default: []].append(address)
+        }
+      case .interceptors: break
       }
     }
   }
@@ -76,7 +78,7 @@ struct ApplyOrder {
   }
 
   /// Returns the objects that must be applied before an object.
-  func waits(of object: ManifestObject) -> [ResourceAddress] {
+  func prerequisites(of object: ManifestObject) -> [ResourceAddress] {
     var waits = [
       object.namespace.flatMap { namespaces[$0] },
       definition(of: object).map(ClusterObject.address),
@@ -100,9 +102,11 @@ struct ApplyOrder {
       if object.kind == "HelmChart" {
         waits += [chartConfigs["\(object.namespace ?? "")/\(object.name)"]].compactMap(\.self)
       }
-    case .gates:
+    case .interceptors:
       waits += configuration[""] ?? []
-      waits += Self.servingNamespaces(of: object).sorted().flatMap { servers[$0] ?? [] }
+      waits += Self.servingNamespaces(of: object).sorted().flatMap {
+        workloadsByNamespace[$0] ?? []
+      }
     }
     return waits
   }

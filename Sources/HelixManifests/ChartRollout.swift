@@ -22,7 +22,7 @@ package enum ChartRollout {
   static func replacesJob(of manifest: ManifestObject, from live: Mapping, to after: Mapping)
     -> Bool
   {
-    guard HelmChartSpec.describes(manifest) else { return false }
+    guard HelmChartSpec.isHelmChart(manifest) else { return false }
     return content.contains { value(of: $0, in: live) != value(of: $0, in: after) }
   }
 

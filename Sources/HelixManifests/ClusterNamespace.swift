@@ -11,7 +11,7 @@ struct ClusterNamespace: Resource {
   let location: SourceLocation?
 
   var address: ResourceAddress { Self.address(name) }
-  var dependencies: [Dependency] { Dependency.on(api.waits, .selected) }
+  var dependencies: [Dependency] { Dependency.on(api.serverServices, .selected) }
 
   static func address(_ name: String) -> ResourceAddress {
     ResourceAddress(.cluster, kind: kind, name: name)

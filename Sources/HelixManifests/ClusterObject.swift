@@ -47,7 +47,7 @@ package struct ClusterObject: Resource {
   package var address: ResourceAddress { Self.address(of: manifest) }
   package var location: SourceLocation? { manifest.location }
   package var dependencies: [Dependency] {
-    Dependency.on(after) + Dependency.on(api.waits, .selected)
+    Dependency.on(after) + Dependency.on(api.serverServices, .selected)
   }
   package var isRefusalLocal: Bool { true }
 
@@ -70,7 +70,7 @@ package struct ClusterObject: Resource {
   static func applied(_ manifest: ManifestObject) -> Mapping {
     var body = ManifestOptions.stripped(manifest.body)
       .replacing(["metadata", "annotations", LiveSecret.lastApplied], with: nil)
-    if HelmChartSpec.describes(manifest) { body = HelmChartSpec.normalized(body) }
+    if HelmChartSpec.isHelmChart(manifest) { body = HelmChartSpec.normalized(body) }
     // The aggregation controller owns the rules, and an empty list would conflict with them.
     if manifest.kind == "ClusterRole", body["aggregationRule"]?.mapping != nil,
       body["rules"]?.list?.isEmpty ?? true
@@ -83,9 +83,10 @@ package struct ClusterObject: Resource {
     }
     var metadata = body["metadata"]?.mapping ?? Mapping()
     if let namespace = manifest.namespace { metadata.set(entry("namespace", .text(namespace))) }
-    if !ObjectDifference.containsValue(ObjectDifference.written(in: body)) {
+    if !ObjectDifference.containsValue(ObjectDifference.withoutIdentity(in: body)) {
       metadata.set(
-        entry("annotations", .mapping(Mapping([entry(LiveObject.mark, .text("true"))]))))
+        entry(
+          "annotations", .mapping(Mapping([entry(LiveObject.appliedAnnotation, .text("true"))]))))
     }
     body.set(entry("metadata", .mapping(metadata)))
     return body
@@ -155,7 +156,7 @@ package struct ClusterObject: Resource {
   private func compare(
     _ job: ExpiringJob, _ state: LiveObject, _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> ComparisonOutcome? {
-    let isDone = try facts.read(PhaseRecord.fact, on: host).done.contains(job.completion)
+    let isDone = try facts.read(PhaseRecord.fact, on: host).completedJobs.contains(job.completion)
     let expired = ComparisonOutcome.unchanged(reason: "the Job completed and its TTL has expired")
     switch state {
     case .absent(.nothing) where isDone: return expired
@@ -185,11 +186,11 @@ package struct ClusterObject: Resource {
   func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
     guard let phase else { return false }
     let record = try facts.read(PhaseRecord.fact, on: host)
-    if record.isLeft(manifest) { return true }
-    guard phase.isOnce else { return false }
+    if record.isHandedOver(manifest) { return true }
+    guard phase.isAppliedOnce else { return false }
     switch try facts.read(fact, on: host) {
     case .absent: return record.isInstalled(manifest)
-    case .present(let live, _, _), .refused(let live?, _): return !LiveObject.isOurs(live)
+    case .present(let live, _, _), .refused(let live?, _): return !LiveObject.isManaged(live)
     case .same, .refused(nil, _): return false
     }
   }
@@ -201,7 +202,8 @@ package struct ClusterObject: Resource {
       case .present(let live, let after, _) = try facts.read(definitionFact, on: host)
     else { return false }
     return !ObjectDifference.between(
-      ObjectDifference.meaning(of: live), ObjectDifference.meaning(of: after)
+      ObjectDifference.withoutServerFields(of: live),
+      ObjectDifference.withoutServerFields(of: after)
     ).isEmpty
   }
 
@@ -214,7 +216,7 @@ package struct ClusterObject: Resource {
       return .unchanged(reason: "object matches the manifest but has failed: \(unfinished)")
     }
     var change = change(
-      .update, [FieldChange("rollout", before: unfinished, after: rollout.check.end)],
+      .update, [FieldChange("rollout", before: unfinished, after: rollout.check.awaitedState)],
       reason: "object matches the manifest but its rollout has not finished", waitsAgain: true,
       on: host)
     // Detach the wait, because the rollout may depend on later objects. Pruning still waits for it.
@@ -229,10 +231,11 @@ package struct ClusterObject: Resource {
     let strategy = StrategySwitch(for: manifest).flatMap { $0.isNeeded(after: after) ? $0 : nil }
     var fields = ServiceAllocations.masked(
       ObjectDifference.between(
-        ObjectDifference.meaning(of: live),
-        ObjectDifference.meaning(of: strategy?.patched(after) ?? after)), of: manifest, live: live)
+        ObjectDifference.withoutServerFields(of: live),
+        ObjectDifference.withoutServerFields(of: strategy?.patched(after) ?? after)), of: manifest,
+      live: live)
     // Some objects have no fields that can be owned, and another apply would not change that.
-    let isOurs = LiveObject.isOurs(live) || !LiveObject.isOurs(after)
+    let isOurs = LiveObject.isManaged(live) || !LiveObject.isManaged(after)
     if let obstacle = ObjectAdoption.blockedRemoval(in: manifest, live: live, after: after) {
       return .deferred(obstacle)
     }
@@ -303,7 +306,7 @@ extension ClusterObject {
     _ missing: LiveObject.Missing, and more: String? = nil, on host: HostName
   ) -> ResourceChange {
     var fields = ObjectDifference.between(
-      nil, ObjectDifference.written(in: Self.applied(manifest)))
+      nil, ObjectDifference.withoutIdentity(in: Self.applied(manifest)))
     // List the images separately, because a short plan truncates the manifest before its containers.
     if phase != nil { fields += manifest.images.map { FieldChange("image", after: $0) } }
     let reason =
@@ -346,7 +349,7 @@ extension ClusterObject {
       instructions.append(ObjectAdoption.releaseManualFields(of: manifest))
     }
     let rollout = options.waits ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
-    let until = rollout.map { " and wait until it \($0.check.end)" } ?? ""
+    let until = rollout.map { " and wait until it \($0.check.awaitedState)" } ?? ""
     instructions += rollout?.instructions(title, within: timeout, again: waitsAgain) ?? []
     if let expiringJob {
       let patch = expiringJob.completionPatch
@@ -384,7 +387,7 @@ extension ClusterObject {
       PackageResources.apply_object_sh,
       [
         "helix_force": options.forcesConflicts ? "--force-conflicts" : "",
-        "left_path": skippedIfHandedOver ? PhaseRecord.leftPath(of: manifest) : "",
+        "left_path": skippedIfHandedOver ? PhaseRecord.handedOverPath(of: manifest) : "",
         "preparation": preparation.rawValue, "strategy_patch": strategyPatch ?? "",
         "completion_patch": completionPatch ?? "",
       ], using: [.kubectl, manifest.library, .phaseRecord, .serverSideApply])

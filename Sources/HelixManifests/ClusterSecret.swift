@@ -13,12 +13,12 @@ struct ClusterSecret: Resource {
   var manifest: SecretManifest
   /// Whether the Secret holds the age identities, which a plan shows by their public keys.
   let holdsIdentities: Bool
-  var existing = Existing.replace
+  var existing = ExistingSecretPolicy.replace
   /// The jsonpath of the phase record's entry that makes the step skip the Secret, or empty.
-  var leftPath: String = ""
+  var handedOverPath: String = ""
 
   /// The action to take if the Secret already exists.
-  enum Existing: String { case replace, keep, append }
+  enum ExistingSecretPolicy: String { case replace, keep, append }
 
   var address: ResourceAddress {
     ResourceAddress(.cluster, kind: Self.kind, name: "\(manifest.namespace)/\(manifest.name)")
@@ -26,7 +26,7 @@ struct ClusterSecret: Resource {
   var location: SourceLocation? { manifest.location }
   var dependencies: [Dependency] {
     Dependency.on([ClusterNamespace.address(manifest.namespace)])
-      + Dependency.on(api.waits, .selected)
+      + Dependency.on(api.serverServices, .selected)
   }
 
   var fact: Fact<LiveSecret?> { LiveSecret.fact(manifest) }
@@ -53,7 +53,7 @@ struct ClusterSecret: Resource {
     let fields = try manifest.data.map { (entry) throws(Diagnostic) in
       // Reports a missing secret during the plan instead of the apply.
       _ = try facts.fingerprints.fingerprint(of: entry.value)
-      return FieldChange(entry.key, after: try shown(entry, &facts))
+      return FieldChange(entry.key, after: try displayValue(entry, &facts))
     }
     return change(
       .create, fields,
@@ -66,7 +66,7 @@ struct ClusterSecret: Resource {
     with live: LiveSecret, adoption: FieldChange? = nil, on host: HostName,
     _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
-    guard live.type == manifest.type else { return .refused(otherType(live, on: host)) }
+    guard live.type == manifest.type else { return .refused(typeMismatch(live, on: host)) }
     var fields = try dataChanges(from: live, &facts)
     // The metadata of an immutable Secret can change.
     guard fields.isEmpty || !live.isImmutable else { return .refused(immutable(on: host)) }
@@ -91,7 +91,7 @@ struct ClusterSecret: Resource {
       let desiredFingerprint = try facts.fingerprints.fingerprint(of: entry.value)
       guard live.values[entry.key] != desiredFingerprint else { continue }
       let before = live.values[entry.key].map { _ in "‹different value›" }
-      fields.append(FieldChange(entry.key, before: before, after: try shown(entry, &facts)))
+      fields.append(FieldChange(entry.key, before: before, after: try displayValue(entry, &facts)))
     }
     let wanted = Set(manifest.data.map(\.key))
     for key in live.owned.intersection(live.values.keys).subtracting(wanted).sorted() {
@@ -131,13 +131,13 @@ struct ClusterSecret: Resource {
   }
 
   /// Returns the display text of a value; for identities, their public keys and the number of files they decrypt.
-  private func shown(
+  private func displayValue(
     _ entry: SecretManifest.Entry, _ facts: inout FactReader
   ) throws(Diagnostic) -> String {
-    guard holdsIdentities else { return entry.value.shown }
+    guard holdsIdentities else { return entry.value.displayText }
     let check = try facts.identityCheck()
     let files = check.files == 1 ? "1 file" : "\(check.files) files"
-    return "\(entry.value.shown): \(check.recipients.joined(separator: ", ")), opens \(files)"
+    return "\(entry.value.displayText): \(check.recipients.joined(separator: ", ")), opens \(files)"
   }
 }
 
@@ -159,7 +159,7 @@ extension ClusterSecret {
       PackageResources.apply_secret_sh,
       [
         "namespace": manifest.namespace, "name": manifest.name, "existing": existing.rawValue,
-        "left_path": leftPath,
+        "left_path": handedOverPath,
       ], using: [.secretKubectl, .phaseRecord])
   }
 }
@@ -174,7 +174,7 @@ extension ClusterSecret {
       + FixCommand.kubectl(arguments, on: server)
   }
 
-  private func otherType(_ live: LiveSecret, on server: HostName) -> Diagnostic {
+  private func typeMismatch(_ live: LiveSecret, on server: HostName) -> Diagnostic {
     Diagnostic(
       "Secret \(manifest.namespace)/\(manifest.name) already exists with type \(live.type)",
       reason: "the type of a Secret is immutable, so it cannot be changed to \(manifest.type)",

@@ -30,7 +30,7 @@ struct ExpiringJob {
   static func key(in completion: String) -> String { String(completion.prefix { $0 != " " }) }
 
   /// Removes a recorded value, so that the Job runs again.
-  static func forget(_ completion: String) -> Instruction {
+  static func clearCompletion(_ completion: String) -> Instruction {
     PhaseRecord.write(
       PhaseRecord.patch([(entry(completion), nil)]), titled: "remove the completion record of a Job"
     )

@@ -8,7 +8,7 @@ import HelixSpec
 /// apply would conflict (k3s-io/helm-controller: `shouldManage` in pkg/controllers/chart/chart.go, and
 /// pkg/apis/helm.cattle.io/v1/types.go).
 enum HelmChartSpec {
-  static func describes(_ manifest: ManifestObject) -> Bool {
+  static func isHelmChart(_ manifest: ManifestObject) -> Bool {
     manifest.group == "helm.cattle.io" && manifest.kind == "HelmChart"
   }
 
@@ -16,7 +16,7 @@ enum HelmChartSpec {
   ///
   /// The API accepts any text, but one invalid duration prevents the controller from decoding its list of charts.
   static func invalidTimeout(in manifest: ManifestObject) -> Diagnostic? {
-    guard describes(manifest), let node = manifest.body["spec"]?.mapping?["timeout"],
+    guard isHelmChart(manifest), let node = manifest.body["spec"]?.mapping?["timeout"],
       let text = node.text,
       text.wholeMatch(of: #/[-+]?(?:0|(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[nuµμm]?s|m|h))*)/#) == nil
     else { return nil }

@@ -21,7 +21,7 @@ package enum LiveObject: Sendable, Hashable {
   /// The field manager of helix-infra in `managedFields`.
   package static let manager = "helix-infra"
   /// The annotation for objects in which helix-infra would otherwise own no field.
-  static let mark = "\(ManifestOptions.prefix)applied"
+  static let appliedAnnotation = "\(ManifestOptions.prefix)applied"
 
   static func fact(_ object: ClusterObject) -> Fact<LiveObject> {
     Fact<LiveObject>(
@@ -120,7 +120,7 @@ extension LiveObject {
     case .present(let live, let after, _):
       let meaning = Self.digest(live) + Self.digest(after)
       return (Self.isTerminating(live) ? "terminating " : "")
-        + (Self.isOurs(live) ? "" : "unmanaged ")
+        + (Self.isManaged(live) ? "" : "unmanaged ")
         + (ObjectAdoption.lastAppliedRemoval(from: live) == nil ? "" : "client-side ")
         + shortDigest(meaning)
     case .refused(let live, let message):
@@ -129,7 +129,7 @@ extension LiveObject {
   }
 
   private static func digest(_ object: Mapping) -> String {
-    shortDigest(JSONText.write(.mapping(ObjectDifference.meaning(of: object))))
+    shortDigest(JSONText.write(.mapping(ObjectDifference.withoutServerFields(of: object))))
   }
 
   /// Returns whether the object is being deleted.
@@ -138,7 +138,7 @@ extension LiveObject {
   }
 
   /// Returns whether helix-infra has applied the object and still owns one of its fields.
-  static func isOurs(_ object: Mapping) -> Bool { managers(of: object).contains(manager) }
+  static func isManaged(_ object: Mapping) -> Bool { managers(of: object).contains(manager) }
 
   /// Returns the object's field managers, sorted and without duplicates.
   static func managers(of object: Mapping) -> [String] {

@@ -28,7 +28,7 @@ struct LiveSecret: Sendable, Hashable {
   /// The keys of the data that helix-infra owns.
   var owned: Set<String> { keys(in: ["data"]) }
   /// Whether helix-infra has applied the Secret.
-  var isOurs: Bool { LiveObject.isOurs(ownership) }
+  var isManaged: Bool { LiveObject.isManaged(ownership) }
 
   /// Returns the keys that a field manager owns in the map at a path.
   func keys(in path: [String], of manager: String = LiveObject.manager) -> Set<String> {
@@ -89,7 +89,7 @@ struct LiveSecret: Sendable, Hashable {
   }
 
   private var summary: String {
-    let values = values.sorted { $0.key < $1.key }.map { "\($0.key) \(short($0.value))" }
+    let values = values.sorted { $0.key < $1.key }.map { "\($0.key) \(abbreviatedHash($0.value))" }
     let words = labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
     let marks =
       (hasLastApplied ? ["copied into an annotation"] : []) + (isImmutable ? ["immutable"] : [])

@@ -16,7 +16,7 @@ extension ScriptLibrary {
   static let phaseRecord = ScriptLibrary("phase-record.sh", PackageResources.phase_record_sh)
   static let rolloutState = ScriptLibrary(
     "rollout-state.sh", PackageResources.rollout_state_sh,
-    ["helix_state_path": ObjectRollout.states])
+    ["helix_state_path": ObjectRollout.stateJSONPath])
   static let chartState = ScriptLibrary("chart-state.sh", PackageResources.chart_state_sh)
   static let podDiagnosis = ScriptLibrary("pod-diagnosis.sh", PackageResources.pod_diagnosis_sh)
   static let chartDiagnosis = ScriptLibrary(

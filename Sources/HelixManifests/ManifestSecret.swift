@@ -16,13 +16,13 @@ struct ManifestSecret: PhaseMember {
     secret = ClusterSecret(api: api, manifest: manifest, holdsIdentities: false)
     self.object = object
     self.after = after
-    isOnce = phase.isOnce
+    isOnce = phase.isAppliedOnce
   }
 
   var address: ResourceAddress { secret.address }
   var location: SourceLocation? { secret.location }
   var dependencies: [Dependency] {
-    Dependency.on(after) + Dependency.on(secret.api.waits, .selected)
+    Dependency.on(after) + Dependency.on(secret.api.serverServices, .selected)
   }
   var isRefusalLocal: Bool { true }
   var untilReady: [Instruction] { [] }
@@ -32,9 +32,9 @@ struct ManifestSecret: PhaseMember {
   }
 
   func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
-    if try facts.read(PhaseRecord.fact, on: host).isLeft(object) { return true }
+    if try facts.read(PhaseRecord.fact, on: host).isHandedOver(object) { return true }
     guard isOnce, let live = try facts.read(secret.fact, on: host) else { return false }
-    return !live.isOurs
+    return !live.isManaged
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -50,7 +50,7 @@ struct ManifestSecret: PhaseMember {
     guard case .available(let host) = try secret.api.availability(&facts) else {
       // Without a running server, the plan cannot read which objects were handed over.
       var writer = secret
-      writer.leftPath = PhaseRecord.leftPath(of: object)
+      writer.handedOverPath = PhaseRecord.handedOverPath(of: object)
       if isOnce { writer.existing = .keep }
       return try writer.compare(&facts)
     }
@@ -73,7 +73,7 @@ struct ManifestSecret: PhaseMember {
   ///
   /// Adoption is required to prune the Secret, or to remove a key that kubectl has set.
   private func adoption(of live: LiveSecret) -> FieldChange? {
-    if live.isOurs, ObjectAdoption.sharedFields(of: live.ownership).isEmpty { return nil }
+    if live.isManaged, ObjectAdoption.sharedFields(of: live.ownership).isEmpty { return nil }
     let others = LiveObject.managers(of: live.ownership).joined(separator: ", ")
     return FieldChange(
       "managed by", before: others.isEmpty ? nil : others, after: LiveObject.manager)

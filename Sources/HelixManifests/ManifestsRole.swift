@@ -11,8 +11,8 @@ package enum ManifestsRole: BuiltInRole {
     for call: RoleCall, inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {
     let spec = try call.clusterSpec(in: inventory, for: role)
-    guard let manifests = spec.manifests else { throw Diagnostics(nothing(call)) }
-    if !manifests.unbuilt.isEmpty { throw Diagnostics(manifests.unbuilt) }
+    guard let manifests = spec.manifests else { throw Diagnostics(noManifestsError(call)) }
+    if !manifests.buildErrors.isEmpty { throw Diagnostics(manifests.buildErrors) }
     let cluster = try K3sCluster(
       spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
@@ -25,7 +25,7 @@ package enum ManifestsRole: BuiltInRole {
     for phase in manifests.phases {
       let order = ApplyOrder(phase.objects)
       let objects = order.objects.map { object -> any PhaseMember in
-        let after = [record.address] + order.waits(of: object) + earlier
+        let after = [record.address] + order.prerequisites(of: object) + earlier
         if let secret = ManifestSecret(api: api, object: object, after: after, phase: phase) {
           return secret
         }
@@ -43,7 +43,7 @@ package enum ManifestsRole: BuiltInRole {
     return resources + [ObjectPruning(record: record)]
   }
 
-  private static func nothing(_ call: RoleCall) -> Diagnostic {
+  private static func noManifestsError(_ call: RoleCall) -> Diagnostic {
     Diagnostic(
       "role \(role.name) has nothing to apply",
       reason: "manifests is not set in cluster.yaml",

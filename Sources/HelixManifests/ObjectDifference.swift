@@ -4,9 +4,9 @@ package import HelixPlan
 
 /// The field-by-field difference between two states of an object, ignoring server-maintained fields.
 package struct ObjectDifference {
-  private static let longest = 100
+  private static let maxInlineLength = 100
   /// Metadata fields that the API server maintains.
-  private static let bookkeeping: Set<String> = [
+  private static let serverMetadataFields: Set<String> = [
     "managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink",
   ]
 
@@ -30,7 +30,7 @@ package struct ObjectDifference {
   }
 
   /// Returns an object without its server-maintained fields, so that equivalent objects are equal.
-  static func meaning(of object: Mapping) -> Mapping {
+  static func withoutServerFields(of object: Mapping) -> Mapping {
     var kept = Mapping()
     for var entry in object.entries where entry.key != "status" {
       if entry.key == "metadata", let metadata = entry.value.mapping {
@@ -43,7 +43,7 @@ package struct ObjectDifference {
 
   private static func metadata(_ metadata: Mapping) -> Mapping {
     var kept = Mapping()
-    for var entry in metadata.entries where !bookkeeping.contains(entry.key) {
+    for var entry in metadata.entries where !serverMetadataFields.contains(entry.key) {
       if entry.key == "annotations", let annotations = entry.value.mapping {
         let others = annotations.entries.filter { $0.key != LiveSecret.lastApplied }
         guard !others.isEmpty else { continue }
@@ -111,8 +111,8 @@ extension ObjectDifference {
   }
 
   private mutating func add(_ path: String, _ old: YAMLNode?, _ new: YAMLNode?) {
-    let before = old.map(Self.shown)
-    let after = new.map(Self.shown)
+    let before = old.map(Self.displayValue)
+    let after = new.map(Self.displayValue)
     if [before, after].contains(where: { Self.isLong($0) }) {
       fields.append(
         FieldChange(path, diff: unifiedDiff(from: before ?? "", to: after ?? "")))
@@ -123,13 +123,13 @@ extension ObjectDifference {
 
   private static func isLong(_ text: String?) -> Bool {
     guard let text else { return false }
-    return text.utf8.count > longest || text.utf8.contains(UInt8(ascii: "\n"))
+    return text.utf8.count > maxInlineLength || text.utf8.contains(UInt8(ascii: "\n"))
   }
 
-  private static func shown(_ node: YAMLNode) -> String {
+  private static func displayValue(_ node: YAMLNode) -> String {
     if let text = node.text { return text.isEmpty ? "\"\"" : text }
     if let list = node.list, !holdsMappings(list) {
-      return "[\(list.map(shown).joined(separator: ", "))]"
+      return "[\(list.map(displayValue).joined(separator: ", "))]"
     }
     return JSONText.write(node)
   }
@@ -145,7 +145,7 @@ extension ObjectDifference {
 
 extension ObjectDifference {
   /// Returns an object without its API version, kind, name and namespace.
-  package static func written(in body: Mapping) -> Mapping {
+  package static func withoutIdentity(in body: Mapping) -> Mapping {
     var written = Mapping()
     for var entry in body.entries where !["apiVersion", "kind"].contains(entry.key) {
       if entry.key == "metadata", let metadata = entry.value.mapping {

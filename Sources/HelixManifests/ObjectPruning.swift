@@ -56,7 +56,7 @@ struct ObjectPruning: Resource {
     among stale: [ManifestObject], _ facts: inout FactReader
   ) throws(Diagnostic) -> [KeptNamespace] {
     guard let (applied, host) = try record.applied(&facts) else { return [] }
-    let handedOver = try facts.read(PhaseRecord.fact, on: host).left.sorted().compactMap {
+    let handedOver = try facts.read(PhaseRecord.fact, on: host).handedOverKeys.sorted().compactMap {
       applied.entries[$0].flatMap(AppliedObjects.object)
     }
     let objects = record.objects + handedOver

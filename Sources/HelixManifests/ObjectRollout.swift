@@ -18,7 +18,7 @@ package struct ObjectRollout {
     case retriedCondition, helmRepository
 
     /// The awaited state as text, for example `is rolled out`.
-    var end: String {
+    var awaitedState: String {
       switch self {
       case .deployment, .daemonSet, .statefulSet, .partitionedStatefulSet: "is rolled out"
       case .job: "is complete"
@@ -65,9 +65,9 @@ package struct ObjectRollout {
     _ title: String, within timeout: Int, again: Bool = false
   ) -> [Instruction] {
     let endsOnFailure = check.detectsFailure && !(again && check.canRecover)
-    let reading = reading
+    let reading = stateLibrary
     let wait = Wait(
-      "\(title) \(check.end)",
+      "\(title) \(check.awaitedState)",
       script: renderScript(
         PackageResources.await_object_rollout_sh, ["ends_on_failure": endsOnFailure],
         arguments: chartArguments, using: [reading]),
@@ -79,7 +79,7 @@ package struct ObjectRollout {
     return [.wait(wait), .run(titled: wait.condition, verification)]
   }
 
-  /// The prefix of the subject's line in the output of `states`.
+  /// The prefix of the subject's line in the output of `stateJSONPath`.
   var subjectKey: String { "\(subject.kind)/\(subject.namespace ?? "")/\(subject.name)" }
 
   private var diagnosis: (name: String, subject: [String])? {
@@ -87,7 +87,7 @@ package struct ObjectRollout {
     return subject.namespace.map { (PodDiagnosis.diagnosis.name, [$0, subject.name]) }
   }
 
-  private var reading: ScriptLibrary {
+  private var stateLibrary: ScriptLibrary {
     ScriptLibrary(
       "read-rollout.sh", PackageResources.read_rollout_sh,
       [
@@ -100,7 +100,7 @@ package struct ObjectRollout {
 
 extension ObjectRollout {
   /// The jsonpath that prints a line about each object of a list.
-  static let states =
+  static let stateJSONPath =
     "{range .items[*]}{.kind}/{.metadata.namespace}/{.metadata.name}"
     + cells.map { "|\($0.path)" }.joined() + #"{"\n"}{end}"#
 

@@ -32,7 +32,7 @@ struct PhaseGate: Resource {
 
   var address: ResourceAddress { Self.address(name) }
   var dependencies: [Dependency] {
-    Dependency.on(after) + Dependency.on(api.waits + objects.map(\.address), .selected)
+    Dependency.on(after) + Dependency.on(api.serverServices + objects.map(\.address), .selected)
   }
   var isRefusalLocal: Bool { true }
 
@@ -56,17 +56,18 @@ struct PhaseGate: Resource {
       }
       // Objects that are added to a `once` phase later must be handed over too.
       guard try facts.read(PhaseRecord.fact, on: host).ready.contains(name),
-        !phase.isOnce || managed.isEmpty
+        !phase.isAppliedOnce || managed.isEmpty
       else { return .change(untilReady(managed, on: host)) }
       for object in managed {
-        if case .change = try object.compare(&facts) { return .change(inOrder(on: host)) }
+        if case .change = try object.compare(&facts) { return .change(orderingChange(on: host)) }
       }
       return .unchanged(reason: "phase has already completed")
     }
   }
 
   private func untilReady(_ managed: [any PhaseMember], on host: HostName) -> ResourceChange {
-    let handoverNote = phase.isOnce ? "; its objects are then handed over to other managers" : ""
+    let handoverNote =
+      phase.isAppliedOnce ? "; its objects are then handed over to other managers" : ""
     var change = ResourceChange(
       .update, reason: "later phases wait until this phase is ready\(handoverNote)",
       dependencies: api.writeDependencies + Dependency.on(objects.map(\.address)),
@@ -74,7 +75,7 @@ struct PhaseGate: Resource {
         Step(
           StepID(address, "ready"), title: "wait until phase \(name) is ready", host: host,
           instructions: managed.flatMap(\.untilReady) + phase.checks.flatMap(wait) + [
-            PhaseRecord.end(name, leaving: phase.isOnce ? phase.objects : [])
+            PhaseRecord.markReady(name, leaving: phase.isAppliedOnce ? phase.objects : [])
           ],
           timeout: phase.timeout + 120)
       ])
@@ -82,14 +83,14 @@ struct PhaseGate: Resource {
     return change
   }
 
-  private func inOrder(on host: HostName) -> ResourceChange {
+  private func orderingChange(on host: HostName) -> ResourceChange {
     var change = ResourceChange(
       .update, reason: "objects in this phase change; later phases are applied after them",
       dependencies: api.writeDependencies,
       steps: [
         Step(
           StepID(address, "changed"), title: "complete phase \(name)", host: host,
-          instructions: [PhaseRecord.end(name)])
+          instructions: [PhaseRecord.markReady(name)])
       ])
     change.dependencies += Dependency.on(objects.map(\.address), .succeededIfChanged)
     return change

@@ -8,13 +8,15 @@ struct PhaseRecord: Sendable, Hashable {
   /// The names of phases that became ready after their last change.
   var ready: Set<String> = []
   /// The keys of objects that a `once` phase has handed over to other managers.
-  var left: Set<String> = []
+  var handedOverKeys: Set<String> = []
   /// The completions of Jobs that have a TTL; see `ExpiringJob`.
-  var done: Set<String> = []
+  var completedJobs: Set<String> = []
   /// The deployed Helm releases, as `namespace/name`.
   var releases: Set<String> = []
 
-  func isLeft(_ object: ManifestObject) -> Bool { left.contains(AppliedObjects.key(of: object)) }
+  func isHandedOver(_ object: ManifestObject) -> Bool {
+    handedOverKeys.contains(AppliedObjects.key(of: object))
+  }
 
   /// Returns whether the object is a HelmChart whose release is already deployed.
   func isInstalled(_ object: ManifestObject) -> Bool {
@@ -30,12 +32,13 @@ struct PhaseRecord: Sendable, Hashable {
       let lines = FactLines(answer.output)
       guard lines.has("whole") else { throw LiveObject.incompleteAnswer }
       return PhaseRecord(
-        ready: Set(lines.all("ready")), left: Set(lines.all("left")), done: Set(lines.all("done")),
+        ready: Set(lines.all("ready")), handedOverKeys: Set(lines.all("left")),
+        completedJobs: Set(lines.all("done")),
         releases: Set(lines.all("release")))
     },
     summary: { record in
-      (record.ready.map { "ready \($0)" } + record.left.map { "handed over \($0)" }
-        + record.done.map { "done \($0)" }).sorted()
+      (record.ready.map { "ready \($0)" } + record.handedOverKeys.map { "handed over \($0)" }
+        + record.completedJobs.map { "done \($0)" }).sorted()
         .joined(separator: ", ")
     })
 
@@ -45,7 +48,9 @@ struct PhaseRecord: Sendable, Hashable {
   }
 
   /// Returns the jsonpath of the entry that records an object as handed over.
-  static func leftPath(of object: ManifestObject) -> String { path(of: leftEntry(object)) }
+  static func handedOverPath(of object: ManifestObject) -> String {
+    path(of: handedOverEntry(object))
+  }
 
   /// Returns a jsonpath whose value is empty if the phase has never been ready.
   static func wasReadyPath(of phase: String) -> String {
@@ -80,8 +85,10 @@ struct PhaseRecord: Sendable, Hashable {
   }
 
   /// Records that a phase is ready, and hands objects over to other managers.
-  static func end(_ phase: String, leaving objects: [ManifestObject] = []) -> Instruction {
-    let left = objects.map { (key: leftEntry($0), value: Optional(AppliedObjects.key(of: $0))) }
+  static func markReady(_ phase: String, leaving objects: [ManifestObject] = []) -> Instruction {
+    let left = objects.map {
+      (key: handedOverEntry($0), value: Optional(AppliedObjects.key(of: $0)))
+    }
     let charts = objects.filter { $0.kind == "HelmChart" }
     return .run(
       titled: "mark phase \(phase) as ready",
@@ -91,7 +98,7 @@ struct PhaseRecord: Sendable, Hashable {
         using: [.kubectl, .phaseRecord]))
   }
 
-  private static func leftEntry(_ object: ManifestObject) -> String {
+  private static func handedOverEntry(_ object: ManifestObject) -> String {
     "left.\(shortDigest(AppliedObjects.key(of: object)))"
   }
 }

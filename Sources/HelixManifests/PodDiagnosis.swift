@@ -13,13 +13,13 @@ package enum PodDiagnosis {
     knownErrors: knownErrors)
 
   /// The messages of the kubelet and containerd for an image that cannot be pulled.
-  package static let images = ["ImagePullBackOff", "ErrImagePull", "ailed to pull image"]
+  package static let imagePullErrors = ["ImagePullBackOff", "ErrImagePull", "ailed to pull image"]
 
   // Reasons and messages: kubernetes/kubernetes pkg/kubelet/events/event.go, pkg/controller/controller_utils.go.
   static let knownErrors: [TimeoutDiagnosis.KnownError] = Array(
     [
       errors(
-        images, cause: "an image cannot be pulled",
+        imagePullErrors, cause: "an image cannot be pulled",
         remedy:
           "check the image name, and that the nodes can reach and authenticate to the registry"),
       errors(

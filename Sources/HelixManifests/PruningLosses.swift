@@ -9,7 +9,7 @@ struct PruningLosses: Sendable, Hashable {
     var reclaimPolicy: String
   }
 
-  private static let shownContents: Int = 10
+  private static let maxListedContents: Int = 10
 
   var volumes: [Volume] = []
   /// The workloads and Secrets of a namespace, as `TYPE/NAME`.
@@ -27,10 +27,10 @@ struct PruningLosses: Sendable, Hashable {
   func description(ofNamespace name: String) -> String {
     var text = "also deletes everything in namespace \(name)"
     if !contents.isEmpty {
-      text += ", including " + contents.prefix(Self.shownContents).joined(separator: ", ")
+      text += ", including " + contents.prefix(Self.maxListedContents).joined(separator: ", ")
     }
-    if contents.count > Self.shownContents {
-      text += " and \(contents.count - Self.shownContents) more"
+    if contents.count > Self.maxListedContents {
+      text += " and \(contents.count - Self.maxListedContents) more"
     }
     return ([text] + volumeEffects).joined(separator: "; ")
   }

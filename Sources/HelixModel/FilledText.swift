@@ -30,7 +30,7 @@ extension SecretStore {
         let filled = try fill(inner, learned: learned)
         missing = missing ?? filled.missing
         guard let coded = coding.applied(to: filled.value.reveal()) else {
-          throw notCodable(inner.shown, coding)
+          throw codingError(inner.displayText, coding)
         }
         bytes += coded
       }
@@ -39,9 +39,9 @@ extension SecretStore {
   }
 
   private func bytes(of name: SecretName) throws(Diagnostic) -> [UInt8] {
-    if let (inner, coding) = name.uncoded {
+    if let (inner, coding) = name.splitAtLastCoding {
       guard let coded = coding.applied(to: try bytes(of: inner)) else {
-        throw notCodable("‹secret \(inner.rawValue)›", coding)
+        throw codingError("‹secret \(inner.rawValue)›", coding)
       }
       return coded
     }
@@ -55,7 +55,7 @@ extension SecretStore {
     }
   }
 
-  private func notCodable(_ shown: String, _ coding: SecretName.Coding) -> Diagnostic {
+  private func codingError(_ shown: String, _ coding: SecretName.Coding) -> Diagnostic {
     switch coding {
     case .decodedFromBase64:
       Diagnostic(
@@ -96,7 +96,7 @@ extension SecretName.Coding {
     case .quotedForJSON: Self.quotedForJSON(text)
     case .quotedForYAML: Self.quotedForYAML(text)
     case .quotedForShell: Self.quotedForShell(text)
-    case .trimmed: text.trimmingBlanks
+    case .trimmed: text.trimmingWhitespace
     case .asBoolean: ["true": "True", "false": "False"][text.lowercased()]
     }
   }

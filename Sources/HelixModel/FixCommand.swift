@@ -10,7 +10,7 @@ package enum FixCommand {
   /// Returns the command that runs a shell script as root on a host.
   package static func asRoot(_ script: String, on host: HostName) -> String {
     // No host pattern selects the machine that runs helix-infra.
-    guard ![.controller, .ansible, .here].contains(host) else {
+    guard ![.controller, .ansible, .thisMachine].contains(host) else {
       return "sudo sh -c \(shellQuoted(script))"
     }
     // exec joins its arguments with spaces, so plain words need no quotes. A shell expands no `*` in an assignment.

@@ -1,33 +1,33 @@
 /// A shell pattern for names: `*`, `?`, `[seq]` and `[!seq]`, matched against the whole name.
 package struct Glob: Hashable, Sendable {
-  private enum Piece: Hashable, Sendable {
-    case one(Unicode.Scalar)
-    case anyOne
-    case anyRun
-    case among([ClosedRange<Unicode.Scalar>], negated: Bool)
+  private enum Token: Hashable, Sendable {
+    case literal(Unicode.Scalar)
+    case anyCharacter
+    case anySequence
+    case characterSet([ClosedRange<Unicode.Scalar>], negated: Bool)
   }
 
-  private let pieces: [Piece]
+  private let tokens: [Token]
 
   package init(_ pattern: some StringProtocol) {
-    var pieces: [Piece] = []
+    var pieces: [Token] = []
     var rest = Substring(pattern)
     while let first = rest.first {
       rest.removeFirst()
       switch first {
-      case "*": if pieces.last != .anyRun { pieces.append(.anyRun) }
-      case "?": pieces.append(.anyOne)
+      case "*": if pieces.last != .anySequence { pieces.append(.anySequence) }
+      case "?": pieces.append(.anyCharacter)
       case "[":
-        if let (set, after) = Self.set(in: rest) {
+        if let (set, after) = Self.parseSet(in: rest) {
           pieces.append(set)
           rest = after
         } else {
-          pieces.append(.one(first))
+          pieces.append(.literal(first))
         }
-      default: pieces.append(.one(first))
+      default: pieces.append(.literal(first))
       }
     }
-    self.pieces = pieces
+    self.tokens = pieces
   }
 
   /// Returns whether the text contains a wildcard.
@@ -36,7 +36,7 @@ package struct Glob: Hashable, Sendable {
   }
 
   /// Parses the character set after a `[`; returns nil if the closing bracket is missing.
-  private static func set(in text: Substring) -> (Piece, Substring)? {
+  private static func parseSet(in text: Substring) -> (Token, Substring)? {
     var rest = text
     let isNegated = rest.first == "!"
     if isNegated { rest.removeFirst() }
@@ -56,7 +56,7 @@ package struct Glob: Hashable, Sendable {
         index += 1
       }
     }
-    return (.among(ranges, negated: isNegated), rest[rest.index(after: end)...])
+    return (.characterSet(ranges, negated: isNegated), rest[rest.index(after: end)...])
   }
 
   /// Returns whether the pattern matches the whole name.
@@ -67,10 +67,10 @@ package struct Glob: Hashable, Sendable {
     // The backtracking point: after a mismatch, the last "*" consumes one more character.
     var retry: (piece: Int, position: Int)?
     while position < name.count {
-      if piece < pieces.count, pieces[piece] == .anyRun {
+      if piece < tokens.count, tokens[piece] == .anySequence {
         retry = (piece + 1, position)
         piece += 1
-      } else if piece < pieces.count, fits(pieces[piece], name[position]) {
+      } else if piece < tokens.count, tokenMatches(tokens[piece], name[position]) {
         piece += 1
         position += 1
       } else if let (nextPiece, start) = retry {
@@ -81,14 +81,14 @@ package struct Glob: Hashable, Sendable {
         return false
       }
     }
-    return pieces[piece...].allSatisfy { $0 == .anyRun }
+    return tokens[piece...].allSatisfy { $0 == .anySequence }
   }
 
-  private func fits(_ piece: Piece, _ scalar: Unicode.Scalar) -> Bool {
+  private func tokenMatches(_ piece: Token, _ scalar: Unicode.Scalar) -> Bool {
     switch piece {
-    case .one(let wanted): wanted == scalar
-    case .anyOne, .anyRun: true
-    case .among(let ranges, let negated):
+    case .literal(let wanted): wanted == scalar
+    case .anyCharacter, .anySequence: true
+    case .characterSet(let ranges, let negated):
       ranges.contains { $0.contains(scalar) } != negated
     }
   }

@@ -129,21 +129,22 @@ extension Host {
   /// Returns the host with the secrets in its connection settings resolved.
   ///
   /// - Throws: a `Diagnostic` if a secret is unknown, or is not a valid address or user name.
-  package func lookingUpSecrets(in store: some SecretStore) throws(Diagnostic) -> Host {
+  package func resolvingSecrets(in store: some SecretStore) throws(Diagnostic) -> Host {
     var host = self
     for (setting, name) in connection.secrets {
       let value = try store.fill(name).value
       switch setting {
       case .password: host.connection.password = value
       case .becomePassword: host.connection.becomeMethod.password = value
-      case .address: host.connection.address = try word(value, "ansible_host")
-      case .user: host.connection.user = try word(value, "ansible_user")
+      case .address: host.connection.address = try validatedText(value, "ansible_host")
+      case .user: host.connection.user = try validatedText(value, "ansible_user")
       }
     }
     return host
   }
 
-  private func word(_ value: SecretValue, _ variable: String) throws(Diagnostic) -> String {
+  private func validatedText(_ value: SecretValue, _ variable: String) throws(Diagnostic) -> String
+  {
     let text = String(decoding: value.reveal(), as: UTF8.self)
     guard !text.isEmpty, !text.contains(where: \.isWhitespace), !text.hasPrefix("-") else {
       throw Diagnostic(

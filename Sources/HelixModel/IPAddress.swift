@@ -13,15 +13,15 @@ package struct IPAddress: Hashable, Sendable {
 
   package init?(_ text: some StringProtocol) {
     if text.contains(":") {
-      guard let bytes = Self.sixteen(text) else { return nil }
+      guard let bytes = Self.parseIPv6(text) else { return nil }
       self.bytes = bytes
     } else {
-      guard let bytes = Self.four(text) else { return nil }
+      guard let bytes = Self.parseIPv4(text) else { return nil }
       self.bytes = bytes
     }
   }
 
-  private static func four(_ text: some StringProtocol) -> [UInt8]? {
+  private static func parseIPv4(_ text: some StringProtocol) -> [UInt8]? {
     let parts = text.split(separator: ".", omittingEmptySubsequences: false)
     guard parts.count == 4 else { return nil }
     let bytes = parts.compactMap { part -> UInt8? in
@@ -34,26 +34,26 @@ package struct IPAddress: Hashable, Sendable {
     return bytes.count == 4 ? bytes : nil
   }
 
-  private static func sixteen(_ text: some StringProtocol) -> [UInt8]? {
+  private static func parseIPv6(_ text: some StringProtocol) -> [UInt8]? {
     let text = String(text)
     let gap = text.firstRange(of: "::")
     let head = gap.map { text[..<$0.lowerBound] } ?? text[...]
     let tail = gap.map { text[$0.upperBound...] } ?? ""
-    guard gap == nil || tail.firstRange(of: "::") == nil, let left = groups(head),
-      let right = groups(tail)
+    guard gap == nil || tail.firstRange(of: "::") == nil, let left = parseGroups(head),
+      let right = parseGroups(tail)
     else { return nil }
     let missing = 16 - left.count - right.count
     guard gap == nil ? missing == 0 : missing >= 2 else { return nil }
     return left + [UInt8](repeating: 0, count: missing) + right
   }
 
-  private static func groups(_ text: Substring) -> [UInt8]? {
+  private static func parseGroups(_ text: Substring) -> [UInt8]? {
     guard !text.isEmpty else { return [] }
     var bytes: [UInt8] = []
     let parts = text.split(separator: ":", omittingEmptySubsequences: false)
     for (position, part) in parts.enumerated() {
       if part.contains("."), position == parts.count - 1 {
-        guard let four = four(part) else { return nil }
+        guard let four = parseIPv4(part) else { return nil }
         bytes += four
       } else {
         guard (1...4).contains(part.count), part.allSatisfy(\.isHexDigit),

@@ -20,7 +20,7 @@ package enum JSONText {
     case .text(let string) where node.written != nil:
       quote(string.replacing(" ", with: "T", maxReplacements: 1), to: &text)
     case .text(let string): quote(string, to: &text)
-    case .sensitive(let hidden): quote(hidden.shown, to: &text)
+    case .sensitive(let hidden): quote(hidden.displayText, to: &text)
     case .list(let elements):
       writeAll(elements, brackets: ("[", "]"), indent: indent, to: &text) { element, text in
         write(element, indent: indent + 1, to: &text)

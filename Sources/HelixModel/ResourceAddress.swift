@@ -10,7 +10,7 @@ package struct HostName: Hashable, Sendable, Codable, RawRepresentable {
   /// The local machine when it runs Ansible, which gets the user's full environment.
   package static let ansible = HostName("ansible-playbook")
   /// The local machine when it runs commands from the inventory; the space prevents a clash with a real host name.
-  package static let here = HostName("this machine")
+  package static let thisMachine = HostName("this machine")
 }
 
 extension HostName: Comparable, CustomStringConvertible, ExpressibleByStringLiteral {

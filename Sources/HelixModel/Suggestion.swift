@@ -1,6 +1,6 @@
 /// Returns the known name closest to `name`; nil if none is within the edit distance `edits`.
 package func nearestName(
-  to name: String, among known: some Sequence<String>, edits: Int = mostEdits
+  to name: String, among known: some Sequence<String>, edits: Int = maximumEditDistance
 ) -> String? {
   let wanted = Array(name.lowercased().utf8)
   var best: (name: String, distance: Int)?
@@ -17,7 +17,7 @@ package func nearestName(
 }
 
 /// The largest edit distance at which a name is suggested.
-package let mostEdits = 3
+package let maximumEditDistance = 3
 
 /// Returns a "did you mean" hint for a misspelt name; nil if no known name is close.
 package func correction(of name: String, among known: some Sequence<String>) -> String? {
@@ -41,7 +41,9 @@ private func editDistance(_ left: [UInt8], _ right: [UInt8]) -> Int {
       let substitution = previous[column] + (letter == other ? 0 : 1)
       current[column + 1] = min(substitution, previous[column + 1] + 1, current[column] + 1)
     }
-    guard current.contains(where: { $0 <= mostEdits }) else { return mostEdits + 1 }
+    guard current.contains(where: { $0 <= maximumEditDistance }) else {
+      return maximumEditDistance + 1
+    }
     swap(&previous, &current)
   }
   return previous[right.count]

@@ -84,25 +84,25 @@ package struct TemplateText: Hashable, Sendable {
   }
 
   /// The text for display, with each placeholder shown by name in `‹…›`.
-  package var shown: String {
+  package var displayText: String {
     parts.map { part in
       switch part {
       case .literal(let literal): literal
       case .secret(let name): "‹secret \(name.rawValue)›"
       case .learned(let name): "‹\(name.rawValue), known after apply›"
-      case .coded(let text, let coding): "‹\(text.shown)|\(coding.rawValue)›"
+      case .coded(let text, let coding): "‹\(text.displayText)|\(coding.rawValue)›"
       }
     }.joined()
   }
 
-  package var holdsSecret: Bool { !secrets.isEmpty }
+  package var containsSecret: Bool { !secrets.isEmpty }
 
   /// The secrets that the template refers to, without their codings.
   package var secrets: [SecretName] {
     parts.flatMap { part -> [SecretName] in
       switch part {
       case .literal, .learned: []
-      case .secret(let name): [name.bare]
+      case .secret(let name): [name.withoutCodings]
       case .coded(let text, _): text.secrets
       }
     }

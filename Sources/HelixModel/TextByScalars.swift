@@ -161,7 +161,7 @@ extension StringProtocol {
   }
 
   /// The text without leading and trailing whitespace, including newlines.
-  package var trimmingBlanks: String {
+  package var trimmingWhitespace: String {
     String(drop(while: \.isWhitespace).dropLast(while: \.isWhitespace))
   }
 

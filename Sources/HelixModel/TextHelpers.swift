@@ -26,7 +26,7 @@ package func shortList(_ names: [String]) -> String {
 }
 
 /// Abbreviates a hash for display.
-package func short(_ hash: String) -> String { String(Substring(hash.utf8.prefix(12))) }
+package func abbreviatedHash(_ hash: String) -> String { String(Substring(hash.utf8.prefix(12))) }
 
 /// Returns whether the text looks like an IP address rather than a host name; this is not full validation.
 package func isIPAddress(_ text: String) -> Bool {

@@ -65,12 +65,12 @@ extension Value {
   package var secrets: [SecretName] { allSecrets.uniqued() }
 
   /// Whether the value contains a secret at any depth.
-  package var holdsSecret: Bool {
+  package var containsSecret: Bool {
     switch self {
     case .null, .bool, .integer, .number, .text: false
-    case .sensitive(let text): text.holdsSecret
-    case .list(let nodes): nodes.contains { $0.value.holdsSecret }
-    case .mapping(let mapping): mapping.entries.contains { $0.value.value.holdsSecret }
+    case .sensitive(let text): text.containsSecret
+    case .list(let nodes): nodes.contains { $0.value.containsSecret }
+    case .mapping(let mapping): mapping.entries.contains { $0.value.value.containsSecret }
     }
   }
 

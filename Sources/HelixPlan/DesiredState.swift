@@ -83,10 +83,10 @@ extension DesiredState {
         waiting.append(dependency)
       }
     }
-    return keeping { wanted.contains($0.address) }
+    return filteringResources { wanted.contains($0.address) }
   }
 
-  private func keeping(_ isIncluded: (any Resource) -> Bool) -> DesiredState {
+  private func filteringResources(_ isIncluded: (any Resource) -> Bool) -> DesiredState {
     DesiredState(
       stages: stages.map { stage in
         Stage(

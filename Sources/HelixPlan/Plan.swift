@@ -30,7 +30,7 @@ package struct Plan: Sendable, Codable {
 }
 
 /// A host, or the cluster, with changes that are deferred to a later run.
-package struct LeftOut: Hashable, Sendable, Codable {
+package struct DeferredScope: Hashable, Sendable, Codable {
   package var host: String
   package var reason: String?
 
@@ -42,9 +42,9 @@ package struct LeftOut: Hashable, Sendable, Codable {
 
 extension Diagnostic {
   /// The summary for a change that is deferred only because of another resource.
-  static let consequence = "deferred"
+  static let deferredSummary = "deferred"
 
-  fileprivate var isConsequence: Bool { summary == Self.consequence }
+  fileprivate var isConsequence: Bool { summary == Self.deferredSummary }
 }
 
 extension Plan {
@@ -70,7 +70,7 @@ extension Plan {
   }
 
   /// The scopes with deferred changes; a scope that is only blocked by dependencies has no reason.
-  package var leftOut: [LeftOut] {
+  package var deferredScopes: [DeferredScope] {
     var reasons: [String: String] = [:]
     var hosts: [String] = []
     for change in changes {
@@ -79,7 +79,7 @@ extension Plan {
       if !hosts.contains(host) { hosts.append(host) }
       if reasons[host] == nil, !why.isConsequence { reasons[host] = why.summary }
     }
-    return hosts.map { LeftOut(host: $0, reason: reasons[$0]) }
+    return hosts.map { DeferredScope(host: $0, reason: reasons[$0]) }
   }
 
   /// The number of pending changes per action.
@@ -88,7 +88,7 @@ extension Plan {
   }
 
   /// The numbers of deferred and refused changes.
-  package var exceptions: (deferred: Int, refused: Int) {
+  package var blockedCounts: (deferred: Int, refused: Int) {
     (deferred.count, changes.count { if case .refused = $0.status { true } else { false } })
   }
 }

@@ -302,7 +302,7 @@ extension PlanBuilder {
   private func deferred(_ relation: String, _ blocker: Blocker) -> Diagnostic {
     var diagnostic = blocker.diagnostic
     diagnostic.reason = "\(relation) \(blocker.cause): \(diagnostic.summary)"
-    diagnostic.summary = Diagnostic.consequence
+    diagnostic.summary = Diagnostic.deferredSummary
     return diagnostic
   }
 

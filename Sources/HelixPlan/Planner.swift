@@ -75,8 +75,8 @@ extension Planner {
 
   private mutating func compare(_ resource: any Resource, isDiscovered: Bool) -> ResourceComparison
   {
-    let outcome = counted(outcome(of: resource), of: resource)
-    if case .change(let change) = outcome { facts.expect(change, of: resource) }
+    let outcome = requiringQuorum(outcome(of: resource), of: resource)
+    if case .change(let change) = outcome { facts.recordPlannedChange(change, of: resource) }
     notes.add(resource, outcome, facts)
     return ResourceComparison(
       resource: resource, outcome: outcome, relied: facts.takeUsedFacts(),
@@ -84,7 +84,7 @@ extension Planner {
   }
 
   /// Loads the quorum for the first change that affects it, and refuses the change if the quorum is unknown.
-  private mutating func counted(_ outcome: ComparisonOutcome, of resource: any Resource)
+  private mutating func requiringQuorum(_ outcome: ComparisonOutcome, of resource: any Resource)
     -> ComparisonOutcome
   {
     guard quorum == nil, case .change(let change) = outcome,
@@ -111,12 +111,12 @@ extension Planner {
   }
 
   private mutating func outcome(of resource: any Resource) -> ComparisonOutcome {
-    let outcome = compared(resource)
+    let outcome = rawOutcome(resource)
     guard resource.isRefusalLocal, case .refused(let why) = outcome else { return outcome }
     return .deferred(why)
   }
 
-  private mutating func compared(_ resource: any Resource) -> ComparisonOutcome {
+  private mutating func rawOutcome(_ resource: any Resource) -> ComparisonOutcome {
     do throws(Diagnostic) {
       if let host = resource.address.host,
         let reason = facts.observation.unreachableReason(of: host)

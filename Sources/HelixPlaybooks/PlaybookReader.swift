@@ -62,7 +62,7 @@ package struct PlaybookReader: Sendable {
     var warnings: [Diagnostic] = []
     for (playbook, path) in paths.enumerated() {
       let entries = loader.plays(of: path)
-      let known = entries.prefix { !$0.followsUnknown }.count
+      let known = entries.prefix { !$0.followsUnresolvedImport }.count
       for (number, entry) in entries.enumerated() {
         let folder = FilePath.folder(of: entry.file)
         let own =
@@ -70,7 +70,7 @@ package struct PlaybookReader: Sendable {
         seen[folder] = seen[folder] ?? (own, [])
         let scope = scopes[folder] ?? InventoryScope(own, extraVariables: options.extraVariables)
         scopes[folder] = scope
-        let reading = PlayReading(
+        let reading = PlayReader(
           entry,
           source: PlaySource(
             playbook: playbook, number: min(number, known), andLater: number >= known),
@@ -82,12 +82,12 @@ package struct PlaybookReader: Sendable {
         seen[folder]?.hosts.formUnion(play.hosts)
         context.makesGroups = context.makesGroups || entry.makesGroups
         if play.isDelegated, noted.insert(folder).inserted {
-          context.sources.noteFiles(beside: folder)
+          context.sources.trackFiles(beside: folder)
         }
       }
     }
     let reached = problems.catchingAll { () throws(Diagnostics) in
-      try inventory.reached(as: seen.sorted { $0.key < $1.key }.map(\.value))
+      try inventory.withConnections(as: seen.sorted { $0.key < $1.key }.map(\.value))
     }
     try problems.throwIfAny()
     return (playCalls, warnings.uniqued(), reached ?? inventory)
@@ -159,9 +159,9 @@ struct TagFilter {
   private let skip: Set<String>
 
   init(only: [String], skip: [String]) {
-    let wanted = Set(only.flatMap(Coercion.separated))
+    let wanted = Set(only.flatMap(Coercion.splitAtCommas))
     self.only = wanted.isEmpty ? ["all"] : wanted
-    self.skip = Set(skip.flatMap(Coercion.separated))
+    self.skip = Set(skip.flatMap(Coercion.splitAtCommas))
   }
 
   /// Returns whether a task or role with these tags runs.
@@ -229,14 +229,14 @@ final class Problems {
   }
 
   /// The errors, in the order in which they were found.
-  var all: [Diagnostic] { entries.map(Self.finished) }
+  var all: [Diagnostic] { entries.map(Self.annotatedWithHosts) }
 
   func throwIfAny() throws(Diagnostics) {
     guard !entries.isEmpty else { return }
     throw Diagnostics(all)
   }
 
-  private static func finished(_ entry: Entry) -> Diagnostic {
+  private static func annotatedWithHosts(_ entry: Entry) -> Diagnostic {
     guard let first = entry.hosts.first else { return entry.diagnostic }
     var diagnostic = entry.diagnostic
     let others = entry.hosts.count - 1

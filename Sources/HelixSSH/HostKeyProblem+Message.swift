@@ -60,7 +60,7 @@ extension HostKeyProblem {
 
   /// Returns the message for a key that does not match known_hosts.
   static func changedMessage(
-    _ shown: String, _ name: String, _ known: [KnownHosts.Known]
+    _ shown: String, _ name: String, _ known: [KnownHosts.KnownKey]
   ) -> SSHError.Message {
     .init(
       summary: "the host key of \(name) has changed",
@@ -86,11 +86,11 @@ extension HostKeyProblem {
       remedy: "generate a new host key")
   }
 
-  private static func list(_ known: [KnownHosts.Known]) -> String {
+  private static func list(_ known: [KnownHosts.KnownKey]) -> String {
     known.map { "\($0.key.typeName) \($0.key.fingerprint) (\($0.place))" }.joined(separator: ", ")
   }
 
-  private static func removal(_ name: String, _ known: [KnownHosts.Known]) -> String {
+  private static func removal(_ name: String, _ known: [KnownHosts.KnownKey]) -> String {
     let files = Set(known.map(\.place.file)).sorted()
     return files.map { "ssh-keygen -R '\(name)' -f \(shellQuoted($0))" }.joined(separator: " && ")
   }

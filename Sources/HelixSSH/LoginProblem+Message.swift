@@ -8,7 +8,7 @@ extension KeyFileProblem {
     case .unreadable(let path, let reason): "\(path): \(reason)"
     case .tooOpen(let path, let mode):
       "\(path): mode \(String(mode, radix: 8)) allows other users to read the key"
-    case .encrypted(let path, .nobody): "\(path): cannot prompt for the passphrase"
+    case .encrypted(let path, .unavailable): "\(path): cannot prompt for the passphrase"
     case .encrypted(let path, .declined): "\(path): no passphrase was entered"
     case .wrongPassphrase(let path, let tries): "\(path): incorrect passphrase (\(tries) attempts)"
     case .cipher(let path, let name): "\(path): encrypted with \(name ?? "an unknown cipher")"
@@ -38,7 +38,7 @@ extension KeyFileProblem {
         summary: "the permissions of the private key \(path) are too open",
         reason: "its mode is \(String(mode, radix: 8)), so other users of this machine can read it",
         remedy: "chmod 600 \(shellQuoted(path))")
-    case .encrypted(let path, .nobody):
+    case .encrypted(let path, .unavailable):
       .init(
         summary: "the private key \(path) requires a passphrase",
         reason: "the key is not in ssh-agent, and prompting for the passphrase requires a terminal"

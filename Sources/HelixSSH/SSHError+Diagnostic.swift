@@ -256,7 +256,7 @@ extension SSHSettings {
 
 extension AlgorithmMismatch {
   fileprivate var message: SSHError.Message {
-    if let ours, ours.isEmpty {
+    if let clientAlgorithms, clientAlgorithms.isEmpty {
       return SSHError.Message(
         summary: "no \(purpose) algorithm is available",
         reason: "the SSH configuration allows no algorithm that libssh2 supports",
@@ -264,8 +264,8 @@ extension AlgorithmMismatch {
           + " supports")
     }
     let (clientSupport, clientRemedy) =
-      if let ours {
-        ("helix-infra supports \(ours.joined(separator: ", "))", "use a newer libssh2")
+      if let clientAlgorithms {
+        ("helix-infra supports \(clientAlgorithms.joined(separator: ", "))", "use a newer libssh2")
       } else {
         ("the OpenSSH client accepts none of them", "allow an offered algorithm in ssh_config")
       }

@@ -65,10 +65,10 @@ indirect enum SSHError: Error, Hashable, Sendable {
 /// The reason that a host key is not trusted.
 enum HostKeyProblem: Error, Hashable, Sendable {
   case unknown(HostKey, name: String, file: String?)
-  case changed(HostKey, name: String, known: [KnownHosts.Known])
+  case changed(HostKey, name: String, known: [KnownHosts.KnownKey])
   case revoked(HostKey, at: KnownHosts.Place)
   case onlyAuthority(name: String, at: KnownHosts.Place)
-  case onlyUnsupported(name: String, known: [KnownHosts.Known])
+  case onlyUnsupported(name: String, known: [KnownHosts.KnownKey])
   /// The key does not match the key pinned in the inventory.
   case notPinned(HostKey, name: String, pinned: HostKey)
   case pinUnsupported(HostKey, name: String)

@@ -8,7 +8,7 @@ package enum CronSchedule {
   package static func longestInterval(of expression: String) -> Int? {
     var schedule = expression
     if schedule.hasPrefix("TZ=") || schedule.hasPrefix("CRON_TZ=") {
-      schedule = String(schedule.drop { $0 != " " }).trimmingBlanks
+      schedule = String(schedule.drop { $0 != " " }).trimmingWhitespace
     }
     // Unlike fields, a descriptor allows no extra whitespace.
     let every = "@every "

@@ -4,10 +4,10 @@ import HelixModel
 struct ComponentCauses {
   /// The reasons that Flux reports for an object that only waits (fluxcd/pkg apis/meta/conditions.go,
   /// kustomize-controller).
-  private static let waiting: Set<String> = ["DependencyNotReady", "SourceNotReady"]
-  private static let progress: Set<String> = ["Progressing", "ProgressingWithRetry"]
+  private static let waitingReasons: Set<String> = ["DependencyNotReady", "SourceNotReady"]
+  private static let progressReasons: Set<String> = ["Progressing", "ProgressingWithRetry"]
   /// The number of restarts of a chart's installer that causes a warning; its Job allows a thousand.
-  static let manyRestarts = 2
+  static let restartWarningThreshold = 2
 
   private let states: [String: ComponentState]
   private let order: [String]
@@ -25,12 +25,14 @@ struct ComponentCauses {
       guard let state = states[key], let phase = phase(state) else { return nil }
       return StatusReport.Component(
         kind: state.kind, namespace: state.namespace, name: state.name, state: phase,
-        message: message(state), holdsUp: notReady.count { $0 != key && leads(from: $0, to: key) },
+        message: message(state),
+        holdsUp: notReady.count { $0 != key && hasDependencyPath(from: $0, to: key) },
         revision: state.revision,
         offered: state.kind != "Kustomization"
           ? nil
-          : state.needs.compactMap { states[$0] }.first { $0.kind.hasSuffix("Repository") }?
-            .revision, isK3sChart: state.isK3sChart, isRetried: state.restarts >= Self.manyRestarts)
+          : state.dependencies.compactMap { states[$0] }.first { $0.kind.hasSuffix("Repository") }?
+            .revision, isK3sChart: state.isK3sChart,
+        isRetried: state.restarts >= Self.restartWarningThreshold)
     }
     return StatusReport.Components(
       total: order.count, ready: order.count - notReady.count,
@@ -45,29 +47,29 @@ struct ComponentCauses {
   /// Returns the component's own state; nil if it only waits for its dependencies.
   private func phase(_ state: ComponentState) -> StatusReport.Component.State? {
     if state.isSuspended { return .suspended }
-    let isBlocked = state.needs.contains { $0 != state.key && !isReady($0) }
+    let isBlocked = state.dependencies.contains { $0 != state.key && !isReady($0) }
     if state.isStalled { return isBlocked ? nil : .failed }
-    guard !isBlocked, !Self.waiting.contains(state.reason) else { return nil }
+    guard !isBlocked, !Self.waitingReasons.contains(state.reason) else { return nil }
     // A HelmRelease is retried until it stalls; other objects are retried forever.
     let isRetried = state.isK3sChart || state.kind == "HelmRelease"
-    return state.isReady == false && !isRetried && !Self.progress.contains(state.reason)
+    return state.isReady == false && !isRetried && !Self.progressReasons.contains(state.reason)
       ? .failed : .working
   }
 
   private func message(_ state: ComponentState) -> String {
-    if state.restarts >= Self.manyRestarts {
+    if state.restarts >= Self.restartWarningThreshold {
       return "its installer was restarted \(state.restarts) times"
     }
     return state.message.isEmpty ? state.reason : state.message
   }
 
-  private func leads(from key: String, to cause: String) -> Bool {
+  private func hasDependencyPath(from key: String, to cause: String) -> Bool {
     var seen: Set<String> = [key]
-    var next = states[key]?.needs ?? []
+    var next = states[key]?.dependencies ?? []
     while let other = next.popLast() {
       if other == cause { return true }
       guard seen.insert(other).inserted, !isReady(other) else { continue }
-      next += states[other]?.needs ?? []
+      next += states[other]?.dependencies ?? []
     }
     return false
   }

@@ -10,7 +10,7 @@ extension HealthChecks {
 
   /// At most one warning for each Velero Schedule.
   var backups: [Diagnostic] {
-    guard let messages = reading.clusterMessages else { return [] }
+    guard let messages = reading.apiFacts else { return [] }
     if let error = messages.backupListError {
       return [
         Diagnostic(

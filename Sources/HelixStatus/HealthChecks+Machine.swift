@@ -54,7 +54,7 @@ extension HealthChecks {
   }
 
   private func fullDisk(_ node: StatusReport.Node) -> Diagnostic? {
-    guard let disk = node.disk, disk.isShort else { return nil }
+    guard let disk = node.disk, disk.isLow else { return nil }
     return Diagnostic(
       "low disk space on \(node.name): \(disk.free >> 20) MiB are free for k3s",
       reason: "the kubelet evicts pods when its disk is full, and etcd stops",
@@ -80,7 +80,7 @@ extension HealthChecks {
 
   private func cordon(_ node: StatusReport.Node) -> Diagnostic? {
     guard node.cordoned else { return nil }
-    let isOurs = reading.clusterMessages?.conditions?[node.name]?.cordonNote != nil
+    let isOurs = reading.apiFacts?.conditions?[node.name]?.cordonPurpose != nil
     return Diagnostic(
       "\(node.name) is cordoned",
       reason: "it was cordoned by \(node.cordonedBy ?? "a user or another tool")",
@@ -118,7 +118,7 @@ extension HealthChecks {
 
   private func restarts(_ node: StatusReport.Node) -> Diagnostic? {
     guard let service = node.service, let restarts = service.restarts,
-      restarts >= Self.manyRestarts, !service.isCrashLooping
+      restarts >= Self.restartWarningThreshold, !service.isCrashLooping
     else { return nil }
     return Diagnostic(
       "\(service.unit) on \(node.name) exited unexpectedly \(restarts) times",

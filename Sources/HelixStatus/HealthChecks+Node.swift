@@ -6,12 +6,12 @@ import HelixSpec
 
 extension HealthChecks {
   /// Returns whether the node remains from a paused pool, whose machines were deleted.
-  func isOfPausedPool(_ node: StatusReport.Node) -> Bool {
+  func isInPausedPool(_ node: StatusReport.Node) -> Bool {
     reading.query.activeTarget != nil && node.pool != nil && node.ready != true
   }
 
   func nodeProblems(_ node: StatusReport.Node) -> [Diagnostic] {
-    guard !isOfPausedPool(node) else { return [] }
+    guard !isInPausedPool(node) else { return [] }
     if let failure = node.unreachable {
       // An agent that is ready in the cluster is healthy, and only unreachable over SSH. If the cluster itself is not
       // running, that is the error to report.
@@ -40,7 +40,7 @@ extension HealthChecks {
         "\(node.name) has not joined the cluster", reason: "the API does not list it as a node",
         remedy: "run helix-infra plan to see the changes that the host needs")
     }
-    if let problem = vote(node) ?? api(node) { return problem }
+    if let problem = etcdMemberProblem(node) ?? api(node) { return problem }
     guard node.ready == false else { return nil }
     return Diagnostic(
       "node \(node.name) is not ready", reason: node.reason,
@@ -86,7 +86,7 @@ extension HealthChecks {
       remedy: service.state == "inactive" ? "start it: helix-infra apply" : logs(node))
   }
 
-  private func vote(_ node: StatusReport.Node) -> Diagnostic? {
+  private func etcdMemberProblem(_ node: StatusReport.Node) -> Diagnostic? {
     if let etcd = node.etcd, etcd.part == .learner {
       return Diagnostic(
         "\(node.name) is not a voting etcd member yet",

@@ -8,8 +8,8 @@ extension HealthChecks {
   var unfinished: [Diagnostic] {
     guard report.lock?.state != .live, let clusterState = reading.clusterState else { return [] }
     return [
-      clusterState.unfinishedRotation ?? agentsWithFormerCA(clusterState),
-      clusterState.unfinishedSecretsKey,
+      clusterState.unfinishedCARotation ?? agentsWithFormerCA(clusterState),
+      clusterState.unfinishedSecretsKeyRotation,
       pendingAfterHooks, pendingAfterAllHook,
     ].compactMap { $0?.asWarning }
   }
@@ -17,7 +17,7 @@ extension HealthChecks {
   /// Returns a warning for agents that keep using the replaced CA until they restart.
   private func agentsWithFormerCA(_ clusterState: ClusterState) -> Diagnostic? {
     let agents = reading.cluster.agents.map(\.host).filter {
-      clusterState.isFormer(reading.hosts[$0]?.state?.agentCA)
+      clusterState.isFormerCA(reading.hosts[$0]?.state?.agentCA)
     }
     guard !agents.isEmpty else { return nil }
     return Diagnostic(
@@ -44,7 +44,7 @@ extension HealthChecks {
       remedy: remedy(.all, on: nodes))
   }
 
-  private func remedy(_ mark: HookMark, on nodes: [String]) -> String {
+  private func remedy(_ mark: HookAnnotation, on nodes: [String]) -> String {
     reading.cluster.rollout.hasCommands
       ? "run helix-infra apply with the same playbooks; the hook runs when all nodes are ready"
       : "cluster.yaml no longer defines the hook; run its commands manually, then run: "

@@ -2,18 +2,18 @@ import HelixModel
 
 extension HealthChecks {
   /// The errors and warnings for failed list requests; the checks that need those lists would otherwise pass silently.
-  var unlisted: [Diagnostic] {
+  var listFailures: [Diagnostic] {
     let servers = reading.cluster.servers.compactMap { reading.hosts[$0.host] }
     guard report.status == .running, servers.contains(where: { $0.state?.apiIsReady == true })
     else { return [] }
     let check = { (arguments: String) in
       "check the API: \(kubectl(arguments))"
     }
-    guard let messages = reading.clusterMessages else {
+    guard let messages = reading.apiFacts else {
       return [
         Diagnostic(
           "cannot read the cluster's objects",
-          reason: servers.compactMap { $0.clusterMessages?.listError }.first
+          reason: servers.compactMap { $0.apiFacts?.listError }.first
             ?? "no server returned the list of nodes", remedy: check("get nodes,jobs -A"))
       ]
     }

@@ -5,7 +5,7 @@ import HelixPlan
 /// Finds the problems of a cluster and their fixes; errors make it unhealthy, and warnings do not.
 struct HealthChecks {
   /// The number of restarts by systemd that causes a warning; fewer may result from a slow start.
-  static let manyRestarts = 3
+  static let restartWarningThreshold = 3
 
   let reading: StatusFacts
   let report: StatusReport
@@ -15,7 +15,8 @@ struct HealthChecks {
   /// All problems, with errors before warnings and causes before their effects.
   var problems: [Diagnostic] {
     var all = [status].compactMap(\.self) + report.nodes.flatMap(nodeProblems) + orphans
-    all += [votes].compactMap(\.self) + unfinished + clusterProblems + components + unlisted
+    all +=
+      [quorumProblem].compactMap(\.self) + unfinished + clusterProblems + components + listFailures
     all += backups + parseErrors
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
@@ -48,14 +49,15 @@ extension HealthChecks {
           remedy:
             "fix the errors of the servers, if any, and start k3s where it is stopped: helix-infra apply"
         )
-    case .unseen where reading.cluster.servers.allSatisfy { reading.unreachable[$0.host] != nil }:
+    case .undetermined
+    where reading.cluster.servers.allSatisfy { reading.unreachable[$0.host] != nil }:
       nil
-    case .unseen:
+    case .undetermined:
       Diagnostic(
         "no cluster was found on the reachable servers",
         reason: "its data may be on unreachable servers: \(unreachableServers)",
         remedy: "restore access to \(unreachableServers)")
-    case .unclear(let diagnostic): diagnostic
+    case .inconsistent(let diagnostic): diagnostic
     case nil:
       Diagnostic(
         "the servers report conflicting cluster states",
@@ -69,7 +71,7 @@ extension HealthChecks {
   }
 
   private var orphans: [Diagnostic] {
-    (reading.clusterState?.orphans ?? []).map { name in
+    (reading.clusterState?.orphanedMembers ?? []).map { name in
       let isDeclared = reading.cluster.servers.contains { $0.nodeName == name }
       return Diagnostic(
         "etcd member \(name) has no matching node in the cluster",
@@ -80,7 +82,7 @@ extension HealthChecks {
     }
   }
 
-  private var votes: Diagnostic? {
+  private var quorumProblem: Diagnostic? {
     guard let etcd = report.etcd else { return nil }
     if let quorum = reading.clusterState?.tracker, quorum.votes.isCorrupt {
       return Diagnostic(
@@ -127,7 +129,7 @@ extension HealthChecks {
   }
 
   private var clusterProblems: [Diagnostic] {
-    [endpoint, pods].compactMap(\.self) + plans + [versions, ownClock].compactMap(\.self)
+    [endpoint, pods].compactMap(\.self) + plans + [versions, localClockWarning].compactMap(\.self)
       + recoveryPoint + siteChecks
   }
 
@@ -190,7 +192,9 @@ extension HealthChecks {
 
   private var endpoint: Diagnostic? {
     guard let endpoint = report.endpoint, endpoint.answers == false else { return nil }
-    if reading.clusterState?.endpointServes == true { return endpointWithoutAPI(endpoint.address) }
+    if reading.clusterState?.isEndpointServing == true {
+      return endpointWithoutAPI(endpoint.address)
+    }
     return Diagnostic(
       "the cluster endpoint \(endpoint.address) is unreachable",
       reason:
@@ -228,7 +232,7 @@ extension HealthChecks {
 
   private var versions: Diagnostic? {
     let others = report.nodes.filter {
-      $0.version != nil && $0.version != report.release && !isOfPausedPool($0)
+      $0.version != nil && $0.version != report.release && !isInPausedPool($0)
     }
     guard !others.isEmpty else { return nil }
     let listed = others.prefix(5).map { "\($0.name) \($0.version ?? "")" }.joined(separator: ", ")
@@ -239,7 +243,7 @@ extension HealthChecks {
       severity: .warning)
   }
 
-  private var ownClock: Diagnostic? {
+  private var localClockWarning: Diagnostic? {
     guard let common = report.clockReference else { return nil }
     return Diagnostic(
       "this machine's clock is \(abs(common)) s \(common > 0 ? "behind" : "ahead of") the hosts' clocks",

@@ -145,7 +145,7 @@ extension HostFacts {
       id: system.distribution, version: system.release, name: machine.system,
       kernel: system.kernel)
     self.machine = Machine(
-      architecture: machine.machine, virtualisation: system.virtualisation, cpus: system.cpus)
+      architecture: machine.architecture, virtualisation: system.virtualisation, cpus: system.cpus)
     memory = Space(kibibytes: machine.memoryKiB, system.availableMemory)
     swap = Space(kibibytes: system.totalSwap, system.freeSwap)
     rootDisk = Space(kibibytes: system.totalRoot, system.freeRoot)
@@ -198,8 +198,8 @@ extension HostFacts.K3s {
   fileprivate init?(_ binary: InstalledBinary?, _ state: K3sHostState) {
     services = [:]
     for unit in state.units.values
-    where unit.isEnabled || !["inactive", "unknown"].contains(unit.activity) {
-      services[unit.name] = Service(state: unit.activity, enabled: unit.isEnabled)
+    where unit.isEnabled || !["inactive", "unknown"].contains(unit.activeState) {
+      services[unit.name] = Service(state: unit.activeState, enabled: unit.isEnabled)
     }
     guard binary != nil || !services.isEmpty else { return nil }
     version = binary?.version?.description

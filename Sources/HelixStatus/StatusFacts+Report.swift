@@ -5,7 +5,7 @@ import HelixSpec
 extension StatusFacts {
   /// Returns the report of the facts, before any health check runs.
   func report(now: Int) -> StatusReport {
-    let agents = cluster.agents.filter { query.shown.contains($0.host) }
+    let agents = cluster.agents.filter { query.selectedHosts.contains($0.host) }
     let reference = Self.commonOffset((cluster.servers + agents).compactMap(clock(of:)))
     let declared =
       cluster.servers.map { node($0, .server, now: now, clockReference: reference) }
@@ -13,13 +13,13 @@ extension StatusFacts {
     let members = cluster.servers + cluster.agents
     let names = Set(members.map(\.nodeName))
     let undeclared = liveNodes.keys.filter { !names.contains($0) }.sorted()
-    let showsAllHosts = members.allSatisfy { query.shown.contains($0.host) }
+    let showsAllHosts = members.allSatisfy { query.selectedHosts.contains($0.host) }
     return StatusReport(
       cluster: cluster.name, status: status, release: "\(cluster.version.value)",
       datastore: datastore, etcd: etcd, endpoint: endpoint,
       nodes: declared + (showsAllHosts ? undeclared.map(undeclaredNode) : []),
       upgradePlans: plans, clockReference: reference,
-      pods: clusterMessages?.pods.map { StatusReport.Pods(notReady: $0.count, first: $0.pods) })
+      pods: apiFacts?.pods.map { StatusReport.Pods(notReady: $0.count, first: $0.pods) })
   }
 
   // If most hosts agree on an offset, the local clock is the one that is wrong.
@@ -50,7 +50,7 @@ extension StatusFacts {
     case .running: .running
     case .stopped: .stopped
     case .new: .new
-    case .unseen, .unclear, nil: .unclear
+    case .undetermined, .inconsistent, nil: .unclear
     }
   }
 
@@ -59,14 +59,15 @@ extension StatusFacts {
     guard case .running = clusterState.status else {
       return StatusReport.Endpoint(address: address, answers: nil)
     }
-    let fails = EndpointRequest.showOutage(hosts.values.compactMap(\.endpoint))
-    return StatusReport.Endpoint(address: address, answers: clusterState.endpointServes && !fails)
+    let fails = EndpointRequest.indicatesOutage(hosts.values.compactMap(\.endpoint))
+    return StatusReport.Endpoint(
+      address: address, answers: clusterState.isEndpointServing && !fails)
   }
 
   private var plans: [UpgradePlanState] {
-    (clusterMessages?.plans ?? []).map { plan in
+    (apiFacts?.plans ?? []).map { plan in
       var plan = plan
-      plan.done = (clusterMessages?.conditions ?? [:]).values.count { condition in
+      plan.done = (apiFacts?.conditions ?? [:]).values.count { condition in
         plan.hash != nil && condition.planHashes[plan.name] == plan.hash
       }
       return plan
@@ -79,7 +80,7 @@ extension StatusFacts {
 extension StatusFacts {
   /// The voting members, counted as for a plan; nil if the servers form two etcd clusters or are all unreachable.
   private var etcd: StatusReport.Etcd? {
-    guard let votes = clusterState?.tracker.votes, !votes.voters.isEmpty, votes.apart == nil,
+    guard let votes = clusterState?.tracker.votes, !votes.voters.isEmpty, votes.splitBrain == nil,
       cluster.servers.contains(where: { hosts[$0.host] != nil })
     else { return nil }
     let members = cluster.servers.compactMap { server in
@@ -102,16 +103,16 @@ extension StatusFacts {
     var node = StatusReport.Node(
       name: member.nodeName, role: role == .server ? .server : .agent, declared: true,
       unreachable: unreachable[member.host])
-    describe(&node)
+    addAPIState(&node)
     guard let reading = hosts[member.host] else { return node }
     node.installed = reading.binary?.version?.description
     node.service = service(reading, role)
     node.etcd = etcdMember(reading)
     node.clockOffset = clock(of: member)?.offset(closestTo: clockReference ?? 0)
-    node.certificate = reading.certificates?.first.map { first in
+    node.certificate = reading.certificates?.earliest.map { first in
       // Round down, so that a certificate that expired an hour ago counts as expired.
-      let days = Int((Double(first.ends - now) / 86_400).rounded(.down))
-      return StatusReport.Certificate(file: first.file, ends: first.ends, days: days)
+      let days = Int((Double(first.expiresAt - now) / 86_400).rounded(.down))
+      return StatusReport.Certificate(file: first.file, ends: first.expiresAt, days: days)
     }
     if let vitals = reading.vitals, let total = vitals.totalBytes, let free = vitals.freeBytes {
       node.disk = StatusReport.DiskSpace(total: total, free: free)
@@ -121,34 +122,34 @@ extension StatusFacts {
 
   private func undeclaredNode(_ name: String) -> StatusReport.Node {
     let isServer =
-      clusterMessages?.conditions?[name]?.isServer ?? (liveNodes[name]?.isVoter != nil)
+      apiFacts?.conditions?[name]?.isServer ?? (liveNodes[name]?.isVoter != nil)
     var node = StatusReport.Node(name: name, role: isServer ? .server : .agent, declared: false)
     node.pool = liveNodes[name]?.pool
-    describe(&node)
+    addAPIState(&node)
     return node
   }
 
   /// Adds the node's state from the cluster's API.
-  private func describe(_ node: inout StatusReport.Node) {
+  private func addAPIState(_ node: inout StatusReport.Node) {
     let name = node.name
     if let live = liveNodes[name] {
       node.version = live.version?.description
       node.ready = live.isReady
-      node.podsNotReady = clusterMessages?.pods.map { pods in pods.pods.count { $0.node == name } }
+      node.podsNotReady = apiFacts?.pods.map { pods in pods.pods.count { $0.node == name } }
     }
-    guard let condition = clusterMessages?.conditions?[name] else { return }
+    guard let condition = apiFacts?.conditions?[name] else { return }
     if node.ready == false {
       node.reason = [condition.reason, String(condition.message.prefix(300))]
         .filter { !$0.isEmpty }.joined(separator: ": ")
     }
     node.pressures = condition.pressures
     node.cordoned = condition.isCordoned
-    node.cordonedBy = condition.isCordoned ? cordoner(of: name, condition) : nil
+    node.cordonedBy = condition.isCordoned ? cordonSource(of: name, condition) : nil
   }
 
-  private func cordoner(of name: String, _ condition: NodeSummary) -> String? {
-    if let note = condition.cordonNote { return "helix-infra, for \(note)" }
-    let plan = clusterMessages?.plans.first { $0.applying.contains(name) }
+  private func cordonSource(of name: String, _ condition: NodeSummary) -> String? {
+    if let note = condition.cordonPurpose { return "helix-infra, for \(note)" }
+    let plan = apiFacts?.plans.first { $0.applying.contains(name) }
     return plan.map { "UpgradePlan \($0.namespace)/\($0.name)" }
   }
 
@@ -157,7 +158,7 @@ extension StatusFacts {
   ) -> StatusReport.Service? {
     guard let unit = reading.state?.unit(role) else { return nil }
     return StatusReport.Service(
-      unit: unit.name, state: unit.activity, restarts: reading.vitals?.restarts[unit.name],
+      unit: unit.name, state: unit.activeState, restarts: reading.vitals?.restarts[unit.name],
       isCrashLooping: unit.crashLoop != nil)
   }
 
@@ -222,7 +223,7 @@ extension StatusFacts {
     let held = runs.map { run in seen.filter { $0.lock.holder?.run.id == run } }
     // If two runs start at once, the one with more copies acquires the rest.
     if let most = held.max(by: { $0.count < $1.count }),
-      let holder = most.compactMap(\.lock.holder).max(by: { $0.held < $1.held })
+      let holder = most.compactMap(\.lock.holder).max(by: { $0.heldSeconds < $1.heldSeconds })
     {
       return StatusReport.Lock(
         state: hasEnded(holder) ? .gone : .live, holder: holder,

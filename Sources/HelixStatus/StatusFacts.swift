@@ -12,9 +12,9 @@ struct StatusFacts: Sendable {
     var vitals: HostVitals?
     var certificates: CertificateExpiries?
     var metrics: EtcdMetrics?
-    var clusterMessages: ClusterMessages?
+    var apiFacts: ClusterAPIFacts?
     var lock: ServerLock?
-    var copiedSnapshot: CopiedSnapshot?
+    var copiedSnapshot: SnapshotUploadStatus?
     var siteCheck: InstalledSiteCheck?
     var endpoint: EndpointRequest?
     var machine: MachineFacts?
@@ -27,7 +27,7 @@ struct StatusFacts: Sendable {
   private(set) var parseErrors: [Diagnostic] = []
   private(set) var clusterState: ClusterState?
   /// The most complete response, from the first server that returned it.
-  private(set) var clusterMessages: ClusterMessages?
+  private(set) var apiFacts: ClusterAPIFacts?
 
   var cluster: K3sCluster { query.cluster }
 
@@ -56,10 +56,10 @@ struct StatusFacts: Sendable {
     }
     clusterState = readClusterState(known)
     let answering =
-      clusterState?.runningServers.compactMap { hosts[$0.host]?.clusterMessages } ?? []
-    let others = cluster.servers.compactMap { hosts[$0.host]?.clusterMessages }
+      clusterState?.runningServers.compactMap { hosts[$0.host]?.apiFacts } ?? []
+    let others = cluster.servers.compactMap { hosts[$0.host]?.apiFacts }
     let usable = (answering + others).filter { $0.conditions != nil }
-    clusterMessages =
+    apiFacts =
       usable.first { $0.hasNodesAndPods && $0.listError == nil }
       ?? usable.first(where: \.hasNodesAndPods) ?? usable.first
   }
@@ -83,16 +83,16 @@ struct StatusFacts: Sendable {
       binary: parseFact(InstalledBinary.fact) ?? nil, vitals: parseFact(HostVitals.fact),
       certificates: parseFact(CertificateExpiries.fact),
       metrics: isServer ? parseFact(EtcdMetrics.fact) ?? nil : nil,
-      clusterMessages: parseIfRequested(ClusterMessages.fact),
+      apiFacts: parseIfRequested(ClusterAPIFacts.fact),
       lock: isServer ? parseFact(LockQuery.fact) : nil,
-      copiedSnapshot: parseIfRequested(CopiedSnapshot.fact),
+      copiedSnapshot: parseIfRequested(SnapshotUploadStatus.fact),
       siteCheck: isServer && query.readsActiveSite ? parseFact(InstalledSiteCheck.fact) : nil,
       endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { parseIfRequested($0) },
       machine: observation.value(of: MachineFacts.fact, on: member.host))
   }
 
   /// The time of the newest snapshot in S3 that any server knows of.
-  var copiedSnapshot: Int? { hosts.values.compactMap { $0.copiedSnapshot?.saved }.max() }
+  var copiedSnapshot: Int? { hosts.values.compactMap { $0.copiedSnapshot?.savedAt }.max() }
 
   /// Whether a server could list the snapshots in S3.
   var hasListedSnapshots: Bool { hosts.values.contains { $0.copiedSnapshot?.isListed == true } }
@@ -139,7 +139,7 @@ private struct NoFingerprints: Fingerprinter {
 package struct StatusQuery: Sendable {
   let cluster: K3sCluster
   /// The hosts to report; servers are always queried.
-  let shown: Set<HostName>
+  let selectedHosts: Set<HostName>
   let pools: [LinodeSpec.Pool]
   /// The failover target that the hosts belong to, at which pools are paused; nil at the primary site.
   let activeTarget: String?
@@ -153,7 +153,7 @@ package struct StatusQuery: Sendable {
     _ spec: ClusterSpec, inventory: Inventory, shown: [HostName]
   ) throws(Diagnostics) {
     cluster = try K3sCluster(spec, inventory: inventory, managed: [])
-    self.shown = Set(shown)
+    self.selectedHosts = Set(shown)
     pools = inventory.linode?.pools ?? []
     activeTarget = inventory.target
     targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }
@@ -163,16 +163,18 @@ package struct StatusQuery: Sendable {
 
   /// Whether servers are asked for their uploads to S3.
   var readsUploads: Bool {
-    !targets.isEmpty || cluster.servers.contains { cluster.copiesSnapshotsToS3(on: $0.host) }
+    !targets.isEmpty || cluster.servers.contains { cluster.uploadsSnapshotsToS3(on: $0.host) }
   }
 
   /// The first requests to each host; `followUp(to:)` returns the later ones.
   package var requiredFacts: [HostName: [FactRequest]] {
     var requiredFacts: [HostName: [FactRequest]] = [:]
-    for agent in cluster.agents where shown.contains(agent.host) {
-      requiredFacts[agent.host] = Self.ofEveryHost
+    for agent in cluster.agents where selectedHosts.contains(agent.host) {
+      requiredFacts[agent.host] = Self.commonRequests
     }
-    for server in cluster.servers { requiredFacts[server.host] = Self.ofEveryHost + ofServers }
+    for server in cluster.servers {
+      requiredFacts[server.host] = Self.commonRequests + serverRequests
+    }
     for server in cluster.servers {
       guard let fact = EndpointRequest.fact(of: cluster, on: server.host) else { continue }
       requiredFacts[server.host]?.append(fact.request)
@@ -181,13 +183,13 @@ package struct StatusQuery: Sendable {
     return requiredFacts
   }
 
-  private static let ofEveryHost = [
+  private static let commonRequests = [
     ClockReading.fact.request, K3sHostState.requestWithoutUpgrades, InstalledBinary.fact.request,
     HostVitals.fact.request, CertificateExpiries.fact.request, MachineFacts.fact.request,
   ]
 
-  private var ofServers: [FactRequest] {
-    [EtcdMetrics.fact.request, cluster.facts.served.request, LockQuery.fact.request]
+  private var serverRequests: [FactRequest] {
+    [EtcdMetrics.fact.request, cluster.facts.endpointProbes.request, LockQuery.fact.request]
       + (readsActiveSite ? [InstalledSiteCheck.fact.request] : [])
   }
 
@@ -210,7 +212,7 @@ package struct StatusQuery: Sendable {
         name: pool.name.value, nodes: nodes.count, ready: nodes.count(where: \.isReady),
         minimum: pool.minimum, maximum: pool.maximum, pausedBy: activeTarget)
     }
-    report.components = ComponentCauses(reading.clusterMessages?.components ?? []).report
+    report.components = ComponentCauses(reading.apiFacts?.components ?? []).report
     if !targets.isEmpty {
       report.snapshot = reading.copiedSnapshot.map { .init(saved: $0, age: max(0, now - $0)) }
     }
@@ -218,7 +220,7 @@ package struct StatusQuery: Sendable {
       report.nodeNames[member.host] = member.nodeName
     }
     report.problems = HealthChecks(reading: reading, report: report, now: now).problems
-    let hidden = Set(cluster.servers.filter { !shown.contains($0.host) }.map(\.nodeName))
+    let hidden = Set(cluster.servers.filter { !selectedHosts.contains($0.host) }.map(\.nodeName))
     report.nodes.removeAll { hidden.contains($0.name) }
     return report
   }

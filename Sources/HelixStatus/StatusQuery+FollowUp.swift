@@ -19,7 +19,7 @@ extension StatusQuery {
       if next.contains(where: { $0.host == first.host }) {
         next = [first]
       } else if (observation.value(of: NodeList.fact, on: first.host) ?? nil) != nil,
-        observation.value(of: ClusterMessages.fact, on: first.host)?.hasNodesAndPods == true
+        observation.value(of: ClusterAPIFacts.fact, on: first.host)?.hasNodesAndPods == true
       {
         next = []
       }
@@ -29,8 +29,8 @@ extension StatusQuery {
 
   /// Returns the requests for a server; an API that is not ready may still list nodes, proving that the cluster runs.
   private func objectRequests(for state: K3sHostState) -> [FactRequest] {
-    [NodeList.fact.request] + (state.apiIsReady ? [ClusterMessages.fact.request] : [])
-      + (readsUploads ? [CopiedSnapshot.fact.request] : [])
+    [NodeList.fact.request] + (state.apiIsReady ? [ClusterAPIFacts.fact.request] : [])
+      + (readsUploads ? [SnapshotUploadStatus.fact.request] : [])
   }
 }
 

@@ -164,7 +164,7 @@ extension StatusReport {
     package var free: Int
 
     /// Whether the kubelet may soon evict pods.
-    package var isShort: Bool { free < max(total / 10, 1 << 30) }
+    package var isLow: Bool { free < max(total / 10, 1 << 30) }
   }
 
   package struct Pods: Sendable, Hashable, Encodable {

@@ -99,7 +99,7 @@ package enum LocalFile {
   package static func replace(
     _ path: String, with bytes: some Collection<UInt8>, mode: mode_t = 0o600
   ) throws(SystemError) {
-    let draft = sibling(of: path, "new")
+    let draft = temporaryPath(of: path, "new")
     try create(draft, bytes, mode: mode)
     do throws(SystemError) {
       try move(draft, to: path)
@@ -127,8 +127,8 @@ package enum LocalFile {
   }
 
   /// Returns a random temporary path in the same directory as `path`.
-  package static func sibling(of path: String, _ purpose: String) -> String {
-    let (folder, name) = halves(of: path)
+  package static func temporaryPath(of path: String, _ purpose: String) -> String {
+    let (folder, name) = splitPath(of: path)
     let nonce = String(UInt32.random(in: .min ... .max), radix: 16)
     return "\(folder)/.\(name).helix-\(purpose)-\(nonce)"
   }
@@ -142,7 +142,7 @@ package enum LocalFile {
     let error = SystemError.current
     if error.code == EEXIST { return false }
     guard error.code == ENOENT, path.contains("/") else { throw error }
-    try createFolder(halves(of: path).folder)
+    try createFolder(splitPath(of: path).folder)
     guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw .current }
     return true
   }
@@ -177,7 +177,7 @@ package enum LocalFile {
     return String(cString: path)
   }
 
-  private static func halves(of path: String) -> (folder: String, name: String) {
+  private static func splitPath(of path: String) -> (folder: String, name: String) {
     guard let slash = path.lastIndex(of: "/") else { return (".", path) }
     let folder = slash == path.startIndex ? "/" : String(path[..<slash])
     return (folder, String(path[path.index(after: slash)...]))
@@ -185,7 +185,7 @@ package enum LocalFile {
 
   /// Flushes a file's parent directory, which makes a creation or rename durable.
   package static func flushFolder(of path: String) {
-    let descriptor = open(halves(of: path).folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    let descriptor = open(splitPath(of: path).folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { return }
     fsync(descriptor)
     close(descriptor)
@@ -223,7 +223,7 @@ package enum FileLock {
   ///   - body: Receives the file descriptor, so that it can record the holder in the file.
   /// - Returns: The result of `body`; nil if the wait timed out or the task was cancelled.
   /// - Throws: a `SystemError` if the file cannot be locked, or the error of `body`.
-  package static func holding<Value>(
+  package static func withLock<Value>(
     _ path: String, mode: mode_t = 0o600, within limit: Duration = .zero,
     _ body: (_ file: Int32) async throws -> Value
   ) async throws -> Value? {

@@ -12,7 +12,7 @@ package final class SecretFile: Sendable {
     var failure = SystemError(code: ENOENT)
     let own = getenv("XDG_RUNTIME_DIR").map { String(cString: $0) } ?? ""
     for folder in [own, "/dev/shm", "/tmp"] where folder.hasPrefix("/") {
-      let path = LocalFile.sibling(of: "\(folder)/helix-infra", "secret")
+      let path = LocalFile.temporaryPath(of: "\(folder)/helix-infra", "secret")
       do throws(SystemError) {
         try LocalFile.create(path, bytes)
         self.path = path

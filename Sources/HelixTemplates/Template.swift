@@ -20,7 +20,7 @@ package struct Template: Sendable {
   /// The warnings about unmatched tags, which are not errors because released versions accept them.
   let warnings: [Diagnostic]
   /// The number of trailing newlines, all of which Ansible preserves.
-  private let finalLineEnds: Int
+  private let trailingNewlineCount: Int
 
   package var origin: TextOrigin { source.origin }
 
@@ -33,11 +33,11 @@ package struct Template: Sendable {
     self.source = source
     // Ansible does not pass a text without template syntax to Jinja2, so its CR LF line ends are kept.
     guard TemplatedNode.mayBeTemplate(text) || text.hasPrefix("#jinja2:") else {
-      (self.parts, variables, finalLineEnds) = ([.text(text)], [], 0)
+      (self.parts, variables, trailingNewlineCount) = ([.text(text)], [], 0)
       warnings = []
       return
     }
-    // Jinja2 drops one trailing newline; `endingLines` restores it.
+    // Jinja2 drops one trailing newline; `restoringTrailingNewlines` restores it.
     let body = Self.withoutLineEnd(scalars)
     var scanner = Scanner(body, readsEscapes: origin.readsEscapes)
     if case .file = origin { scanner.readHeader() }
@@ -66,7 +66,7 @@ package struct Template: Sendable {
         at: source.location(of: tag.span), severity: .warning)
     }
     // A template without output evaluates to none, to which Ansible adds no line ends.
-    finalLineEnds = parts.isEmpty ? 0 : scalars.reversed().prefix { $0 == "\n" }.count
+    trailingNewlineCount = parts.isEmpty ? 0 : scalars.reversed().prefix { $0 == "\n" }.count
     variables = Set(
       parts.flatMap { part -> [String] in
         if case .output(let expression) = part { expression.variables } else { [] }
@@ -91,7 +91,7 @@ package struct Template: Sendable {
   /// Restores the template's trailing newlines in the result, as Ansible's template module does.
   ///
   /// A trailing secret is assumed not to end in a newline.
-  func endingLines(_ result: Value) -> Value {
+  func restoringTrailingNewlines(_ result: Value) -> Value {
     var end = ""
     switch result {
     case .text(let text): end = text
@@ -99,8 +99,8 @@ package struct Template: Sendable {
     default: return result
     }
     let present = end.unicodeScalars.reversed().prefix { $0 == "\n" }.count
-    guard finalLineEnds > present else { return result }
-    let missing = String(repeating: "\n", count: finalLineEnds - present)
+    guard trailingNewlineCount > present else { return result }
+    let missing = String(repeating: "\n", count: trailingNewlineCount - present)
     if case .sensitive(let text) = result {
       return .sensitive(TemplateText(joining: text.parts + [.literal(missing)]))
     }

@@ -178,7 +178,7 @@ struct ControllerRBAC: Sendable {
   var all: [ManifestObject] {
     [
       rules("ClusterRole", ControllerObjects.name, cluster),
-      rules("Role", ControllerObjects.name, own),
+      rules("Role", ControllerObjects.name, namespaceRules),
       rules("ClusterRole", Self.drainer, drain),
       binding("ClusterRoleBinding", "system-upgrade", to: "ClusterRole", ControllerObjects.name),
       binding("ClusterRoleBinding", "system-upgrade-drainer", to: "ClusterRole", Self.drainer),
@@ -207,7 +207,7 @@ struct ControllerRBAC: Sendable {
     ]
   }
 
-  private var own: [ManifestValue] {
+  private var namespaceRules: [ManifestValue] {
     [
       rule(
         "batch", ["jobs"],

@@ -19,10 +19,10 @@ extension RemainingControllerUpgrades {
     case .refused: return nil
     case .hop(let hop): goal = hop.goal(resources: resources)
     // Work may remain without a hop: a channel has no hops, and the last node may still need its health check.
-    case .arrived: if !rollout.isPending, !hasUnverifiedNode(rollout, facts) { return nil }
+    case .upToDate: if !rollout.isPending, !hasUnverifiedNode(rollout, facts) { return nil }
     }
     // The UpgradePlans complete without the nodes that are excluded or unreachable.
-    if roles.contains(where: { rollout.behind($0).count > rollout.pending($0).count }) {
+    if roles.contains(where: { rollout.outdatedNodes($0).count > rollout.pending($0).count }) {
       goal.isAttainable = false
     }
     return goal

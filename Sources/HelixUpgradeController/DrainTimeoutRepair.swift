@@ -14,7 +14,7 @@ struct DrainTimeoutRepair {
 
   /// Returns nil if the controller can decode the agents' UpgradePlan.
   init?(_ rollout: UpgradeRollout) {
-    let plan = rollout.wanted(.agent)
+    let plan = rollout.desiredPlan(.agent)
     guard let live = Self.timeout(in: rollout.view.plan(plan.name)?.spec) else { return nil }
     let isText = JSONText.write(live).hasPrefix("\"")
     guard isText != plan.takesDurationText else { return nil }

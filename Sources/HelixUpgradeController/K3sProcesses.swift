@@ -5,7 +5,7 @@ import HelixSpec
 
 /// The processes on a host that k3s-upgrade would identify as k3s.
 struct K3sProcesses: Sendable, Hashable {
-  struct Found: Sendable, Hashable {
+  struct ProcessEntry: Sendable, Hashable {
     var pid: Int
     /// Whether the process is in the host's PID namespace and not in a container.
     var isOnHost: Bool
@@ -16,10 +16,10 @@ struct K3sProcesses: Sendable, Hashable {
     var unit: String?
   }
 
-  var found: [Found]
+  var found: [ProcessEntry]
 
   /// The processes that k3s-upgrade selects; it excludes containers only if it finds several.
-  var chosen: [Found] { found.count == 1 ? found : found.filter(\.isOnHost) }
+  var chosen: [ProcessEntry] { found.count == 1 ? found : found.filter(\.isOnHost) }
 
   static let fact = Fact<K3sProcesses>(
     "k3s-processes",
@@ -34,7 +34,7 @@ struct K3sProcesses: Sendable, Hashable {
         found: lines.all("k3s").compactMap { line in
           let cells = words(of: line)
           guard cells.count >= 4, let pid = Int(cells[0]) else { return nil }
-          return Found(
+          return ProcessEntry(
             pid: pid, isOnHost: cells[1] == "host", program: cells[3],
             programExists: cells[2] == "there", unit: cells.count > 4 ? cells[4] : nil)
         })

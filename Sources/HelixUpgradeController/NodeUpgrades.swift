@@ -28,7 +28,7 @@ struct NodeUpgrades {
     blocked = Set(plan.rollout.blocked(plan.role).map(\.name))
     self.pending = pending
     self.unchecked = unchecked
-    let upgraded = unchecked.first { plan.isUnverified($0) && !plan.rollout.isBehind($0) }
+    let upgraded = unchecked.first { plan.isUnverified($0) && !plan.rollout.isOutdated($0) }
     canary = upgraded ?? pending.first(where: plan.canBeCanary)
   }
 
@@ -146,7 +146,7 @@ extension NodeUpgrades {
         on: plan.apiServer,
         drain.cordonAndAwaitBudgets + [drain.uncordon], undo: [drain.uncordon])
     }
-    guard node.cordonedFor == "upgrade", !plan.rollout.isUnderWay(node) else { return nil }
+    guard node.cordonedFor == "upgrade", !plan.rollout.isInProgress(node) else { return nil }
     return Step(
       id(node, "uncordon"), title: "uncordon \(node.name) after an interrupted run",
       on: plan.apiServer,
@@ -157,7 +157,9 @@ extension NodeUpgrades {
     guard let host = plan.hosts[node.name]?.node.host,
       let verification = self.verification(of: node)
     else { return nil }
-    var instructions = [verification.instruction(plan.rollout.isUnderWay(node) ? .resume : .record)]
+    var instructions = [
+      verification.instruction(plan.rollout.isInProgress(node) ? .resume : .record)
+    ]
     if node.isServer { instructions.append(PackagedComponents(on: host).record) }
     return Step(
       id(node, "record"), title: "record the workloads on \(node.name)", on: host, instructions)
@@ -168,13 +170,14 @@ extension NodeUpgrades {
     guard let server = plan.hosts[node.name]?.node else { return nil }
     let usesSQLite = plan.clusterState.usesSQLite
     let gate = HealthGate(node: server, usesSQLite: usesSQLite)
-    var instructions: [Instruction] = usesSQLite ? [] : [.run(script: EtcdLeadership.handOver)]
+    var instructions: [Instruction] =
+      usesSQLite ? [] : [.run(script: EtcdLeadership.transferScript)]
     instructions += [
       scripts.release(node.name),
       .wait(scripts.untilUpgraded(node.name, within: scripts.plan.deadline + 120)),
     ]
-    instructions += gate.onNode.map { .wait($0) } + [.wait(scripts.untilDone(node.name))]
-    if !usesSQLite { instructions.append(.wait(EtcdLeadership.settled)) }
+    instructions += gate.localChecks.map { .wait($0) } + [.wait(scripts.untilDone(node.name))]
+    if !usesSQLite { instructions.append(.wait(EtcdLeadership.electionWait)) }
     if scripts.plan.uncordons { instructions.append(scripts.restoreCordons(of: [node.name])) }
     return Step(
       id(node, "upgrade"), title: "upgrade \(node.name) to \(scripts.description)", on: server.host,

@@ -87,12 +87,12 @@ struct RemainingControllerUpgrades: Resource {
     guard case .available(let host) = try api.availability(&facts),
       let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts)
     else { return .unchanged(reason: "unknown until the cluster is available") }
-    let absent = rollout.absent
+    let absent = rollout.unreachableAgents
     guard case .hop(let hop) = rollout.next, !hop.isLast else {
       return absent.isEmpty
         ? .unchanged(reason: "no upgrade remains for a later run") : .deferred(unreachable(absent))
     }
-    guard !absent.isEmpty else { return .deferred(hop.later(at: api.cluster.version.location)) }
+    guard !absent.isEmpty else { return .deferred(hop.deferral(at: api.cluster.version.location)) }
     var diagnostic = unreachable(absent)
     diagnostic.reason =
       "\(hop.description): every node must reach this version before the next hop starts"

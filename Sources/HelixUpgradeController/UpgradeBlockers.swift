@@ -75,7 +75,8 @@ package struct UpgradeBlockers: Sendable, Hashable {
       logs[cells[0], default: []].append(cells[1...].joined(separator: " "))
     }
     for cells in lines.rows("budget")
-    where cells.count == 5 && cells[1] == "0" && !cells[4].contains(DisruptionBudgets.liftedInDrain)
+    where cells.count == 5 && cells[1] == "0"
+      && !cells[4].contains(DisruptionBudgets.longhornSelectorText)
     {
       blockers.budgets.append(Budget(name: cells[0], pods: "\(cells[2]) of \(cells[3])"))
     }

@@ -19,14 +19,14 @@ package enum UpgradeDiagnosis {
   }
 
   private static let script = renderScript(
-    PackageResources.diagnose_upgrade_sh, ["lifted": DisruptionBudgets.liftedInDrain],
+    PackageResources.diagnose_upgrade_sh, ["lifted": DisruptionBudgets.longhornSelectorText],
     using: [.kubectl])
 
   // Sources: k3s-upgrade's scripts/upgrade.sh, kubectl drain, and the controller's pkg/upgrade/controller.go. The
   // kubelet also reports "DeadlineExceeded" for a temporarily slow container runtime, so the pattern matches only a
   // Job's failure.
   private static let knownErrors: [TimeoutDiagnosis.KnownError] =
-    PodDiagnosis.images.map {
+    PodDiagnosis.imagePullErrors.map {
       TimeoutDiagnosis.KnownError(
         $0, cause: "an image cannot be pulled",
         remedy:

@@ -22,11 +22,12 @@ struct UpgradeLints {
   /// Returns the problems that make an upgrade of a role unsafe.
   func errors(_ role: K3sNodeRole) -> [Diagnostic] {
     let others = (nameConflicts(role) + overlappingPlans(role)).filter { $0.severity == .error }
-    return untolerated(role) + tooMany(role) + others + misnamed(role) + processErrors(role)
-      + olderInTime(role)
+    return taintErrors(role) + concurrencyErrors(role) + others + hostnameLabelErrors(role)
+      + processErrors(role)
+      + buildDateErrors(role)
   }
 
-  private func olderInTime(_ role: K3sNodeRole) -> [Diagnostic] {
+  private func buildDateErrors(_ role: K3sNodeRole) -> [Diagnostic] {
     guard rollout.spec.channel == nil else { return [] }
     let node = rollout.pending(role).first { node in
       node.version.map { KnownReleases.wasBuiltEarlier(rollout.hop, than: $0) } ?? false
@@ -51,7 +52,8 @@ struct UpgradeLints {
     let roleProblems = K3sNodeRole.allCases.flatMap { role in
       nameConflicts(role) + overlappingPlans(role) + processWarnings(role)
     }
-    return roleProblems.filter { $0.severity == .warning } + pairs + foreign.flatMap(mistakes)
+    return roleProblems.filter { $0.severity == .warning } + overlapWarnings
+      + unmanagedPlans.flatMap(mistakes)
       + skippedHooks
   }
 
@@ -69,15 +71,15 @@ struct UpgradeLints {
     ]
   }
 
-  var foreign: [LiveUpgradePlan] { rollout.view.plans.filter { !$0.isOurs } }
+  var unmanagedPlans: [LiveUpgradePlan] { rollout.view.plans.filter { !$0.isManaged } }
 }
 
 // MARK: - Managed UpgradePlans
 
 extension UpgradeLints {
   /// Reports taints that the configured tolerations do not cover, which prevent Jobs from being scheduled.
-  private func untolerated(_ role: K3sNodeRole) -> [Diagnostic] {
-    let wanted = rollout.wanted(role)
+  private func taintErrors(_ role: K3sNodeRole) -> [Diagnostic] {
+    let wanted = rollout.desiredPlan(role)
     guard let written = wanted.spec.tolerations else { return [] }
     return rollout.nodes(role).compactMap { node in
       let missing = node.taints.first { taint in
@@ -96,8 +98,8 @@ extension UpgradeLints {
     }
   }
 
-  private func tooMany(_ role: K3sNodeRole) -> [Diagnostic] {
-    let spec = rollout.wanted(role).spec
+  private func concurrencyErrors(_ role: K3sNodeRole) -> [Diagnostic] {
+    let spec = rollout.desiredPlan(role).spec
     guard role == .server, voters > 0 else { return [] }
     let spare = max(1, voters - (voters / 2 + 1))
     guard spec.concurrency > spare else { return [] }
@@ -110,7 +112,7 @@ extension UpgradeLints {
   }
 
   /// Reports nodes whose hostname label differs from their name; the controller would delete their Jobs as unrelated.
-  private func misnamed(_ role: K3sNodeRole) -> [Diagnostic] {
+  private func hostnameLabelErrors(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
       let label = node.labels[NodeLabels.hostname]
       guard label != node.name else { return nil }
@@ -133,7 +135,7 @@ extension UpgradeLints {
 extension UpgradeLints {
   /// Reports unmanaged UpgradePlans that select nodes of a role.
   private func overlappingPlans(_ role: K3sNodeRole) -> [Diagnostic] {
-    foreign.compactMap { plan in
+    unmanagedPlans.compactMap { plan in
       let nodes = rollout.nodes(role).filter { plan.selects($0) }
       guard !nodes.isEmpty else { return nil }
       let isUpgrade = plan.image.contains("k3s-upgrade")
@@ -142,7 +144,7 @@ extension UpgradeLints {
       return Diagnostic(
         "unmanaged UpgradePlan \(plan.namespace)/\(plan.name) also selects \(names)",
         reason: isUpgrade
-          ? "it can upgrade them to \(plan.wants) at any time, including several servers at once"
+          ? "it can upgrade them to \(plan.desiredTarget) at any time, including several servers at once"
           : "its Jobs and the k3s upgrade Jobs may run on a node at the same time",
         remedy: isUpgrade
           ? "delete it if helix-infra manages upgrades: "
@@ -185,7 +187,7 @@ extension UpgradeLints {
 extension LiveUpgradePlan {
   var image: String { spec["upgrade"]?.mapping?["image"]?.text ?? "" }
 
-  var wants: String {
+  var desiredTarget: String {
     spec["version"]?.text ?? spec["channel"]?.text ?? "an unknown version"
   }
 
@@ -213,7 +215,7 @@ extension UpgradeLints {
   /// The label contains only the name, so it also collides with that of a controller in another namespace.
   func nameConflicts(_ role: K3sNodeRole) -> [Diagnostic] {
     let name = UpgradePlanObject.name(role)
-    return foreign.filter { $0.name == name }.compactMap { plan in
+    return unmanagedPlans.filter { $0.name == name }.compactMap { plan in
       let nodes = rollout.nodes(role).filter { plan.selects($0) }
       guard !nodes.isEmpty else { return nil }
       return Diagnostic(
@@ -230,22 +232,22 @@ extension UpgradeLints {
   }
 
   /// The warnings about pairs of unmanaged UpgradePlans that select the same node.
-  var pairs: [Diagnostic] {
-    foreign.indices.flatMap { first in
-      foreign[(first + 1)...].compactMap { pair(foreign[first], $0) }
+  var overlapWarnings: [Diagnostic] {
+    unmanagedPlans.indices.flatMap { first in
+      unmanagedPlans[(first + 1)...].compactMap { overlapWarning(unmanagedPlans[first], $0) }
     }
   }
 
-  private func pair(_ one: LiveUpgradePlan, _ other: LiveUpgradePlan) -> Diagnostic? {
+  private func overlapWarning(_ one: LiveUpgradePlan, _ other: LiveUpgradePlan) -> Diagnostic? {
     let nodes = rollout.view.nodes.filter { one.selects($0) && other.selects($0) }.map(\.name)
-    guard !nodes.isEmpty, let (what, why, fix) = clash(one, other) else { return nil }
+    guard !nodes.isEmpty, let (what, why, fix) = conflict(one, other) else { return nil }
     return Diagnostic(
       "UpgradePlans \(one.namespace)/\(one.name) and \(other.namespace)/\(other.name) \(what)"
         + " \(shortList(nodes))",
       reason: why, remedy: fix, severity: .warning)
   }
 
-  private func clash(
+  private func conflict(
     _ one: LiveUpgradePlan, _ other: LiveUpgradePlan
   ) -> (what: String, why: String, fix: String)? {
     if one.name == other.name {
@@ -259,14 +261,14 @@ extension UpgradeLints {
       )
     }
     guard [one, other].allSatisfy({ $0.image.contains("k3s-upgrade") }) else { return nil }
-    return one.wants == other.wants
+    return one.desiredTarget == other.desiredTarget
       ? (
         "both upgrade", "each node is cordoned or drained once per UpgradePlan",
         "make their nodeSelectors disjoint, or delete one UpgradePlan"
       )
       : (
         "install different k3s versions on",
-        "they target \(one.wants) and \(other.wants); the k3s-upgrade image refuses downgrades,"
+        "they target \(one.desiredTarget) and \(other.desiredTarget); the k3s-upgrade image refuses downgrades,"
           + " so the Job for the older version fails",
         "make their nodeSelectors disjoint, or delete one UpgradePlan"
       )

@@ -19,7 +19,7 @@ struct UpgradeNode: Sendable, Hashable {
   /// The UpgradePlan for which helix-infra has put the node on hold; nil if there is no hold.
   var heldPlan: String?
   /// The node's scheduling state before the upgrade; nil if it was not recorded.
-  var before: NodeLabels.Before?
+  var priorCordonState: NodeLabels.PreUpgradeState?
   /// The operation for which helix-infra has cordoned the node; nil if helix-infra has not cordoned it.
   var cordonedFor: String?
 
@@ -27,7 +27,7 @@ struct UpgradeNode: Sendable, Hashable {
 
   var role: K3sNodeRole { isServer ? .server : .agent }
   /// The name of the managed UpgradePlan for the node's role.
-  var ownPlan: String { UpgradePlanObject.name(role) }
+  var planName: String { UpgradePlanObject.name(role) }
 
   func label(of plan: String) -> String? { labels[NodeLabels.plan(plan)] }
 }
@@ -45,7 +45,7 @@ struct LiveUpgradePlan: Sendable, Hashable {
   /// The status conditions by type.
   var conditions: [String: Condition]
   /// The version or channel for which the cordon state of the nodes was recorded.
-  var noted: String
+  var cordonsRecordedFor: String
   /// Whether the status still describes the target that preceded the current channel.
   var awaitsPoll: Bool
 
@@ -55,11 +55,13 @@ struct LiveUpgradePlan: Sendable, Hashable {
     var message: String
   }
 
-  var isOurs: Bool {
-    namespace == ControllerObjects.namespace && Self.ourNames.contains(name)
+  var isManaged: Bool {
+    namespace == ControllerObjects.namespace && Self.managedNames.contains(name)
   }
 
-  fileprivate static let ourNames = [UpgradePlanObject.serversName, UpgradePlanObject.agentsName]
+  fileprivate static let managedNames = [
+    UpgradePlanObject.serversName, UpgradePlanObject.agentsName,
+  ]
 
   /// Returns whether the status has the version of this channel, and not that of an earlier target.
   func hasResolved(_ channel: String) -> Bool {
@@ -86,7 +88,7 @@ struct UpgradeJob: Sendable, Hashable {
 
   var isUnfinished: Bool { state == .waiting || state == .running }
 
-  var isOurs: Bool { LiveUpgradePlan.ourNames.contains(plan) }
+  var isManaged: Bool { LiveUpgradePlan.managedNames.contains(plan) }
 }
 
 /// The nodes, UpgradePlans, Jobs and controller, as one running server reports them.
@@ -109,7 +111,7 @@ package struct UpgradeObjects: Sendable, Hashable {
   func jobs(of plan: String) -> [UpgradeJob] { jobs.filter { $0.plan == plan } }
 
   /// The Jobs of the UpgradePlans that helix-infra manages.
-  var ownJobs: [UpgradeJob] { jobs.filter(\.isOurs) }
+  var managedJobs: [UpgradeJob] { jobs.filter(\.isManaged) }
 }
 
 // MARK: - Fact
@@ -130,11 +132,11 @@ extension UpgradeObjects {
   private static let nodeRow =
     #"{range .items[*]}node {.metadata.name}{"\t"}{.status.nodeInfo.kubeletVersion}{"\t"}"#
     + #"{.status.conditions[?(@.type=="Ready")].status}{"\t"}"#
-    + EtcdMember.cell + #"{"\t"}{.spec.unschedulable}{"\t"}"#
+    + EtcdMember.jsonPath + #"{"\t"}{.spec.unschedulable}{"\t"}"#
     + #"{.metadata.labels}{"\t"}{.spec.taints}{"\t"}"#
     + #"{.metadata.annotations.helix\.infra/holds-plan}{"\t"}"#
     + #"{.metadata.annotations.helix\.infra/before-upgrade}{"\t"}"#
-    + #"{.metadata.annotations.\#(CordonMark.path)}{"\n"}{end}"#
+    + #"{.metadata.annotations.\#(CordonAnnotation.path)}{"\n"}{end}"#
 
   private static let planRow =
     #"{range .items[*]}plan {.metadata.namespace}{"\t"}{.metadata.name}{"\t"}{.spec}{"\t"}"#
@@ -182,13 +184,13 @@ extension UpgradeObjects {
     let descriptions = nodes.map { node in
       let marks = [
         node.isUnreachable ? "unreachable" : "", node.isCordoned ? "cordoned" : "",
-        node.label(of: node.ownPlan) == NodeLabels.disabled ? "held" : "",
-        node.before.map { "\($0) before" } ?? "",
+        node.label(of: node.planName) == NodeLabels.disabled ? "held" : "",
+        node.priorCordonState.map { "\($0) before" } ?? "",
       ].filter { !$0.isEmpty }
       return ([node.name, node.version?.description ?? "?"] + marks).joined(separator: " ")
     }
     let plans = plans.map { "\($0.name) \(shortDigest(JSONText.write(.mapping($0.spec))))" }
-    let failed = ownJobs.filter { $0.state == .failed }.map { "\($0.name) failed" }
+    let failed = managedJobs.filter { $0.state == .failed }.map { "\($0.name) failed" }
     return (descriptions + plans + failed).joined(separator: ", ")
   }
 }
@@ -209,9 +211,9 @@ extension UpgradeNode {
       name: cells[0], version: K3sVersion(cells[1]), isReady: cells[2] == "True",
       isUnreachable: cells[2] != "True" && cells[2] != "False",
       isVoter: EtcdMember(cell: cells[3])?.isVoter, isCordoned: cells[4] == "true",
-      labels: texts(try json(cells[5])), taints: taints.compactMap { NodeTaint($0) },
+      labels: stringFields(try json(cells[5])), taints: taints.compactMap { NodeTaint($0) },
       heldPlan: cells[7].isEmpty ? nil : cells[7],
-      before: NodeLabels.Before(rawValue: cells[8]),
+      priorCordonState: NodeLabels.PreUpgradeState(rawValue: cells[8]),
       cordonedFor: cells[9].isEmpty ? nil : cells[9])
   }
 }
@@ -231,13 +233,13 @@ extension LiveUpgradePlan {
       latestVersion: status["latestVersion"]?.text ?? "",
       latestHash: status["latestHash"]?.text ?? "",
       applying: (status["applying"]?.list ?? []).compactMap(\.text), conditions: conditions,
-      noted: cells[4], awaitsPoll: !cells[5].isEmpty)
+      cordonsRecordedFor: cells[4], awaitsPoll: !cells[5].isEmpty)
   }
 }
 
 extension UpgradeJob {
   fileprivate init(_ cells: [String]) throws(Diagnostic) {
-    let labels = texts(try json(cells[1]))
+    let labels = stringFields(try json(cells[1]))
     let state: State
     if cells[3] == "True" {
       state = .complete

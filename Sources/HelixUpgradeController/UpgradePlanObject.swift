@@ -48,12 +48,12 @@ struct UpgradePlanObject: Sendable, Hashable {
   ///
   /// The annotations are applied atomically with the target, so they stay consistent if a run is interrupted. A cordon
   /// that is not recorded by then was set by a Job.
-  func noted(requestingPoll: Bool) -> ManifestObject {
+  func annotatedObject(requestingPoll: Bool) -> ManifestObject {
     ManifestValue.fields([("spec", plan)]).object(
       Self.apiVersion, "Plan", name, in: ControllerObjects.namespace,
       annotations: [
-        NodeLabels.noted: .text(target.description),
-        NodeLabels.unasked: requestingPoll ? "true" : .absent,
+        NodeLabels.cordonsRecorded: .text(target.description),
+        NodeLabels.channelUnresolved: requestingPoll ? "true" : .absent,
       ], at: spec.location)
   }
 
@@ -88,7 +88,7 @@ extension UpgradePlanObject {
     return [
       "concurrency": .number(spec.concurrency),
       "version": version, "channel": channel,
-      "nodeSelector": ["matchExpressions": .list([selector] + marked)],
+      "nodeSelector": ["matchExpressions": .list([selector] + planLabelRequirements)],
       "serviceAccountName": .text(ControllerObjects.account),
       "tolerations": tolerations,
       "exclusive": spec.exclusive ? true : .absent,
@@ -111,7 +111,7 @@ extension UpgradePlanObject {
 
   // Requires the plan's label, so that a newly joined node is not cordoned and drained needlessly before a run has
   // marked it. With a channel, every node is selected.
-  private var marked: [ManifestValue] {
+  private var planLabelRequirements: [ManifestValue] {
     guard case .release = target else { return [] }
     return [["key": .text(NodeLabels.plan(name)), "operator": "Exists"]]
   }

@@ -19,7 +19,9 @@ struct UpgradePlanResource: Resource {
 
   var address: ResourceAddress { Self.address(role) }
   var location: SourceLocation? { plan.location }
-  var dependencies: [Dependency] { Dependency.on(after) + Dependency.on(api.waits, .selected) }
+  var dependencies: [Dependency] {
+    Dependency.on(after) + Dependency.on(api.serverServices, .selected)
+  }
 
   func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
     role == .server ? try ClusterState.read(api.cluster, &facts).quorum : nil
@@ -57,7 +59,7 @@ struct UpgradePlanResource: Resource {
     case .starting(let host): return try creation(on: host, &facts)
     case .available(let host):
       guard let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts) else {
-        return .deferred(Self.noAnswer)
+        return .deferred(Self.apiUnavailable)
       }
       let clusterState = try ClusterState.read(api.cluster, &facts)
       if case .refused(let diagnostic) = rollout.next { return .refused(diagnostic) }
@@ -65,8 +67,8 @@ struct UpgradePlanResource: Resource {
         rollout, voters: clusterState.tracker.votes.voters.count,
         processes: processes(rollout, &facts))
       if let error = lints.errors(role).first { return .refused(error) }
-      if let obstacle = obstacle(rollout, clusterState) { return obstacle }
-      if let obstacle = try disk(rollout, &facts) { return obstacle }
+      if let obstacle = blocker(rollout, clusterState) { return obstacle }
+      if let obstacle = try checkDiskSpace(rollout, &facts) { return obstacle }
       return outcome(
         UpgradePlanSteps(
           resource: self, rollout: rollout, clusterState: clusterState, apiServer: host,
@@ -101,7 +103,7 @@ struct UpgradePlanResource: Resource {
   }
 
   /// Reports nodes without enough disk space for another version, which the controller would drain regardless.
-  private func disk(
+  private func checkDiskSpace(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome? {
     let pending = Set(rollout.pending(role).map(\.name))
@@ -110,7 +112,7 @@ struct UpgradePlanResource: Resource {
     {
       let node = api.cluster.node(member, role, at: plan.location)
       let machine = try facts.read(MachineFacts.fact, on: member.host)
-      if let diagnostic = node.obstacle(to: .upgrade, on: machine) {
+      if let diagnostic = node.diskError(to: .upgrade, on: machine) {
         full.append((node.name, diagnostic))
       }
     }
@@ -137,7 +139,7 @@ struct UpgradePlanResource: Resource {
     return try UpgradeWarnings.read(api.cluster, from: from, to: rollout.hop, &facts)
   }
 
-  static let noAnswer = Diagnostic(
+  static let apiUnavailable = Diagnostic(
     "cannot read the cluster's nodes and UpgradePlans",
     reason: "the API server did not respond in time",
     remedy: "run apply again when the API server is available")
@@ -159,7 +161,7 @@ struct UpgradePlanResource: Resource {
   }
 
   private func unchanged(_ rollout: UpgradeRollout) -> String {
-    let count = rollout.nodes(role).count - (role == .agent ? rollout.absent.count : 0)
+    let count = rollout.nodes(role).count - (role == .agent ? rollout.unreachableAgents.count : 0)
     let noun = role == .server ? "server" : "agent"
     return
       "\(count) \(noun)\(count == 1 ? " runs" : "s run") \(rollout.wantedTag ?? "the target version")"
@@ -175,13 +177,14 @@ struct UpgradePlanResource: Resource {
           "cannot read the k3s versions of the nodes while the cluster is stopped",
           remedy: "apply this plan, then run apply again"))
     }
-    let wanted = UpgradeRollout.wanted(
+    let wanted = UpgradeRollout.desiredPlan(
       role, api.cluster, spec, release,
       spec.channel.map { .channel($0.value) } ?? .release(api.cluster.version.value))
     return .change(
       ResourceChange(
         .create,
-        fields: ObjectDifference.between(nil, ObjectDifference.written(in: wanted.object.body)),
+        fields: ObjectDifference.between(
+          nil, ObjectDifference.withoutIdentity(in: wanted.object.body)),
         reason: "UpgradePlan \(wanted.name) does not exist", dependencies: api.writeDependencies,
         steps: UpgradePlanSteps.creation(address, wanted, on: host)))
   }
@@ -190,16 +193,16 @@ struct UpgradePlanResource: Resource {
 // MARK: - Blockers
 
 extension UpgradePlanResource {
-  private func obstacle(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
+  private func blocker(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
     -> ComparisonOutcome?
   {
     switch role {
-    case .server: serverObstacle(rollout, clusterState)
-    case .agent: agentObstacle(rollout)
+    case .server: serverBlocker(rollout, clusterState)
+    case .agent: agentBlocker(rollout)
     }
   }
 
-  private func serverObstacle(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
+  private func serverBlocker(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
     -> ComparisonOutcome?
   {
     let pending = rollout.pending(.server)
@@ -213,11 +216,11 @@ extension UpgradePlanResource {
           at: .resource(address))
       )
     }
-    return clusterState.objection(to: .server).map { .refused($0) }
+    return clusterState.changeRefusal(to: .server).map { .refused($0) }
   }
 
   /// Defers the agents if a server is excluded, because their `prepare` would wait for it forever.
-  private func agentObstacle(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
+  private func agentBlocker(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
     let excluded = rollout.excludedByUser(.server)
     guard !rollout.pending(.agent).isEmpty, !excluded.isEmpty else { return nil }
     var diagnostic = Self.excluded(excluded, .server, rollout)

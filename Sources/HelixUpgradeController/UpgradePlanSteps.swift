@@ -23,7 +23,7 @@ struct UpgradePlanSteps {
 
   var role: K3sNodeRole { resource.role }
   private var address: ResourceAddress { resource.address }
-  private var wanted: UpgradePlanObject { rollout.wanted(role) }
+  private var wanted: UpgradePlanObject { rollout.desiredPlan(role) }
   var scripts: UpgradeScripts {
     UpgradeScripts(plan: wanted, blocked: rollout.blocked(role).map(\.name))
   }
@@ -39,7 +39,7 @@ struct UpgradePlanSteps {
     let order = Dictionary(positions, uniquingKeysWith: { first, _ in first })
     func rank(_ node: UpgradeNode) -> Int {
       if blocked.contains(node.name) { return Int.max }
-      if rollout.isUnderWay(node) { return -2 }
+      if rollout.isInProgress(node) { return -2 }
       if let position = order[node.name] { return position }
       if hosts[node.name]?.versionBeforeUpgrade != nil { return -1 }
       return canBeCanary(node) ? 0 : Int.max - 1
@@ -51,14 +51,14 @@ struct UpgradePlanSteps {
 
   /// Returns whether a node was healthy before its upgrade, and its host can run the checks.
   func canBeCanary(_ node: UpgradeNode) -> Bool {
-    hosts[node.name] != nil && (node.isReady || rollout.isUnderWay(node) || isUnverified(node))
+    hosts[node.name] != nil && (node.isReady || rollout.isInProgress(node) || isUnverified(node))
   }
 
   /// Returns whether an earlier run has upgraded a node that has not passed its health check since.
   func isUnverified(_ node: UpgradeNode) -> Bool {
     guard let before = hosts[node.name]?.versionBeforeUpgrade else { return false }
     // A k3s that fails to start never reports its new version.
-    return before != node.version?.description || (node.isUnreachable && rollout.isBehind(node))
+    return before != node.version?.description || (node.isUnreachable && rollout.isOutdated(node))
   }
 
   func hasPendingComponentCheck(_ node: UpgradeNode) -> Bool {
@@ -83,12 +83,12 @@ struct UpgradePlanSteps {
     role == .server ? DrainTimeoutRepair(rollout) : nil
   }
 
-  private var isAsWritten: Bool { live.map { specFields($0).isEmpty } ?? false }
+  private var isSpecCurrent: Bool { live.map { specFields($0).isEmpty } ?? false }
 
   private func specFields(_ live: LiveUpgradePlan) -> [FieldChange] {
     let wantedSpec = Self.withoutLocations(wanted.object.body["spec"]?.mapping ?? Mapping())
     return ObjectDifference.between(
-      Self.whole(Self.withoutLocations(live.spec)), Self.whole(wantedSpec))
+      Self.wrappingSpec(Self.withoutLocations(live.spec)), Self.wrappingSpec(wantedSpec))
   }
 
   /// Discards source locations, which must not affect the comparison.
@@ -96,7 +96,7 @@ struct UpgradePlanSteps {
     (try? JSONReader.read(JSONText.write(.mapping(spec))).mapping) ?? spec
   }
 
-  private static func whole(_ spec: Mapping) -> Mapping {
+  private static func wrappingSpec(_ spec: Mapping) -> Mapping {
     let location = SourceLocation(file: "json", line: 1, column: 1)
     return Mapping([
       .init(key: "spec", keyLocation: location, value: YAMLNode(.mapping(spec), at: location))
@@ -107,7 +107,7 @@ struct UpgradePlanSteps {
   var fields: [FieldChange] {
     let spec =
       live.map(specFields)
-      ?? ObjectDifference.between(nil, ObjectDifference.written(in: wanted.object.body))
+      ?? ObjectDifference.between(nil, ObjectDifference.withoutIdentity(in: wanted.object.body))
     let nodes = pending.map { node in
       FieldChange(node.name, before: node.version?.description, after: scripts.description)
     }
@@ -121,11 +121,11 @@ struct UpgradePlanSteps {
     let cancelled = obsolete.map { node in
       FieldChange("Job on \(node.name)", before: "targets a different version", after: "cancelled")
     }
-    let noted = rollout.withStaleNote(role).filter { !obsolete.contains($0) }.map { node in
+    let noted = rollout.withStaleCordonState(role).filter { !obsolete.contains($0) }.map { node in
       FieldChange(
         "saved cordon state of \(node.name)",
-        before: "\(node.before == .open ? "schedulable" : "cordoned") before the upgrade",
-        after: node.before == .cordoned
+        before: "\(node.priorCordonState == .open ? "schedulable" : "cordoned") before the upgrade",
+        after: node.priorCordonState == .cordoned
           ? "cordoned again"
           : rollout.isCordonedByFailedJob(node) ? "schedulable again" : "removed")
     }
@@ -138,7 +138,7 @@ struct UpgradePlanSteps {
     var parts: [String] = []
     if live == nil {
       parts.append("UpgradePlan \(wanted.name) does not exist")
-    } else if !isAsWritten {
+    } else if !isSpecCurrent {
       parts.append("\(wanted.name) differs from cluster.yaml")
     }
     if timeoutRepair != nil {
@@ -207,7 +207,7 @@ extension UpgradePlanSteps {
     guard !pending.isEmpty else { return nil }
     let to: K3sVersion? = if case .release(let release) = wanted.target { release } else { nil }
     let name = ClusterSnapshot.name(
-      for: to, hasBegun: !rollout.nodes(role).allSatisfy(rollout.isBehind))
+      for: to, hasBegun: !rollout.nodes(role).allSatisfy(rollout.isOutdated))
     let id = StepID(address, "snapshot")
     if let server = clusterState.sqliteServer { return server.save(id, as: name) }
     guard
@@ -231,9 +231,9 @@ extension UpgradePlanSteps {
 
   /// Applies the UpgradePlan; a channel's version is checked before any node is released, even if nothing else changes.
   var applyPlan: Step? {
-    let applies = !isAsWritten || !retried.isEmpty || timeoutRepair != nil
+    let applies = !isSpecCurrent || !retried.isEmpty || timeoutRepair != nil
     guard applies || (wanted.followsChannel && !pending.isEmpty) else { return nil }
-    var instructions = isAsWritten ? [] : Self.applying(wanted, over: live)
+    var instructions = isSpecCurrent ? [] : Self.applying(wanted, over: live)
     if let timeoutRepair { instructions.append(timeoutRepair.instruction) }
     if !retried.isEmpty { instructions.append(scripts.retry(retried.map(\.name))) }
     if wanted.followsChannel, live != nil { instructions.append(scripts.pollChannel) }
@@ -270,7 +270,8 @@ extension UpgradePlanSteps {
   private static func applying(
     _ wanted: UpgradePlanObject, over live: LiveUpgradePlan?
   ) -> [Instruction] {
-    let object = wanted.noted(requestingPoll: live.map { wanted.needsPoll(over: $0) } ?? false)
+    let object = wanted.annotatedObject(
+      requestingPoll: live.map { wanted.needsPoll(over: $0) } ?? false)
     let flags = "--server-side --field-manager=\(LiveObject.manager) --force-conflicts"
     var instructions: [Instruction] = [
       .feed(
@@ -280,7 +281,7 @@ extension UpgradePlanSteps {
           input: TemplateText(JSONText.write(.mapping(object.body)) + "\n")))
     ]
     let spec = object.body["spec"]?.mapping ?? Mapping()
-    guard let live, let surplus = surplus(live.spec, spec) else { return instructions }
+    guard let live, let surplus = removalPatch(live.spec, spec) else { return instructions }
     // Server-side apply keeps the fields of other managers, and the controller would still use them.
     let patch = JSONText.write(
       ManifestValue.fields([("spec", .node(surplus))]).node(at: wanted.spec.location))
@@ -295,7 +296,7 @@ extension UpgradePlanSteps {
   }
 
   /// Returns a merge patch that removes the live fields that are not desired; nil if there are none.
-  private static func surplus(_ live: Mapping, _ wanted: Mapping) -> YAMLNode? {
+  private static func removalPatch(_ live: Mapping, _ wanted: Mapping) -> YAMLNode? {
     let location = SourceLocation(file: "object", line: 1, column: 1)
     var patch = Mapping()
     for entry in live.entries {
@@ -303,7 +304,7 @@ extension UpgradePlanSteps {
       if let other = wanted[entry.key] {
         value =
           if let inner = entry.value.mapping, let outer = other.mapping {
-            surplus(inner, outer)
+            removalPatch(inner, outer)
           } else { nil }
       } else {
         value = YAMLNode(.null, at: location)

@@ -49,7 +49,7 @@ struct UpgradeRollout: Sendable {
     _ cluster: K3sCluster, _ spec: UpgradeSpec, _ view: UpgradeObjects, usesSQLite: Bool
   ) -> UpgradePath.Next {
     let versions = { (nodes: [UpgradeNode]) in
-      nodes.compactMap { node in node.version.map { UpgradePath.NodeRelease(node.name, $0) } }
+      nodes.compactMap { node in node.version.map { UpgradePath.NodeVersion(node.name, $0) } }
     }
     let servers = versions(view.nodes.filter(\.isServer))
     let agents = versions(view.nodes.filter { !$0.isServer })
@@ -63,7 +63,7 @@ struct UpgradeRollout: Sendable {
       case .refused(let diagnostic) = UpgradePath.next(
         servers: servers, agents: agents, wanted: Located(release, at: channel.location),
         by: .channel, usesSQLite: usesSQLite)
-    else { return .arrived }
+    else { return .upToDate }
     return .refused(diagnostic)
   }
 
@@ -91,12 +91,12 @@ struct UpgradeRollout: Sendable {
   }
 
   /// Returns the desired UpgradePlan of a role.
-  func wanted(_ role: K3sNodeRole) -> UpgradePlanObject {
-    Self.wanted(role, cluster, spec, release, target, nodes(role).flatMap(\.taints))
+  func desiredPlan(_ role: K3sNodeRole) -> UpgradePlanObject {
+    Self.desiredPlan(role, cluster, spec, release, target, nodes(role).flatMap(\.taints))
   }
 
   /// Returns the desired UpgradePlan without reading the cluster, which may not exist yet.
-  static func wanted(
+  static func desiredPlan(
     _ role: K3sNodeRole, _ cluster: K3sCluster, _ spec: UpgradeSpec,
     _ release: ControllerRelease?,
     _ target: UpgradePlanObject.Target, _ taints: [NodeTaint] = []
@@ -123,39 +123,39 @@ extension UpgradeRollout {
   }
 
   /// Returns the nodes that do not run the target version, including excluded and blocked ones.
-  func behind(_ role: K3sNodeRole) -> [UpgradeNode] {
-    nodes(role).filter(isBehind)
+  func outdatedNodes(_ role: K3sNodeRole) -> [UpgradeNode] {
+    nodes(role).filter(isOutdated)
   }
 
-  func isBehind(_ node: UpgradeNode) -> Bool {
+  func isOutdated(_ node: UpgradeNode) -> Bool {
     wantedTag == nil || node.version?.imageTag != wantedTag
   }
 
   /// Returns the nodes that this run upgrades, starting with those whose upgrade is in progress.
   func pending(_ role: K3sNodeRole) -> [UpgradeNode] {
-    let eligible = behind(role).filter {
+    let eligible = outdatedNodes(role).filter {
       !isExcludedByUser($0) && !($0.isUnreachable && role == .agent)
     }
-    return eligible.filter(isUnderWay) + eligible.filter { !isUnderWay($0) }
+    return eligible.filter(isInProgress) + eligible.filter { !isInProgress($0) }
   }
 
   var isPending: Bool { K3sNodeRole.allCases.contains { !pending($0).isEmpty } }
 
   /// Returns whether the controller is upgrading a node or is about to.
-  func isUnderWay(_ node: UpgradeNode) -> Bool {
-    let applying = view.plan(node.ownPlan)?.applying ?? []
+  func isInProgress(_ node: UpgradeNode) -> Bool {
+    let applying = view.plan(node.planName)?.applying ?? []
     return applying.contains(node.labels[NodeLabels.hostname] ?? node.name)
-      && node.label(of: node.ownPlan) != NodeLabels.disabled
+      && node.label(of: node.planName) != NodeLabels.disabled
   }
 
   /// Returns whether a user has set the label that excludes a node.
   func isExcludedByUser(_ node: UpgradeNode) -> Bool {
-    node.label(of: node.ownPlan) == NodeLabels.disabled && node.heldPlan != node.ownPlan
+    node.label(of: node.planName) == NodeLabels.disabled && node.heldPlan != node.planName
   }
 
   /// Returns the outdated nodes that a user has excluded.
   func excludedByUser(_ role: K3sNodeRole) -> [UpgradeNode] {
-    behind(role).filter(isExcludedByUser)
+    outdatedNodes(role).filter(isExcludedByUser)
   }
 
   /// Returns the nodes whose drain a disruption budget blocks; a node with an active Job is already being drained.
@@ -163,7 +163,7 @@ extension UpgradeRollout {
     guard budgets != nil else { return [] }
     let active = Set(
       view.jobs(of: UpgradePlanObject.name(role)).filter(\.isUnfinished).map(\.node))
-    return behind(role).filter { node in
+    return outdatedNodes(role).filter { node in
       drain(of: node).isBlocked && !active.contains(node.name) && !isExcludedByUser(node)
         && !node.isUnreachable
     }
@@ -182,39 +182,42 @@ extension UpgradeRollout {
   }
 
   /// The outdated agents that are unreachable.
-  var absent: [UpgradeNode] { behind(.agent).filter { $0.isUnreachable && !isExcludedByUser($0) } }
+  var unreachableAgents: [UpgradeNode] {
+    outdatedNodes(.agent).filter { $0.isUnreachable && !isExcludedByUser($0) }
+  }
 
   /// Returns the nodes that helix-infra still holds although they run the target version.
   func withStaleHold(_ role: K3sNodeRole) -> [UpgradeNode] {
-    nodes(role).filter { $0.heldPlan == $0.ownPlan && !isBehind($0) }
+    nodes(role).filter { $0.heldPlan == $0.planName && !isOutdated($0) }
   }
 
   /// Returns the pending nodes that a user has cordoned and that the controller would uncordon.
   func cordonedByOthers(_ role: K3sNodeRole) -> [UpgradeNode] {
-    wanted(role).uncordons ? pending(role).filter(isCordonedByOthers) : []
+    desiredPlan(role).uncordons ? pending(role).filter(isCordonedByOthers) : []
   }
 
   /// Returns whether a user has cordoned a node, according to the annotations.
   ///
   /// The Jobs alone do not show this, because a cordon can outlive the Job that set it.
   func isCordonedByOthers(_ node: UpgradeNode) -> Bool {
-    switch node.before {
+    switch node.priorCordonState {
     case .cordoned: return true
     case .open: return false
     case nil: break
     }
-    let name = node.ownPlan
+    let name = node.planName
     let isTouched =
-      isUnderWay(node)
+      isInProgress(node)
       || view.jobs(of: name).contains { $0.node == node.name && $0.state != .complete }
     let isRecorded =
-      !node.isServer && node.heldPlan != name && view.plan(name)?.noted == target.description
+      !node.isServer && node.heldPlan != name
+      && view.plan(name)?.cordonsRecordedFor == target.description
     return node.isCordoned && node.cordonedFor == nil && !isTouched && !isRecorded
   }
 
   /// Returns the upgraded nodes that still have the annotation with their earlier scheduling state.
-  func withStaleNote(_ role: K3sNodeRole) -> [UpgradeNode] {
-    nodes(role).filter { $0.before != nil && !isBehind($0) }
+  func withStaleCordonState(_ role: K3sNodeRole) -> [UpgradeNode] {
+    nodes(role).filter { $0.priorCordonState != nil && !isOutdated($0) }
   }
 
   /// Returns the nodes that run the target version but have an incomplete Job for another version.
@@ -224,15 +227,15 @@ extension UpgradeRollout {
       view.jobs(of: UpgradePlanObject.name(role))
         .filter { $0.state != .complete && $0.version != tag }.map(\.node))
     return nodes(role).filter {
-      obsolete.contains($0.name) && !isBehind($0) && !isExcludedByUser($0)
+      obsolete.contains($0.name) && !isOutdated($0) && !isExcludedByUser($0)
     }
   }
 
   /// Returns whether a Job has cordoned a node and did not complete.
   func isCordonedByFailedJob(_ node: UpgradeNode) -> Bool {
-    let name = node.ownPlan
+    let name = node.planName
     let plan = view.plan(name)
-    return node.before == .open && node.isCordoned && node.cordonedFor == nil
+    return node.priorCordonState == .open && node.isCordoned && node.cordonedFor == nil
       && (node.label(of: name) != plan?.latestHash || plan?.latestVersion != wantedTag)
   }
 

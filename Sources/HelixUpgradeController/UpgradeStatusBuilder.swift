@@ -13,7 +13,7 @@ package struct UpgradeStatusBuilder {
     "unless another run holds the lock, run apply again"
 
   private var view: UpgradeObjects { rollout.view }
-  private var byController: Bool { !rollout.cluster.upgradesOverSSH }
+  private var usesController: Bool { !rollout.cluster.upgradesOverSSH }
 
   /// The version of this hop; for a channel, it is only known as an image tag.
   private var hop: String? {
@@ -33,9 +33,9 @@ package struct UpgradeStatusBuilder {
   private func state(_ problems: [Diagnostic]) -> UpgradeStatus.State {
     if problems.contains(where: { $0.severity == .error }) { return .stuck }
     if case .hop = rollout.next { return .underWay }
-    let isBehind = K3sNodeRole.allCases.contains { !rollout.behind($0).isEmpty }
+    let isBehind = K3sNodeRole.allCases.contains { !rollout.outdatedNodes($0).isEmpty }
     let isHealthy = view.nodes.allSatisfy { $0.isReady || !rollout.cluster.providesNetwork }
-    let hasRunningJob = view.ownJobs.contains { $0.state == .running }
+    let hasRunningJob = view.managedJobs.contains { $0.state == .running }
     // helix-infra removes its cordon as the last step.
     return isBehind || !isHealthy || hasRunningJob || view.nodes.contains { $0.cordonedFor != nil }
       ? .underWay : .done
@@ -45,7 +45,7 @@ package struct UpgradeStatusBuilder {
 
   private func row(_ node: UpgradeNode) -> UpgradeStatus.Row {
     let job = job(of: node)
-    let isBehind = rollout.isBehind(node)
+    let isBehind = rollout.isOutdated(node)
     return UpgradeStatus.Row(
       node: node.name, role: node.role.rawValue, from: node.version?.description ?? "unknown",
       to: isBehind ? hop : nil, isReady: node.isReady,
@@ -56,7 +56,7 @@ package struct UpgradeStatusBuilder {
 
   private func job(of node: UpgradeNode) -> UpgradeJob? {
     // A complete Job of another hop is irrelevant.
-    let jobs = view.jobs(of: node.ownPlan).filter {
+    let jobs = view.jobs(of: node.planName).filter {
       $0.node == node.name && ($0.state != .complete || $0.version == rollout.wantedTag)
     }
     return jobs.first { $0.state != .complete } ?? jobs.last
@@ -67,19 +67,19 @@ package struct UpgradeStatusBuilder {
     if node.cordonedFor != nil { return "helix-infra" }
     switch job?.state {
     case .running, .waiting: return "upgrade"
-    case .failed: return node.before == .cordoned ? "somebody" : "failed upgrade"
+    case .failed: return node.priorCordonState == .cordoned ? "somebody" : "failed upgrade"
     // A failed Job is eventually deleted, but its cordon remains.
     case .complete, nil:
-      if byController, job == nil, rollout.isCordonedByFailedJob(node) { return "failed upgrade" }
-      return !byController || rollout.isCordonedByOthers(node)
-        || !rollout.isBehind(node) ? "somebody" : "failed upgrade"
+      if usesController, job == nil, rollout.isCordonedByFailedJob(node) { return "failed upgrade" }
+      return !usesController || rollout.isCordonedByOthers(node)
+        || !rollout.isOutdated(node) ? "somebody" : "failed upgrade"
     }
   }
 
   private func mark(_ node: UpgradeNode, isBehind: Bool) -> String {
-    switch node.label(of: node.ownPlan) {
-    case NodeLabels.disabled: node.heldPlan == node.ownPlan ? "held" : "left out"
-    case let hash? where hash == view.plan(node.ownPlan)?.latestHash && !isBehind: "done"
+    switch node.label(of: node.planName) {
+    case NodeLabels.disabled: node.heldPlan == node.planName ? "held" : "left out"
+    case let hash? where hash == view.plan(node.planName)?.latestHash && !isBehind: "done"
     default: isBehind ? "waiting" : "-"
     }
   }
@@ -104,12 +104,12 @@ package struct UpgradeStatusBuilder {
     return pods.first { $0.phase == "Pending" }.map { "pod \($0.name) is pending" }
   }
 
-  private static let pull = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName"]
+  private static let imagePullReasons = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName"]
 
   /// The failure count that indicates a problem; one is normal, as the pod that stops k3s fails and its retry succeeds.
   private static let failureThreshold = 3
 
-  private func failsAgain(_ job: UpgradeJob) -> Bool {
+  private func failsRepeatedly(_ job: UpgradeJob) -> Bool {
     job.state == .running && job.failures >= Self.failureThreshold
   }
 
@@ -136,9 +136,9 @@ extension UpgradeStatusBuilder {
     var problems: [Diagnostic] = []
     if case .refused(let diagnostic) = rollout.next { problems.append(diagnostic) }
     problems += skew
-    if byController { problems += controller + jobs + drains + marks + unmanagedJobs }
-    problems += cordons + absent
-    if byController {
+    if usesController { problems += controller + jobs + drains + labelWarnings + unmanagedJobs }
+    problems += cordons + unreachableNodeProblems
+    if usesController {
       let lints = UpgradeLints(rollout)
       problems += lints.errors(.server) + lints.errors(.agent) + lints.warnings
     }
@@ -165,7 +165,7 @@ extension UpgradeStatusBuilder {
   }
 
   private var jobs: [Diagnostic] {
-    view.ownJobs.compactMap { job in
+    view.managedJobs.compactMap { job in
       if let pull = pullErrors(job).first {
         return Diagnostic(
           "the upgrade Job on \(job.node) cannot pull an image", reason: pull,
@@ -174,12 +174,12 @@ extension UpgradeStatusBuilder {
             + " upgrade.controller.registry in cluster.yaml"
         )
       }
-      if job.state == .failed { return ended(job) }
-      return failsAgain(job) ? repeated(job) : nil
+      if job.state == .failed { return failedJobError(job) }
+      return failsRepeatedly(job) ? repeatedFailureError(job) : nil
     }
   }
 
-  private func ended(_ job: UpgradeJob) -> Diagnostic {
+  private func failedJobError(_ job: UpgradeJob) -> Diagnostic {
     let stalls = "a failed Job blocks UpgradePlan \(job.plan) until the UpgradePlan changes"
     let last = lastFailure(of: job)
     let advice =
@@ -196,7 +196,7 @@ extension UpgradeStatusBuilder {
 
   /// Warnings about failed Jobs of unmanaged UpgradePlans, which do not block the upgrade.
   private var unmanagedJobs: [Diagnostic] {
-    view.jobs.filter { !$0.isOurs && $0.state == .failed }.map { job in
+    view.jobs.filter { !$0.isManaged && $0.state == .failed }.map { job in
       Diagnostic(
         "the Job of UpgradePlan \(job.plan) on \(job.node) failed"
           + (job.reason.isEmpty ? "" : ": \(job.reason)"),
@@ -209,7 +209,7 @@ extension UpgradeStatusBuilder {
     }
   }
 
-  private func repeated(_ job: UpgradeJob) -> Diagnostic {
+  private func repeatedFailureError(_ job: UpgradeJob) -> Diagnostic {
     let last = lastFailure(of: job)
     let failed = pods(of: job).last { $0.phase == "Failed" }?.name ?? "job/\(job.name)"
     return Diagnostic(
@@ -222,7 +222,7 @@ extension UpgradeStatusBuilder {
   }
 
   private var drains: [Diagnostic] {
-    let nodes = view.ownJobs.filter(isDraining).map(\.node)
+    let nodes = view.managedJobs.filter(isDraining).map(\.node)
     guard !nodes.isEmpty, !blockers.budgets.isEmpty else { return [] }
     return [
       Diagnostic(
@@ -234,11 +234,11 @@ extension UpgradeStatusBuilder {
   }
 
   private func pullErrors(_ job: UpgradeJob) -> [String] {
-    pods(of: job).flatMap(\.containers).filter { Self.pull.contains($0.reason) }
+    pods(of: job).flatMap(\.containers).filter { Self.imagePullReasons.contains($0.reason) }
       .map { "\($0.name) \($0.reason): \($0.image)" }
   }
 
-  private var marks: [Diagnostic] {
+  private var labelWarnings: [Diagnostic] {
     let excluded = K3sNodeRole.allCases.compactMap { role -> Diagnostic? in
       let nodes = rollout.excludedByUser(role)
       guard !nodes.isEmpty else { return nil }
@@ -287,7 +287,7 @@ extension UpgradeStatusBuilder {
     }
   }
 
-  private var absent: [Diagnostic] {
+  private var unreachableNodeProblems: [Diagnostic] {
     view.nodes.filter(\.isUnreachable).map { node in
       Diagnostic(
         "\(node.name) is unreachable", reason: "the kubelet has stopped posting node status",

@@ -23,12 +23,12 @@ extension UpgradeScripts {
           helix_read_channel "$plan"
           [ -n "$helix_tag" ]
           """,
-        timeout: Self.longestPolling, interval: 2, diagnosis: UpgradeDiagnosis.name, of: [name])
+        timeout: Self.channelPollTimeout, interval: 2, diagnosis: UpgradeDiagnosis.name, of: [name])
     }
   }
 
   /// The timeout in seconds for a channel poll, which exceeds the controller's polling interval.
-  private static let longestPolling = 1200
+  private static let channelPollTimeout = 1200
 
   /// Waits until a node reports the target version.
   func untilUpgraded(_ node: String, within timeout: Int) -> Wait {

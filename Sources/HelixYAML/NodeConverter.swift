@@ -11,7 +11,7 @@ struct NodeConverter {
   private let tree: TextTree
   private let scalar: YAMLScalar
   private let dialect: Dialect
-  private let places: [SourceLocation]
+  private let locations: [SourceLocation]
   /// The limit on expanded values, since nested aliases can expand a small file to billions.
   ///
   /// A file without aliases has fewer values than characters, so it never reaches the limit.
@@ -34,7 +34,7 @@ struct NodeConverter {
     scalar = YAMLScalar(text: text, isJSON: isJSON)
     maxNodes = 100_000 + 10 * bytes.count
     var cursor = LocationCursor(file: file, bytes: bytes)
-    places = tree.nodes.indices.map { index in
+    locations = tree.nodes.indices.map { index in
       let place = cursor.location(of: Self.start(of: index, in: tree))
       return SourceLocation(
         file: file, line: place.line, column: place.column,
@@ -64,7 +64,7 @@ struct NodeConverter {
 
   /// Converts the syntax node at an index.
   mutating func convert(_ index: Int) -> YAMLNode {
-    let place = places[index]
+    let place = locations[index]
     count += 1
     let kind = tree.nodes[index].kind
     let levels = kind == .list || kind == .map ? 1 : 0
@@ -73,7 +73,7 @@ struct NodeConverter {
     if !exceedsLimit, count > maxNodes { refuseExpansion(at: place) }
     if !exceedsLimit, depth > TextLimit.depth { refuseDepth(at: place) }
     guard !exceedsLimit else { return YAMLNode(.null, at: place) }
-    let tag = tree.extras[index]?.meaning ?? ""
+    let tag = tree.extras[index]?.expandedTag ?? ""
     switch kind {
     case .alias: return tree.extras[index]?.target.map { convert($0) } ?? YAMLNode(.null, at: place)
     case .scalar: return isManifest ? manifestNode(index) : convert(scalar: index, tag, at: place)
@@ -83,12 +83,12 @@ struct NodeConverter {
     case .map:
       if !["", "!", "tag:yaml.org,2002:map"].contains(tag) { reportUnknown(tag, at: place) }
       let mapping = convert(map: index)
-      return marked(mapping, at: place) ?? YAMLNode(.mapping(mapping), at: place)
+      return ansibleTaggedValue(mapping, at: place) ?? YAMLNode(.mapping(mapping), at: place)
     }
   }
 
   /// Decodes the single-key mappings that represent `!vault` and `!unsafe` in Ansible's JSON.
-  private func marked(_ mapping: Mapping, at place: SourceLocation) -> YAMLNode? {
+  private func ansibleTaggedValue(_ mapping: Mapping, at place: SourceLocation) -> YAMLNode? {
     guard !isManifest, mapping.entries.count == 1, let text = mapping.entries[0].value.text else {
       return nil
     }
@@ -168,10 +168,10 @@ extension NodeConverter {
     let target = tree.extras[index]?.target ?? index
     let node = tree.nodes[target]
     guard node.kind == .scalar else {
-      problems.append(keyProblem(node, at: places[index]))
+      problems.append(keyProblem(node, at: locations[index]))
       return nil
     }
-    return (text(of: target), places[target], node.style == .plain)
+    return (text(of: target), locations[target], node.style == .plain)
   }
 
   private func text(of index: Int) -> String {
@@ -292,7 +292,7 @@ extension NodeConverter {
 
 extension NodeConverter {
   private mutating func manifestNode(_ index: Int) -> YAMLNode {
-    let (text, place) = (text(of: index), places[index])
+    let (text, place) = (text(of: index), locations[index])
     var value = manifestValue(index, text)
     if let warning = KubectlScalar.warning(about: value, at: place) { warnings.append(warning) }
     if case .text = value { return YAMLNode(value, at: place) }
@@ -313,13 +313,13 @@ extension NodeConverter {
         Diagnostic(
           "the key \(written) is applied as \"\(key)\"",
           reason: "kubectl reads the unquoted key as \(value.typeName)",
-          remedy: "put the key in quotes", at: places[index], severity: .warning))
+          remedy: "put the key in quotes", at: locations[index], severity: .warning))
     }
     return key
   }
 
   private mutating func manifestValue(_ index: Int, _ text: String) -> Value {
-    switch tree.extras[index]?.meaning ?? "" {
+    switch tree.extras[index]?.expandedTag ?? "" {
     case "" where tree.nodes[index].style == .plain: return KubectlScalar.value(of: text)
     case "", "tag:yaml.org,2002:str", "tag:yaml.org,2002:timestamp": break
     case "tag:yaml.org,2002:int", "tag:yaml.org,2002:float", "tag:yaml.org,2002:bool",
@@ -330,8 +330,8 @@ extension NodeConverter {
       problems.append(
         Diagnostic(
           "this !!binary value is not valid base64", reason: "kubectl decodes it to a string",
-          remedy: "use padded base64 without spaces, or remove the tag", at: places[index]))
-    case let tag: reportUnknown(tag, at: places[index])
+          remedy: "use padded base64 without spaces, or remove the tag", at: locations[index]))
+    case let tag: reportUnknown(tag, at: locations[index])
     }
     return .text(text)
   }

@@ -55,7 +55,7 @@ package struct LocationCursor {
 
   /// Returns the source location of a byte offset.
   package mutating func location(of wanted: Int) -> SourceLocation {
-    if wanted < offset { goBack(to: wanted) }
+    if wanted < offset { rewind(to: wanted) }
     let end = min(wanted, bytes.count)
     while offset < end {
       let byte = bytes[offset]
@@ -71,7 +71,7 @@ package struct LocationCursor {
   }
 
   /// Rewinds to an offset on the current line, or to the start of the earlier line that contains it.
-  private mutating func goBack(to wanted: Int) {
+  private mutating func rewind(to wanted: Int) {
     var hasLeftLine = false
     while offset > wanted || hasLeftLine && offset > 0 && bytes[offset - 1] != 0x0A {
       offset -= 1

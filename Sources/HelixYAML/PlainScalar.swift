@@ -37,11 +37,11 @@ enum PlainScalar {
 
   private static func integer(_ text: String) -> Int? {
     let (sign, body) = signed(text)
-    if body.hasPrefix("0b") { return based(body.dropFirst(2), radix: 2, sign) }
-    if body.hasPrefix("0x") { return based(body.dropFirst(2), radix: 16, sign) }
+    if body.hasPrefix("0b") { return radixInteger(body.dropFirst(2), radix: 2, sign) }
+    if body.hasPrefix("0x") { return radixInteger(body.dropFirst(2), radix: 16, sign) }
     if body == "0" { return 0 }
-    if body.hasPrefix("0") { return based(body, radix: 8, sign) }
-    guard body.contains(":") else { return based(body, radix: 10, sign) }
+    if body.hasPrefix("0") { return radixInteger(body, radix: 8, sign) }
+    guard body.contains(":") else { return radixInteger(body, radix: 10, sign) }
     guard !body.contains(".") else { return nil }
     return sexagesimal(body).flatMap { Int(exactly: $0) }.map { sign * $0 }
   }
@@ -68,14 +68,14 @@ enum PlainScalar {
     let exponentAt = tail.firstIndex { $0 == "e" || $0 == "E" }
     let fraction = tail[..<(exponentAt ?? tail.endIndex)]
     let whole = body[..<point]
-    guard whole.allSatisfy(isDigitOrBar), fraction.allSatisfy(isDigitOrBar),
+    guard whole.allSatisfy(isDigitOrUnderscore), fraction.allSatisfy(isDigitOrUnderscore),
       whole.first?.isNumber ?? fraction.first?.isNumber ?? false
     else { return nil }
     var exponent = ""
     if let exponentAt {
       let power = tail[tail.index(after: exponentAt)...]
       guard let sign = power.first, sign == "+" || sign == "-", power.count > 1,
-        power.dropFirst().allSatisfy({ isDigitOrBar($0) && $0 != "_" })
+        power.dropFirst().allSatisfy({ isDigitOrUnderscore($0) && $0 != "_" })
       else { return nil }
       exponent = "e\(power)"
     }
@@ -91,7 +91,7 @@ enum PlainScalar {
     }
   }
 
-  private static func based(_ digits: Substring, radix: Int, _ sign: Int) -> Int? {
+  private static func radixInteger(_ digits: Substring, radix: Int, _ sign: Int) -> Int? {
     guard let first = digits.first, first != "+", first != "-",
       radix != 10 || first != "_"
     else { return nil }
@@ -107,7 +107,7 @@ enum PlainScalar {
     var total = 0.0
     for (position, part) in parts.enumerated() {
       let digits = part.filter { $0 != "_" }
-      guard digits.allSatisfy({ isDigitOrBar($0) || $0 == "." }),
+      guard digits.allSatisfy({ isDigitOrUnderscore($0) || $0 == "." }),
         position == parts.count - 1 || !digits.contains("."), let number = Double("0\(digits)"),
         position == 0 || number < 60
       else { return nil }
@@ -116,7 +116,7 @@ enum PlainScalar {
     return total
   }
 
-  private static func isDigitOrBar(_ scalar: Unicode.Scalar) -> Bool {
+  private static func isDigitOrUnderscore(_ scalar: Unicode.Scalar) -> Bool {
     scalar == "_" || ("0"..."9").contains(scalar)
   }
 }
@@ -135,7 +135,7 @@ extension PlainScalar {
   /// renders as `2024-01-01 10:00:00+00:00`. A date without a time is not converted.
   static func time(_ text: String) -> String? {
     guard text.utf8.count > 15, text.utf8.dropFirst(4).first == UInt8(ascii: "-"),
-      let parts = text.wholeMatch(of: form)?.output
+      let parts = text.wholeMatch(of: timestampPattern)?.output
     else { return nil }
     let numbers = [parts.2, parts.3, parts.4, parts.5, parts.6].compactMap { Int($0) }
     guard numbers.count == 5, (1...12).contains(numbers[0]), (1...31).contains(numbers[1]),
@@ -155,7 +155,7 @@ extension PlainScalar {
   }
 
   // The timestamp pattern from PyYAML's resolver.py.
-  private static var form:
+  private static var timestampPattern:
     Regex<
       (
         Substring, Substring, Substring, Substring, Substring, Substring, Substring, Substring?,

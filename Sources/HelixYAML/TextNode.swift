@@ -33,7 +33,7 @@ package struct TextNode: Sendable {
 package struct TextNodeExtras: Sendable {
   /// The byte range of the tag, and its expanded name; nil if the node has no tag.
   package var tag: Range<Int>?
-  package var meaning: String?
+  package var expandedTag: String?
   package var anchor: String?
   /// The byte range of the anchor, including `&`.
   package var anchorRange: Range<Int>?
@@ -52,7 +52,7 @@ package struct TextTree: Sendable {
   package var comments: [YAMLComment] = []
   package var documents: [Document] = []
   /// The offset of the first `%YAML 1.2` directive, if any.
-  package var newerVersion: Int?
+  package var yaml12DirectiveOffset: Int?
 
   package struct Document: Sendable {
     /// The index of the root node.
@@ -84,7 +84,7 @@ package enum TextLimit {
   package static let section = 1000
 
   /// The maximum number of problems to report.
-  package static let obstacles = 100
+  package static let maxReportedProblems = 100
 
   package static let tooDeep = "mappings and lists are nested more than \(depth) levels deep"
   package static let tooMany = "the file has too many values for its size"

@@ -186,7 +186,7 @@ package struct YAMLParser {
     case "%TAG" where words.count == 3: handles[words[1]] = words[2]
     case "%YAML" where words.count == 2 && words[1] == "1.1": break
     case "%YAML" where words.count == 2 && words[1] == "1.2":
-      tree.newerVersion = tree.newerVersion ?? token.start
+      tree.yaml12DirectiveOffset = tree.yaml12DirectiveOffset ?? token.start
     case "%TAG", "%YAML": throw ParseError("this directive is not supported", at: token.start)
     default: throw ParseError("unknown directive", at: token.start)
     }
@@ -293,12 +293,12 @@ package struct YAMLParser {
         throw ParseError("a value can have only one tag", at: token.start)
       }
       properties.extras.tag = token.start..<token.end
-      properties.extras.meaning = meaning(ofTag: String(decoding: bytes, as: UTF8.self))
+      properties.extras.expandedTag = expandedName(ofTag: String(decoding: bytes, as: UTF8.self))
     }
   }
 
   /// Expands a tag's handle to its full prefix.
-  private func meaning(ofTag tag: String) -> String {
+  private func expandedName(ofTag tag: String) -> String {
     if tag.hasPrefix("!<") { return String(tag.dropFirst(2).dropLast()) }
     if let second = tag.dropFirst().firstIndex(of: "!") {
       let handle = String(tag[...second])

@@ -51,7 +51,7 @@ extension YAMLScanner {
     isWord(byte) || ";/?:@&=+$.!~*'()".utf8.contains(byte)
   }
 
-  private static func isFlowMark(_ byte: UInt8) -> Bool {
+  private static func isFlowIndicator(_ byte: UInt8) -> Bool {
     switch byte {
     case UInt8(ascii: ","), UInt8(ascii: "["), UInt8(ascii: "]"), UInt8(ascii: "{"),
       UInt8(ascii: "}"):
@@ -194,13 +194,13 @@ extension YAMLScanner {
       if isBlankOrEnd(position + 1) { return false }
       // YAML parsers disagree about a colon followed by a flow indicator, so reject it.
       let next = text[position + 1]
-      if flowLevel > 0, Self.isFlowMark(next) || next == UInt8(ascii: "?") {
+      if flowLevel > 0, Self.isFlowIndicator(next) || next == UInt8(ascii: "?") {
         throw ParseError("\":\" must be followed by a space", at: position)
       }
       return true
     }
     if byte >= 0xC2 { return !isBreak(position) }
-    return !(flowLevel > 0 && Self.isFlowMark(byte))
+    return !(flowLevel > 0 && Self.isFlowIndicator(byte))
   }
 
   // MARK: Block scalars

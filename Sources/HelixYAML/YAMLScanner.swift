@@ -169,14 +169,14 @@ struct YAMLScanner {
   mutating func dropStaleKeys() throws(ParseError) {
     for index in keys.indices where keys[index].isPossible {
       let key = keys[index]
-      guard key.line < line || isFar(key.offset) else { continue }
+      guard key.line < line || exceedsKeyLength(key.offset) else { continue }
       if key.isRequired { throw ParseError(.keyWithoutColon, at: key.offset) }
       keys[index].isPossible = false
     }
   }
 
   /// Returns whether the text from `offset` exceeds the limit of 1,024 characters for a key.
-  private func isFar(_ offset: Int) -> Bool {
+  private func exceedsKeyLength(_ offset: Int) -> Bool {
     guard position - offset > 1024 else { return false }
     guard position - offset <= 4096 else { return true }
     return text[offset..<position].count { $0 & 0xC0 != 0x80 } > 1024

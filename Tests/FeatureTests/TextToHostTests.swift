@@ -21,7 +21,7 @@ struct TextToHostTests {
     for text in [written, written.replacing("\n", with: "\r\n")] {
       let reparsed = K3sConfigReader.entries(text)?["node-label"]?.texts.map { ExactText($0) }
       // Like k3s, the parser trims each value.
-      #expect(reparsed == texts.map { ExactText($0.trimmingBlanks) })
+      #expect(reparsed == texts.map { ExactText($0.trimmingWhitespace) })
     }
   }
 
@@ -117,7 +117,7 @@ struct TextToHostTests {
       let written = file.content.parts.map { part in
         switch part {
         case .literal(let literal): literal
-        case .secret(let name): name.uncoded?.coding.applied(to: text) ?? "not quoted"
+        case .secret(let name): name.splitAtLastCoding?.coding.applied(to: text) ?? "not quoted"
         default: "something else"
         }
       }.joined()

@@ -13,7 +13,7 @@ struct AgeFileTests {
     let (plain, pair) = (pseudorandomBytes(size), try pair(.x25519))
     let file = try AgeFile.encrypt(plain, to: [pair.recipient], armored: armored)
     #expect(try AgeFile.decrypt(file, with: [pair.identity]) == plain)
-    #expect(file.starts(with: armored ? Armor.begin : AgeHeader.intro))
+    #expect(file.starts(with: armored ? Armor.begin : AgeHeader.versionLine))
   }
 
   @Test("encrypts for SSH recipients", arguments: ["ed25519", "rsa"])
@@ -118,7 +118,7 @@ struct AgeFileTests {
     let identity: any AgeIdentity
   }
 
-  private func pair(_ keyType: AgeKeyPair.Sort) throws -> Pair {
+  private func pair(_ keyType: AgeKeyPair.KeyType) throws -> Pair {
     var generator = SystemRandomNumberGenerator()
     let made = try AgeKeyPair(keyType, using: &generator)
     return Pair(

@@ -8,8 +8,8 @@ import Testing
 
 @Suite("age keys")
 struct AgeKeysTests {
-  @Test("parses generated keys and key files", arguments: [AgeKeyPair.Sort.x25519, .hybrid])
-  func text(keyType: AgeKeyPair.Sort) throws {
+  @Test("parses generated keys and key files", arguments: [AgeKeyPair.KeyType.x25519, .hybrid])
+  func text(keyType: AgeKeyPair.KeyType) throws {
     var generator = SeededGenerator(seed: 7)
     let pair = try AgeKeyPair(keyType, using: &generator)
     let identity = try keys.identity(String(decoding: pair.identity.reveal(), as: UTF8.self))

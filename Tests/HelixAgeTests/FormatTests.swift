@@ -47,14 +47,15 @@ struct FormatTests {
   func rejectsEndlessHeader() {
     for text in ["-> a\n\n", "-> a\n" + String(repeating: "A", count: 64) + "\n", "->", "-> a a"] {
       let piece = Array(text.utf8)
-      var index = -AgeHeader.intro.count
+      var index = -AgeHeader.versionLine.count
       #expect(throws: AgeProblem.self) {
         try AgeFile.decrypt(
           from: { memory in
             for offset in memory.indices {
               let at = index + offset
               memory[offset] =
-                at < 0 ? AgeHeader.intro[at + AgeHeader.intro.count] : piece[at % piece.count]
+                at < 0
+                ? AgeHeader.versionLine[at + AgeHeader.versionLine.count] : piece[at % piece.count]
             }
             index += memory.count
             return memory.count

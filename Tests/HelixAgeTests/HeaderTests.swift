@@ -41,7 +41,7 @@ struct HeaderTests {
       ("--- ", "---"), ("--- ", "---  "), ("--- ", "---- "), ("\n\n--- ", "\n--- "),
     ])
   func lastLine(right: String, wrong: String) throws {
-    let text = String(decoding: AgeHeader.intro, as: UTF8.self) + "-> x\n\n--- \(zero)\n"
+    let text = String(decoding: AgeHeader.versionLine, as: UTF8.self) + "-> x\n\n--- \(zero)\n"
     #expect(throws: AgeProblem.noMatch) { try open(Array(text.utf8)) }
     let broken = text.replacing(right, with: wrong)
     let problem = try #require(throws: AgeProblem.self) { try open(Array(broken.utf8)) }
@@ -76,10 +76,10 @@ struct HeaderTests {
     let chunk = pseudorandomBytes(Payload.chunkSize)
     var file = header.bytes + nonce
     file += try chunk.withUnsafeBytes {
-      try payload.seal($0, number: 0, isLast: false).dropFirst(Payload.head)
+      try payload.seal($0, number: 0, isLast: false).dropFirst(Payload.noncePrefixSize)
     }
     file += try payload.seal(UnsafeRawBufferPointer(start: nil, count: 0), number: 1, isLast: true)
-      .dropFirst(Payload.head)
+      .dropFirst(Payload.noncePrefixSize)
     try expect(file, cutTo: file.count, releases: chunk)
   }
 
@@ -119,10 +119,10 @@ struct HeaderTests {
     let key = AgeFileKey.random()
     let recipient = try keys.recipient(try identity().recipients[0])
     var header = AgeHeader([], key: key)
-    var authenticatedBytes = AgeHeader.intro + Array(stanza.utf8)
+    var authenticatedBytes = AgeHeader.versionLine + Array(stanza.utf8)
     authenticatedBytes += AgeHeader([try recipient.wrap(key)], key: key).authenticatedBytes
       .dropFirst(
-        AgeHeader.intro.count)
+        AgeHeader.versionLine.count)
     (header.authenticatedBytes, header.mac) = (
       authenticatedBytes, key.headerMAC(over: authenticatedBytes)
     )
@@ -130,7 +130,7 @@ struct HeaderTests {
     let chunk = try plain.withUnsafeBytes {
       try Payload(key, nonce: nonce).seal($0, number: 0, isLast: true)
     }
-    return header.bytes + nonce + chunk.dropFirst(Payload.head)
+    return header.bytes + nonce + chunk.dropFirst(Payload.noncePrefixSize)
   }
 }
 

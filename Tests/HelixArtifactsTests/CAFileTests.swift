@@ -56,7 +56,7 @@ struct CAFileTests {
     defer { kill(process.processIdentifier, SIGKILL) }
     let port = String(decoding: output.fileHandleForReading.availableData, as: UTF8.self)
     return try await ReleaseArtifactStore(
-      origin: .mirror("https://127.0.0.1:\(port.trimmingBlanks)\(path)"),
+      origin: .mirror("https://127.0.0.1:\(port.trimmingWhitespace)\(path)"),
       cache: scratch.file("cache"), environment: environment
     ).file(of: k3s)
   }

@@ -100,7 +100,7 @@ struct AWSStacksTests {
         ], in: folder, environment: environment
       ).output.split(whereSeparator: \.isWhitespace).map(String.init).sorted()
     }
-    _ = try waited { try !running.isRunning || !stacks().isEmpty }
+    _ = try pollBlocking { try !running.isRunning || !stacks().isEmpty }
     running.signal(SIGKILL)
     _ = running.finish()
     // CloudFormation continues what the killed run has started, and apply is refused meanwhile.

@@ -16,11 +16,11 @@ struct EndpointRequestTests {
 
   @Test("reports no outage if a load balancer terminates TLS or does not support hairpin traffic")
   func outage() {
-    #expect(EndpointRequest.showOutage([.failed, .notSent]))
+    #expect(EndpointRequest.indicatesOutage([.failed, .notSent]))
     let harmless: [[EndpointRequest]] = [
       [.rejected, .failed], [.failed, .served], [.notSent], [],
     ]
-    #expect(!harmless.contains(where: EndpointRequest.showOutage))
+    #expect(!harmless.contains(where: EndpointRequest.indicatesOutage))
   }
 
   // curl(1): 28 is a timeout, and 58 a problem with the client certificate.

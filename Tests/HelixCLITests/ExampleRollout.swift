@@ -68,7 +68,7 @@ package struct ExampleRollout: Sendable {
       return .init(healthy: servers.count - changing, changing: changing, total: servers.count)
     }
     while true {
-      for step in walk.begin(atMost: 10).begun {
+      for step in walk.begin(atMost: 10).started {
         let isRestart = step.id.name == "restart"
         running.append((step, now, now + (isRestart ? 20 : 1) + Double(step.watch ?? 0)))
         let started = Event.StepStarted(

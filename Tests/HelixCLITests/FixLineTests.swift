@@ -54,7 +54,7 @@ struct FixLineTests {
       ["        fix: this line is the content of a file"],
     ])
   func wrapping(lines: [String]) {
-    let line = ([lines[0]] + lines.dropFirst().map(\.trimmingBlanks)).joined(separator: " ")
+    let line = ([lines[0]] + lines.dropFirst().map(\.trimmingWhitespace)).joined(separator: " ")
     #expect(FixLayout.wrappingFixes(in: line, width: 30) == lines.joined(separator: "\n"))
   }
 }

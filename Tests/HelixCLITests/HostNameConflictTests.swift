@@ -11,7 +11,7 @@ struct HostNameConflictTests {
     _ name: String, files: [String: String], _ body: (PersistentConnectionsFixture) throws -> Void
   ) throws {
     let fixture = try PersistentConnectionsFixture()
-    defer { try? fixture.end() }
+    defer { try? fixture.tearDown() }
     try fixture.waitUntilListening()
     let hosts: URL = fixture.folder.appending(path: "inventory/hosts.yaml")
     try String(contentsOf: hosts, encoding: .utf8).replacingOccurrences(of: "web-1", with: name)

@@ -27,14 +27,14 @@ struct LockDocumentTests {
   private static func answer(_ state: String, _ holder: String = holder) throws -> LockReport.Answer
   {
     let end = "uptime 284\nnow-boot boot-1\nfence 12\nhighest 12"
-    return .seen(try ServerLock("helix-lock seen \(state)\n\(holder)\n\(end)"))
+    return .reachable(try ServerLock("helix-lock seen \(state)\n\(holder)\n\(end)"))
   }
 
   /// Returns a lock holder whose process on this machine has exited.
   private static func exitedHolder() throws -> String {
     let child = try run("sh", ["-c", "echo $$"])
     let pid = child.output.split(separator: "\n").first.map(String.init) ?? ""
-    let mark = try #require(LocalProcess.mark(of: getpid()))
+    let mark = try #require(LocalProcess.signature(of: getpid()))
     let words = mark.split(separator: " ")
     return holder.replacingOccurrences(of: "pid 4711", with: "pid \(pid)")
       .replacingOccurrences(of: "process elsewhere", with: "process \(words[0]) \(words[1]) 1")
@@ -48,7 +48,7 @@ struct LockDocumentTests {
       servers: [
         ("master-1", try answer("live")), ("master-2", try answer("expired")),
         ("master-3", try answer("free", "")), ("master-4", try answer("live", exitedHolder())),
-        ("master-5", .silent(unreachable)),
+        ("master-5", .unreachable(unreachable)),
       ], majority: 3, highest: 12)
     let document = LockDocument(cluster: "helix", report, removed: removed)
     return String(decoding: try document.jsonDocument(), as: UTF8.self)

@@ -17,7 +17,8 @@ struct OutcomeTextTests {
     _ outcomes: [StepOutcome], goal: Goal? = nil, deferring: Bool = false
   ) throws -> RunOutcome {
     let ends = outcomes.enumerated().map {
-      RunSummary.End(step: StepID(Self.service, "\($0)"), title: "", host: "master-1", outcome: $1)
+      RunSummary.StepResult(
+        step: StepID(Self.service, "\($0)"), title: "", host: "master-1", outcome: $1)
     }
     var changes = [
       Change(
@@ -34,7 +35,9 @@ struct OutcomeTextTests {
     plan.notes.goals = [goal].compactMap(\.self)
     return RunOutcome(
       plan: plan,
-      summary: ends.isEmpty ? nil : RunSummary(ends: ends, seconds: 1, leftOut: plan.leftOut))
+      summary: ends.isEmpty
+        ? nil : RunSummary(stepResults: ends, seconds: 1, leftOut: plan.deferredScopes)
+    )
   }
 
   private func text(_ outcome: RunOutcome, _ command: String = "apply") -> String {
@@ -70,7 +73,7 @@ struct OutcomeTextTests {
 
   @Test("an interrupted rotation is resumed by its own command, not by apply")
   func interrupted() throws {
-    let outcome = try run([.done, .notBegun], goal: rotation)
+    let outcome = try run([.done, .notStarted], goal: rotation)
     #expect(
       text(outcome, "token rotate")
         == "The run was interrupted. Incomplete. Run the same command again.\n")
@@ -79,7 +82,7 @@ struct OutcomeTextTests {
 
   @Test("hooks that have not run are named in the last line")
   func pendingHooks() throws {
-    let stopped = try run([.done, .notBegun])
+    let stopped = try run([.done, .notStarted])
     var summary = try #require(stopped.summary)
     let hook = HookStep(HookStep.command(1, of: ResourceAddress(.cluster, kind: "after-all")))
     summary.pendingHooks = [hook].compactMap(\.self)
@@ -99,13 +102,15 @@ struct OutcomeTextTests {
       (drain, .failed(why)), (restart, .skipped(blame: drain.id)),
     ]
     let ends = outcomes.map {
-      RunSummary.End(step: $0.step.id, title: "", host: $0.step.host, outcome: $0.outcome)
+      RunSummary.StepResult(step: $0.step.id, title: "", host: $0.step.host, outcome: $0.outcome)
     }
-    var summary = RunSummary(ends: ends, seconds: 1)
+    var summary = RunSummary(stepResults: ends, seconds: 1)
     summary.addDeferrals(in: outcomes)
     #expect(summary.verdict == .partlyDone)
     #expect(
-      summary.leftOut == [LeftOut(host: "master-1", reason: "blocked"), LeftOut(host: "worker-1")])
+      summary.leftOut == [
+        DeferredScope(host: "master-1", reason: "blocked"), DeferredScope(host: "worker-1"),
+      ])
 
     func outcome(_ action: Action) throws -> RunOutcome {
       let change = Change(address: Self.service, action: action, reason: "", steps: [drain.id])

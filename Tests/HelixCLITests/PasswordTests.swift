@@ -17,7 +17,7 @@ struct PasswordTests {
 
     func ask(_ question: String) async throws(PromptFailure) -> SecretValue {
       questions.append(question)
-      guard !answers.isEmpty else { throw .nobody }
+      guard !answers.isEmpty else { throw .unavailable }
       return SecretValue(answers.removeFirst())
     }
   }

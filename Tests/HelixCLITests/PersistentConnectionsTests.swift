@@ -70,7 +70,7 @@ final class PersistentConnectionsFixture {
 
   /// Waits for the PID file, which sshd writes after it has opened its port.
   func waitUntilListening() throws {
-    try #require(waited { FileManager.default.fileExists(atPath: "\(folder.path)/sshd.pid") })
+    try #require(pollBlocking { FileManager.default.fileExists(atPath: "\(folder.path)/sshd.pid") })
   }
 
   /// Starts the program in the project with an inherited open file, as `flock` does.
@@ -100,7 +100,7 @@ final class PersistentConnectionsFixture {
   }
 
   /// Closes the connections, stops sshd and deletes the directory.
-  func end() throws {
+  func tearDown() throws {
     _ = try helix("connections", "--close")
     kill(server.pid, SIGTERM)
     _ = server.finish()
@@ -129,7 +129,7 @@ struct PersistentConnectionsTests {
   @Test("an accepted host key is reported in one line, with its whole fingerprint")
   func newHostKey() throws {
     let fixture = try PersistentConnectionsFixture()
-    defer { try? fixture.end() }
+    defer { try? fixture.tearDown() }
     _ = try fixture.connect()
     _ = try fixture.helix("connections", "--close")
     try FileManager.default.removeItem(at: fixture.folder.appendingPathComponent("known_hosts"))
@@ -142,7 +142,7 @@ struct PersistentConnectionsTests {
   @Test("the fallback to the system's ssh is logged only at level debug")
   func fallback() throws {
     let fixture = try PersistentConnectionsFixture()
-    defer { try? fixture.end() }
+    defer { try? fixture.tearDown() }
     _ = try fixture.connect()
     let hosts = fixture.folder.appendingPathComponent("inventory/hosts.yaml")
     try String(contentsOf: hosts, encoding: .utf8).replacing("-o ", with: "-o SendEnv=LANG -o ")
@@ -156,7 +156,7 @@ struct PersistentConnectionsTests {
   @Test("the next plan reuses a detached control master, which exits on --close")
   func reuse() throws {
     let fixture = try PersistentConnectionsFixture()
-    defer { try? fixture.end() }
+    defer { try? fixture.tearDown() }
     let first = try fixture.connect()
     #expect(first.errors.contains("connected"), "\(first.all)")
     #expect(fixture.masters.count == 1)
@@ -175,14 +175,14 @@ struct PersistentConnectionsTests {
     #expect(list.status == 0 && list.output.contains("web-1"), "\(list.all)")
     let ended = try fixture.helix("connections", "--close")
     #expect(ended.status == 0 && ended.output.contains("closed"), "\(ended.all)")
-    #expect(waited { fixture.masters.isEmpty })
+    #expect(pollBlocking { fixture.masters.isEmpty })
     #expect(try fixture.helix("connections").output == "No persistent connections.\n")
   }
 
   @Test("a killed control master is replaced, and --keep-connections 0 closes the new one")
   func killedMaster() throws {
     let fixture = try PersistentConnectionsFixture()
-    defer { try? fixture.end() }
+    defer { try? fixture.tearDown() }
     _ = try fixture.connect()
     for master in fixture.masters { kill(master, SIGKILL) }
     let next = try fixture.connect()
@@ -196,16 +196,16 @@ struct PersistentConnectionsTests {
   @Test("killing a run stops its remote command but not the control master")
   func killedRun() throws {
     let fixture = try PersistentConnectionsFixture()
-    defer { try? fixture.end() }
+    defer { try? fixture.tearDown() }
     _ = try fixture.connect()
     let masters = fixture.masters
     let sleep = "sleep 600.\(UInt32.random(in: 1_000_000...9_999_999))"
     let run = try fixture.start(["exec", "all", "--keep-connections", "60s", "--", sleep])
-    #expect(waited { !fixture.processes(startingWith: sleep).isEmpty || !run.isRunning })
+    #expect(pollBlocking { !fixture.processes(startingWith: sleep).isEmpty || !run.isRunning })
     kill(run.pid, SIGKILL)
     let result = run.finish()
     #expect(result.status == 128 + SIGKILL, "\(result.all)")
-    #expect(waited { fixture.processes(startingWith: sleep).isEmpty })
+    #expect(pollBlocking { fixture.processes(startingWith: sleep).isEmpty })
     #expect(masters.count == 1 && fixture.masters == masters)
   }
 

@@ -19,7 +19,7 @@ struct ProcessEnvironmentTests {
   func identity(name: String) throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.sealed("a: value\n", at: "secrets/a.yaml")
+    try fixture.writeEncrypted("a: value\n", at: "secrets/a.yaml")
     try fixture.write(try fixture.text("age.key"), to: "home/\(name)")
     chmod(fixture.folder.appending(path: "home/\(name)").path, 0o600)
     if name == "my.key" {

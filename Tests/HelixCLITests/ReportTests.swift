@@ -179,7 +179,8 @@ struct ReportTests {
     try fixture.write("creation_rules: [{ age: \(try fixture.prepare()) }]\n", to: ".sops.yaml")
     try fixture.write(
       "all: { hosts: { localhost: { ansible_connection: local } } }", to: "inventory/hosts.yaml")
-    try fixture.sealed("password: canary-of-a-secret\n", at: "inventory/group_vars/all.sops.yaml")
+    try fixture.writeEncrypted(
+      "password: canary-of-a-secret\n", at: "inventory/group_vars/all.sops.yaml")
     let leak = try folder.program("#!/bin/sh\ncat \"$1\" >&2\nexit 1\n", "leak")
     try fixture.write(
       """

@@ -17,6 +17,6 @@ struct RunRedactionTests {
         playbooks: ["\(releasedExample.path)/playbooks/prepare.yaml"]),
       catalogue: .all, vault: .configured())
     let token = try #require(project.inventory.linode?.token)
-    #expect(project.confidential.contains(token.value))
+    #expect(project.declaredSecrets.contains(token.value))
   }
 }

@@ -17,7 +17,7 @@ struct RunScreenTests {
     let estimate = RunEstimate(rollout.plan.graph, parallelism: 10, times: StepTimes())
     var state = RunState(rollout.plan, estimate: estimate)
     for event in rollout.events(ending) where event.time <= time {
-      state.take(event.event, now: event.time)
+      state.apply(event.event, now: event.time)
     }
     return state
   }
@@ -80,7 +80,7 @@ struct RunScreenTests {
       .instructionStarted(.init(step: id, number: 2, of: 2, words: "")),
     ]
     let rows = events.enumerated().map { time, event in
-      state.take(event, now: Double(time))
+      state.apply(event, now: Double(time))
       return singleSpaced(lines(state, at: Double(time + 1), width: 80)[0])
     }
     #expect(
@@ -100,7 +100,7 @@ struct RunScreenTests {
     let starts = ids.map { Event.stepStarted(.init(step: $0, title: "", host: "a")) }
     let ends = ids.map { Event.stepEnded(.init(step: $0, outcome: .done, seconds: 10)) }
     let events = [starts[0], starts[1], ends[0], ends[1], starts[2], ends[2]]
-    for (event, time) in zip(events, [0.0, 5, 10, 15, 50, 60]) { state.take(event, now: time) }
+    for (event, time) in zip(events, [0.0, 5, 10, 15, 50, 60]) { state.apply(event, now: time) }
     #expect(state.nodes.map(\.seconds) == [25])
   }
 
@@ -126,7 +126,7 @@ struct RunScreenTests {
     defer { _ = try? tmux("kill-server") }
     var screen = ""
     func shows(_ pattern: some RegexComponent) throws -> Bool {
-      try waited {
+      try pollBlocking {
         screen = try tmux("capture-pane", "-p", "-S", "-")
         return screen.contains(pattern)
       }

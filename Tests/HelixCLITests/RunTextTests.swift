@@ -7,9 +7,10 @@ import Testing
 
 @Suite("plain output of a run")
 struct RunTextTests {
-  private func end(_ host: String, _ kind: String, _ outcome: StepOutcome) -> RunSummary.End {
+  private func end(_ host: String, _ kind: String, _ outcome: StepOutcome) -> RunSummary.StepResult
+  {
     let address = ResourceAddress(host: HostName(host), kind: kind)
-    return RunSummary.End(
+    return RunSummary.StepResult(
       step: StepID(address, "start"), title: "start it", host: HostName(host), outcome: outcome)
   }
 
@@ -67,7 +68,7 @@ struct RunTextTests {
   @Test("an interrupted step is named, since its node may still be cordoned")
   func interrupted() {
     let text = RunText(style: .plain).summary(
-      RunSummary(ends: [end("master-1", "k3s-service", .interrupted)], seconds: 2),
+      RunSummary(stepResults: [end("master-1", "k3s-service", .interrupted)], seconds: 2),
       record: "runs/one")
     #expect(
       text == """
@@ -80,11 +81,11 @@ struct RunTextTests {
   @Test("the cluster and providers are not counted as hosts")
   func deferredScopes() {
     let leftOut = [
-      LeftOut(host: "cluster", reason: "a webhook is down"), LeftOut(host: "worker-1"),
-      LeftOut(host: "linode"),
+      DeferredScope(host: "cluster", reason: "a webhook is down"), DeferredScope(host: "worker-1"),
+      DeferredScope(host: "linode"),
     ]
     #expect(
-      RunText.rest(leftOut: leftOut, rolledBackHosts: [])
+      RunText.unappliedSummary(leftOut: leftOut, rolledBackHosts: [])
         == "1 host skipped: worker-1; changes deferred in: cluster (a webhook is down), linode")
   }
 
@@ -96,7 +97,7 @@ struct RunTextTests {
     }
     let failed = end("master-1", "k3s-service", .failed(Diagnostic("no room")))
     let text = RunText(style: .plain).summary(
-      RunSummary(ends: [failed] + skipped, seconds: 2), record: "runs/one")
+      RunSummary(stepResults: [failed] + skipped, seconds: 2), record: "runs/one")
     #expect(
       text == """
         Skipped because of a failure: 2 steps on master-2, 1 on each of worker-1 … worker-3.

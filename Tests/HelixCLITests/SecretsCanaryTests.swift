@@ -16,7 +16,7 @@ struct SecretsCanaryTests {
     let watch = ProcessWatch(for: [Self.canary, String(key)])
     let results = try runAll(fixture, first)
     watch.end()
-    #expect(watch.looks > 3 && watch.seen.isEmpty)
+    #expect(watch.scanCount > 3 && watch.matches.isEmpty)
     for secret in [Self.canary, String(key)] {
       #expect(results.allSatisfy { !$0.all.contains(secret) })
       let found = try files(
@@ -38,7 +38,7 @@ struct SecretsCanaryTests {
     let fixture = try SecretsFixture()
     let recipient = try fixture.prepare()
     try fixture.write("creation_rules: [age: \(recipient)]\n", to: ".sops.yaml")
-    try fixture.sealed("id: canary-value\n", at: "inventory/group_vars/all.sops.yaml")
+    try fixture.writeEncrypted("id: canary-value\n", at: "inventory/group_vars/all.sops.yaml")
     try fixture.write(
       "all: { hosts: { localhost: { ansible_connection: local } } }", to: "inventory/hosts.yaml")
     try fixture.write(old, to: "app.conf")

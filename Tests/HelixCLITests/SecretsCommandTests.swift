@@ -41,7 +41,7 @@ struct SecretsCommandTests {
   func roundTrip() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     let sealed = try fixture.text("secrets/a.yaml")
     #expect(!sealed.contains("hunter2") && sealed.contains("motd_unencrypted: welcome\n"))
     let decrypted = try fixture.secrets("decrypt", "secrets/a.yaml")
@@ -57,7 +57,7 @@ struct SecretsCommandTests {
   func exitStatuses() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     let sealed = try fixture.text("secrets/a.yaml")
     let decrypt = { try fixture.secrets("decrypt", "secrets/a.yaml").status }
     #expect(
@@ -82,7 +82,7 @@ struct SecretsCommandTests {
   func set() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     let before = try fixture.text("secrets/a.yaml").split(separator: "\n")
     let path = #"["db"]["password"]"#
     let set = try fixture.secrets("set", "secrets/a.yaml", path, input: "correct horse\n")
@@ -103,7 +103,7 @@ struct SecretsCommandTests {
       .status == 0)
     let number = try fixture.secrets("decrypt", "secrets/a.yaml")
     #expect(number.output.contains("ports: [5432, 9007199254740993]\n"), "\(number.all)")
-    try fixture.sealed("note: [] # why\npw: x\n", at: "secrets/empty.yaml")
+    try fixture.writeEncrypted("note: [] # why\npw: x\n", at: "secrets/empty.yaml")
     #expect(
       try fixture.secrets("set", "secrets/empty.yaml", #"["note"]"#, input: "NEW").status == 0)
     let noted = try fixture.secrets("decrypt", "secrets/empty.yaml")
@@ -135,7 +135,7 @@ struct SecretsCommandTests {
     try fixture.write(
       "creation_rules: [{ path_regex: sops.yaml$, age: \(recipient) }]\n",
       to: ".sops.yaml")
-    try fixture.sealed("ansible_host: 127.0.0.1\nansible_user: somebody\n", at: path)
+    try fixture.writeEncrypted("ansible_host: 127.0.0.1\nansible_user: somebody\n", at: path)
     let ran = try fixture.helix(["exec", "pi-1", "--", "true"])
     #expect(ran.status == 255 && ran.errors.contains("connection refused"), "\(ran.all)")
     #expect(ran.errors.contains("‹secret \(path)[\"ansible_host\"]›"), "\(ran.all)")
@@ -146,7 +146,7 @@ struct SecretsCommandTests {
   func edit() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     let before = try fixture.text("secrets/a.yaml").split(separator: "\n")
     let editor = try fixture.editor(
       #"echo "$1" >"$HOME/where"; sed -i 's/hunter2-hunter2/new/' "$1""#)
@@ -169,8 +169,8 @@ struct SecretsCommandTests {
   func rotate() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
-    try fixture.sealed("token: abc\n", at: "secrets/b.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted("token: abc\n", at: "secrets/b.yaml")
     let other = try fixture.secrets("keygen", "-o", "other.key").output
       .trimmingCharacters(in: .newlines)
     let files = ["secrets/a.yaml", "secrets/b.yaml"]
@@ -213,7 +213,7 @@ struct SecretsCommandTests {
   func updateKeys() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     let before = try fixture.text("secrets/a.yaml")
     let other = try fixture.secrets("keygen", "-o", "other.key").output
       .trimmingCharacters(in: .newlines)
@@ -284,7 +284,7 @@ struct SecretsCommandTests {
   func check() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     try fixture.git("init", "-q")
     try fixture.write("home\ntmp\nstdin\nage.key\n", to: ".gitignore")
     // Jinja templates do not count as plaintext secrets.
@@ -380,7 +380,7 @@ struct SecretsCommandTests {
     let fixture = try SecretsFixture()
     try fixture.prepare()
     let text = ["a.json": "{\"a\": \"one\", \"b\": \"two\"}", "a.env": "A=one\nB=two\n"]
-    try fixture.sealed(text[name] ?? "a: one\nb: two\n", at: "secrets/\(name)")
+    try fixture.writeEncrypted(text[name] ?? "a: one\nb: two\n", at: "secrets/\(name)")
     #expect(try fixture.secrets("check", "secrets/\(name)").status == 0)
     // Use a path that no rule matches, so that only the truncation can fail the check.
     let whole = try fixture.text("secrets/\(name)")
@@ -433,7 +433,7 @@ struct SecretsCommandTests {
       #expect(ran.status == status, "\(name) \(ran.all)")
       #expect(try fixture.text("secrets/\(name)") == text)
     }
-    try fixture.sealed("A=1\n", at: "secrets/d.env")
+    try fixture.writeEncrypted("A=1\n", at: "secrets/d.env")
     #expect(try fixture.secrets("set", "secrets/d.env", #"["A"]"#, input: #"C:\new"#).status == 23)
   }
 
@@ -441,7 +441,7 @@ struct SecretsCommandTests {
   func keyProgram() throws {
     let fixture = try SecretsFixture()
     let recipient = try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     let program = "sh -c 'test \"$SOPS_AGE_RECIPIENT\" = \(recipient) && cat age.key'"
     for variable in ["SOPS_AGE_KEY_CMD", "SOPS_AGE_SSH_PRIVATE_KEY_CMD"] {
       let opened = try fixture.secrets(
@@ -454,7 +454,7 @@ struct SecretsCommandTests {
   func encryptedPEMKey() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     for (source, name) in [("rsa-pem-locked", "id_rsa"), ("rsa.pub", "id_rsa.pub")] {
       let file: URL = repository.appending(path: "Tests/HelixAgeTests/Fixtures/\(source)")
       try fixture.write(String(contentsOf: file, encoding: .utf8), to: "home/.ssh/\(name)")
@@ -469,7 +469,7 @@ struct SecretsCommandTests {
   func keyInEnvironment() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     let opened = try fixture.secrets(
       "decrypt", "secrets/a.yaml",
       with: ["SOPS_AGE_KEY_FILE": "", "SOPS_AGE_KEY": try fixture.text("age.key")])
@@ -484,7 +484,7 @@ struct SecretsCommandTests {
   func doctor() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
-    try fixture.sealed(Self.plain, at: "secrets/a.yaml")
+    try fixture.writeEncrypted(Self.plain, at: "secrets/a.yaml")
     let healthy = try fixture.secrets("doctor", "--offline", "secrets/a.yaml")
     #expect(healthy.status == 0, "\(healthy.all)")
     #expect(healthy.output.contains("1 scanned, 1 encrypted, 1 of them for an identity"))

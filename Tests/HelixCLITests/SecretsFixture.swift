@@ -20,7 +20,7 @@ final class SecretsFixture {
   func helix(
     _ arguments: [String], input: String = "", _ variables: [String: String] = [:]
   ) throws -> ProcessResult {
-    try begin(arguments, input: input, variables).finish()
+    try start(arguments, input: input, variables).finish()
   }
 
   func secrets(
@@ -29,7 +29,7 @@ final class SecretsFixture {
     try helix(["secrets"] + arguments, input: input, variables)
   }
 
-  func begin(
+  func start(
     _ arguments: [String], input: String = "", _ variables: [String: String] = [:]
   ) throws -> RunningProcess {
     let stdin = folder.appendingPathComponent("stdin/\(UUID().uuidString)")
@@ -58,7 +58,7 @@ final class SecretsFixture {
   }
 
   /// Writes a file and encrypts it in place.
-  func sealed(_ text: String, at path: String) throws {
+  func writeEncrypted(_ text: String, at path: String) throws {
     try write(text, to: path)
     let ran = try secrets("encrypt", "-i", path)
     try #require(ran.status == 0, "\(ran.all)")

@@ -83,14 +83,14 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
     let text = try String(contentsOf: folder.appending(path: "cluster.txt"), encoding: .utf8)
     for line in text.split(separator: "\n") where !line.hasPrefix("#") {
       let words = line.split(separator: " ").map(String.init)
-      take(words[0], Array(words.dropFirst()))
+      applyLine(words[0], Array(words.dropFirst()))
     }
   }
 
   package var testDescription: String { folder.lastPathComponent }
 
   /// Applies one line of cluster.txt.
-  package mutating func take(_ word: String, _ rest: [String]) {
+  package mutating func applyLine(_ word: String, _ rest: [String]) {
     switch word {
     case "server", "agent":
       let number = hosts.count { $0.isServer == (word == "server") } + 1
@@ -142,29 +142,30 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
     var inventory = Inventory(hosts: inventoryHosts, groups: [])
     if let snapshot {
       var target = AWSSpec.Target(
-        name: Located("pilot-light", at: here), region: Located("eu-central-1", at: here),
-        instanceType: Located("t3.large", at: here), servers: 1, agents: 0)
+        name: Located("pilot-light", at: location), region: Located("eu-central-1", at: location),
+        instanceType: Located("t3.large", at: location), servers: 1, agents: 0)
       target.recoveryPoint = Int(snapshot[1])
       inventory.aws = AWSSpec(targets: [target])
     }
     if !pools.isEmpty {
       inventory.linode = LinodeSpec(
-        token: Located(SecretName("linode-token"), at: here), pools: pools.map { pool($0) })
+        token: Located(SecretName("linode-token"), at: location), pools: pools.map { pool($0) })
     }
     return try StatusQuery(spec, inventory: inventory, shown: limit ?? hosts.map(\.name))
   }
 
   private func pool(_ name: String) -> LinodeSpec.Pool {
     LinodeSpec.Pool(
-      name: Located(name, at: here), region: Located("eu-central", at: here),
-      type: Located("g6-nanode-1", at: here), image: Located("linode/debian12", at: here),
+      name: Located(name, at: location), region: Located("eu-central", at: location),
+      type: Located("g6-nanode-1", at: location), image: Located("linode/debian12", at: location),
       minimum: 1, maximum: 3)
   }
 
   private var hostVariables: Mapping {
     guard let site else { return Mapping() }
     return Mapping([
-      Mapping.Entry(key: "helix_place", keyLocation: here, value: YAMLNode(.text(site), at: here))
+      Mapping.Entry(
+        key: "helix_place", keyLocation: location, value: YAMLNode(.text(site), at: location))
     ])
   }
 
@@ -172,24 +173,24 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
     hosts.map { host in
       HelixModel.Host(
         name: host.name, connection: Connection(address: host.address), groups: [],
-        variables: hostVariables, location: here)
+        variables: hostVariables, location: location)
     }
   }
 
-  private var here: HelixModel.SourceLocation {
+  private var location: HelixModel.SourceLocation {
     HelixModel.SourceLocation(file: "inventory/cluster.yaml", line: 1, column: 1)
   }
 
   private var spec: ClusterSpec {
     let version = K3sVersion(major: 1, minor: 29, patch: 1, build: 2)
     return ClusterSpec(
-      name: Located("helix", at: here),
+      name: Located("helix", at: location),
       k3s: K3sSpec(
-        version: Located(version, at: here), servers: hosts.filter(\.isServer).map(\.name),
+        version: Located(version, at: location), servers: hosts.filter(\.isServer).map(\.name),
         agents: hosts.filter { !$0.isServer }.map(\.name),
-        endpoint: endpoint.map { Located($0, at: here) },
-        token: Located(SecretName("k3s-token"), at: here)),
-      location: here)
+        endpoint: endpoint.map { Located($0, at: location) },
+        token: Located(SecretName("k3s-token"), at: location)),
+      location: location)
   }
 }
 

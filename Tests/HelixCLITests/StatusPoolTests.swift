@@ -25,9 +25,9 @@ struct StatusPoolTests {
 
   private func report(at site: String) throws -> StatusReport {
     var fixture = try #require(StatusCase.all.first { $0.testDescription == "healthy" })
-    fixture.take("site", [site])
-    fixture.take("pool", ["burst"])
-    fixture.take(
+    fixture.applyLine("site", [site])
+    fixture.applyLine("pool", ["burst"])
+    fixture.applyLine(
       "node",
       ["burst-1", "agent", "pool=burst", "release=v1.28.5+k3s1", "not-ready", "NodeStatusUnknown"])
     return try fixture.report()

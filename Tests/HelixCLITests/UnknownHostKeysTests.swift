@@ -29,7 +29,7 @@ struct UnknownHostKeysTests {
   private func withCluster(_ body: (PersistentConnectionsFixture) throws -> Void) throws {
     let server = try PersistentConnectionsFixture()
     let agent = try PersistentConnectionsFixture(address: "127.0.0.2")
-    defer { for fixture in [server, agent] { try? fixture.end() } }
+    defer { for fixture in [server, agent] { try? fixture.tearDown() } }
     var hosts = "all:\n  hosts:\n"
     for (number, fixture) in [(1, server), (2, agent)] {
       try fixture.waitUntilListening()
@@ -65,7 +65,7 @@ struct UnknownHostKeysTests {
   @Test("a failover's query lists only the keys of the hosts that it contacts")
   func failoverQuery() async throws {
     let fixture = try PersistentConnectionsFixture()
-    defer { try? fixture.end() }
+    defer { try? fixture.tearDown() }
     try fixture.waitUntilListening()
     let project = try ScratchFolder()
     for (name, text) in Self.files { try project.write(text, to: name) }
@@ -81,7 +81,7 @@ struct UnknownHostKeysTests {
       var settings = try ApplyOptions.parse(["--auto-approve"]).settings()
       settings.connection.warn = { _ in listed() }
       let site = try Site(project.file("inventory"), settings)
-      _ = try await site.askAWS([])
+      _ = try await site.queryAWS([])
       #expect(try await site.isServed() == false)
     }
   }

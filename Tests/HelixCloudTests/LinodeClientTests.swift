@@ -34,7 +34,7 @@ struct LinodeClientTests {
     let machine = try #require(machines.first)
     #expect(machines.count == 1 && others.isEmpty)
     #expect(machine.name == "burst-1" && machine.pool == "burst")
-    #expect(machine.cluster == LinodeMachine.clusterMark(caHash))
+    #expect(machine.cluster == LinodeMachine.caHashPrefix(caHash))
     #expect(machine.template == template.digest)
     #expect(abs(Double(machine.created) - Date().timeIntervalSince1970) < 600)
     let answer = try await client.answer(.machines(cluster: "helix", pools: ["burst"]))
@@ -67,7 +67,7 @@ struct LinodeClientTests {
       ["GET networking/firewalls 503", "GET networking/firewalls lost"],
     ])
   func createdOnce(faults: [String]) async throws {
-    try linode.plan(faults)
+    try linode.injectFaults(faults)
     try await create("burst-1")
     #expect(linode.machines == ["burst-1"])
     let left = try String(contentsOf: linode.state.appending(path: "faults"), encoding: .utf8)
@@ -76,7 +76,7 @@ struct LinodeClientTests {
 
   @Test("stops retrying a failing API before cluster-autoscaler times out")
   func retryLimit() async throws {
-    try linode.plan(Array(repeating: "GET linode/types 502", count: 9))
+    try linode.injectFaults(Array(repeating: "GET linode/types 502", count: 9))
     let why = await #expect(throws: Diagnostic.self) {
       try await client.type("g6-nanode-1", region: "eu-central")
     }
@@ -161,7 +161,7 @@ struct LinodeClientTests {
 
   @Test("does not try other interfaces after an unrelated rejection")
   func otherRejection() async throws {
-    try linode.plan(["POST linode/instances 400"])
+    try linode.injectFaults(["POST linode/instances 400"])
     await #expect(throws: Diagnostic.self) { try await create("burst-1") }
     #expect(linode.requests.count { $0.hasPrefix("POST") } == 1)
   }
@@ -253,7 +253,7 @@ struct LinodeClientTests {
   @Test("does not follow redirects, which would leak the token")
   func redirect() async throws {
     let other = try FakeLinode()
-    try linode.plan(["GET linode/instances redirect \(other.address)"])
+    try linode.injectFaults(["GET linode/instances redirect \(other.address)"])
     let why = await #expect(throws: Diagnostic.self) {
       try await client.machines(cluster: "helix", pools: [])
     }

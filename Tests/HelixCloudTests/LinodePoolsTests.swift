@@ -52,7 +52,7 @@ struct LinodePoolsTests {
   /// The first process loses a response; the second has only the state stored in the cluster and at Linode.
   @Test("creates only the missing machines after a restart during scale-up")
   func restarts() async throws {
-    try linode.plan(["POST linode/instances lost", "POST linode/instances 502"])
+    try linode.injectFaults(["POST linode/instances lost", "POST linode/instances 502"])
     let first = try pools()
     try await first.refresh()
     try await first.increase("burst", by: 3)
@@ -63,7 +63,7 @@ struct LinodePoolsTests {
 
   @Test("reports a failed creation, and cancels it when cluster-autoscaler deletes the instance")
   func fails() async throws {
-    try linode.plan(["POST linode/instances 400"])
+    try linode.injectFaults(["POST linode/instances 400"])
     let pools = try pools()
     try await pools.refresh()
     try await pools.increase("burst", by: 1)
@@ -95,7 +95,9 @@ struct LinodePoolsTests {
   /// The names of the deleted nodes, which must follow `--` so that kubectl cannot parse them as options.
   private var deletedNodes: [String] {
     let command = "kubectl delete node --ignore-not-found -- "
-    return linode.calls.filter { $0.hasPrefix(command) }.map { String($0.dropFirst(command.count)) }
+    return linode.k3sCalls.filter { $0.hasPrefix(command) }.map {
+      String($0.dropFirst(command.count))
+    }
   }
 
   @Test("rejects the whole deletion request if a node is not in the pool")
@@ -113,7 +115,7 @@ struct LinodePoolsTests {
       """)
     try await pools.refresh()
     #expect(machine.id == "linode://101")
-    let before = linode.calls.count { $0.contains("patch") }
+    let before = linode.k3sCalls.count { $0.contains("patch") }
     let member = NodeReference(name: "burst-1", providerID: machine.id)
     for (name, id) in [
       ("--all", "linode://0"), ("--all", "linode://101"), ("master-1", "linode://0"),
@@ -127,8 +129,8 @@ struct LinodePoolsTests {
     }
     #expect(linode.machines == ["burst-1"])
     #expect(try await pools.targetSize(of: "burst") == 2)
-    #expect(linode.calls.count { $0.contains("patch") } == before)
-    #expect(!linode.calls.contains { $0.contains("delete") })
+    #expect(linode.k3sCalls.count { $0.contains("patch") } == before)
+    #expect(!linode.k3sCalls.contains { $0.contains("delete") })
   }
 
   @Test("deletes a node without a machine when cluster-autoscaler requests it")
@@ -241,7 +243,7 @@ struct LinodePoolsTests {
     let pools = try pools()
     try await pools.refresh()
     try await pools.increase("burst", by: 1)
-    #expect(await eventually { linode.calls.contains { $0.hasPrefix("token create") } })
+    #expect(await eventually { linode.k3sCalls.contains { $0.hasPrefix("token create") } })
     try await Task.sleep(for: .milliseconds(300))
     #expect(linode.machines.isEmpty)
   }
@@ -262,7 +264,7 @@ struct LinodePoolsTests {
     let later = try await pools.certificate(orNew: TLSKeyPair(certificate: "late", key: "late"))
     #expect(pairs == [later])
     #expect(later.certificate.hasPrefix("certificate ") && later.key.hasPrefix("key "))
-    #expect(!linode.calls.contains { $0.contains("tls.key") })
+    #expect(!linode.k3sCalls.contains { $0.contains("tls.key") })
   }
 
   private func nodes(_ lines: String) throws {
@@ -292,7 +294,7 @@ struct LinodePoolsTests {
     try await pools.refresh()
     try await pools.increase("burst", by: 3)
     let nodes = try await settle(pools).map { NodeReference(name: $0.id, providerID: $0.id) }
-    try linode.plan(["DELETE linode/instances 400"])
+    try linode.injectFaults(["DELETE linode/instances 400"])
     await #expect(throws: NodeGroupError.self) { try await pools.delete(nodes, from: "burst") }
     #expect(linode.machines == ["burst-1"])
   }
@@ -302,7 +304,7 @@ struct LinodePoolsTests {
     let pools = try pools()
     let node = NodeReference(name: "burst-1", providerID: "linode://101")
     await #expect(throws: NodeGroupError.self) { try await pools.delete([node], from: "burst") }
-    #expect(!linode.calls.contains { $0.contains("delete") || $0.contains("patch") })
+    #expect(!linode.k3sCalls.contains { $0.contains("delete") || $0.contains("patch") })
   }
 
   @Test("deletes a node without a machine after the grace period, unless the node is ready")
@@ -316,7 +318,7 @@ struct LinodePoolsTests {
       """)
     let pools = try pools(grace: .zero)
     try await pools.refresh()
-    #expect(!linode.calls.contains { $0.contains("delete node") })
+    #expect(!linode.k3sCalls.contains { $0.contains("delete node") })
     try await pools.refresh()
     #expect(deletedNodes == ["burst-7"])
   }

@@ -77,7 +77,7 @@ struct EncryptedVariablesTests {
     #expect(tokens.count == 2)
     #expect(try value("empty", of: "w1", in: inventory) == .text(""))
     #expect(try value("count", of: "w1", in: inventory) == .integer(3))
-    #expect(try value("pin", of: "w1", in: inventory)?.holdsSecret == true)
+    #expect(try value("pin", of: "w1", in: inventory)?.containsSecret == true)
     #expect(try value("sops", of: "w1", in: inventory) == nil)
     #expect(
       try value("flag", of: "w1", in: inventory)
@@ -115,7 +115,7 @@ struct EncryptedVariablesTests {
       "group_vars/web/a.sops.yaml": Self.encrypted("a: SECRET"),
       "group_vars/web/b.yaml": "a: plain",
     ])
-    #expect(try value("a", of: "w1", in: inventory)?.holdsSecret == true)
+    #expect(try value("a", of: "w1", in: inventory)?.containsSecret == true)
     #expect(
       errors([
         "group_vars/web.sops.yml": Self.encrypted("a: 1"),
@@ -171,7 +171,7 @@ struct EncryptedVariablesTests {
     #expect(host.connection.password == nil)
     #expect(host.connection.address == "w1")
     let store = PasswordStore()
-    let known = try host.lookingUpSecrets(in: store)
+    let known = try host.resolvingSecrets(in: store)
     #expect(known.connection.address == "inventory/host_vars/w1.sops.yaml[\"ansible_host\"]")
     #expect(known.connection.user == "inventory/host_vars/w1.sops.yaml[\"ansible_user\"]")
     let file = "inventory/group_vars/all.sops.yaml"

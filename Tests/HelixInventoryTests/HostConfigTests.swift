@@ -121,7 +121,7 @@ struct HostConfigTests {
     let k3s = try #require(inventory.cluster?.k3s)
     #expect(k3s.nodeName(of: HostName(host)) == "master-1")
     #expect(k3s.nodeName(forArgument: host) == "master-1")
-    #expect(inventory.losing(["master-1"]).lost.servers == [HostName(host)])
+    #expect(inventory.markingLost(["master-1"]).lost.servers == [HostName(host)])
   }
 
   @Test("invalid and ambiguous node names are errors")

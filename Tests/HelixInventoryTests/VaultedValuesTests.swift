@@ -105,7 +105,7 @@ struct VaultedValuesTests {
     ]
     let inventory = try read(files)
     let store = try #require(inventory.vaultedValues)
-    let host = try #require(inventory.host("w1")).lookingUpSecrets(in: store)
+    let host = try #require(inventory.host("w1")).resolvingSecrets(in: store)
     #expect(host.connection.address == "10.0.0.7")
     #expect(host.connection.user == "admin")
     #expect(host.connection.port == 2222)

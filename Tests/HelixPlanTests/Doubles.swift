@@ -4,7 +4,7 @@ import HelixPlan
 /// A fingerprinter that returns its input unhashed, for tests that only compare plans.
 struct PlainFingerprinter: Fingerprinter {
   var key: SecretValue { SecretValue("test key") }
-  func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? { text.shown }
+  func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? { text.displayText }
   func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
     throw Diagnostic("unexpected secret argument")
   }

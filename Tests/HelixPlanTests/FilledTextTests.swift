@@ -37,7 +37,7 @@ struct FilledTextTests {
     let pair: TemplateText = "u:\(secret: name)"
     let coded = try #require(pair.coded(.encodedInBase64)?.coded(.quotedForJSON))
     #expect(try filled(coded) == "\"dTphL2IgYw==\"")
-    #expect(coded.shown == "‹‹u:‹secret pw›|b64encode›|to_json›")
+    #expect(coded.displayText == "‹‹u:‹secret pw›|b64encode›|to_json›")
     #expect(coded.secrets == [name])
     #expect(coded.plain == nil)
     #expect(TemplateText("ab").coded(.encodedInBase64)?.plain == "YWI=")

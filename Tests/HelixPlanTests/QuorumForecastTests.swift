@@ -17,7 +17,7 @@ struct QuorumForecastTests {
         etcd: isUp ? .healthy : .unhealthy, isLearner: false, isReady: isUp,
         voters: isUp ? list : nil)
     }
-    tracker.take(reports, at: .zero)
+    tracker.record(reports, at: .zero)
     return tracker
   }
 

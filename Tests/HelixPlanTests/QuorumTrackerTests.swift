@@ -38,7 +38,7 @@ struct QuorumTrackerTests {
   ) -> QuorumTracker {
     var tracker = QuorumTracker(
       seats: (1...count).map { .init(host: host($0), node: "m\($0)") })
-    for time in times { tracker.take(statuses, at: time) }
+    for time in times { tracker.record(statuses, at: time) }
     return tracker
   }
 
@@ -86,7 +86,7 @@ struct QuorumTrackerTests {
     let later = tracker(3, lost, at: [.zero, .seconds(16), .seconds(31)])
     #expect(isGranted(later.decide(claim(1), held: [])))
     #expect(!isGranted(later.decide(claim(1), held: [held(2)])))
-    #expect(later.obstacle(to: claim(1)) == nil)
+    #expect(later.blockingReason(to: claim(1)) == nil)
     let unreachable = tracker(
       3, statuses(3, down: [2, 3], unreachable: [1]), at: [.zero, .seconds(16), .seconds(31)])
     #expect(!isGranted(unreachable.decide(claim(1), held: [])))
@@ -132,24 +132,24 @@ struct QuorumTrackerTests {
   @Test("holds a failed step's claim until its member is stably healthy")
   func failedClaim() {
     var tracker = tracker(3, statuses(3), at: [.zero, .seconds(30), .seconds(60)])
-    tracker.doubt(host(2))
-    tracker.take(statuses(3), at: .seconds(61))
+    tracker.resetHistory(host(2))
+    tracker.record(statuses(3), at: .seconds(61))
     #expect(!isGranted(tracker.decide(claim(1), held: [held(2, .failed)])))
-    tracker.take(statuses(3), at: .seconds(77))
-    tracker.take(statuses(3), at: .seconds(92))
+    tracker.record(statuses(3), at: .seconds(77))
+    tracker.record(statuses(3), at: .seconds(92))
     #expect(isGranted(tracker.decide(claim(1), held: [held(2, .failed)])))
-    #expect(!isGranted(tracker.decide(claim(1), held: [held(2, .adrift)])))
-    #expect(tracker.isHopeless(claim(1), held: [held(2, .adrift)]))
+    #expect(!isGranted(tracker.decide(claim(1), held: [held(2, .outcomeUnknown)])))
+    #expect(tracker.isRefusedEvenIfHealthy(claim(1), held: [held(2, .outcomeUnknown)]))
   }
 
   @Test("a plan can repair an unhealthy server, but not an unreachable one")
   func planTimeRepair() {
     let tracker = tracker(5, statuses(5, down: [4, 5]))
-    #expect(tracker.obstacle(to: claim(1)) != nil)
-    #expect(tracker.obstacle(to: claim(4)) == nil)
+    #expect(tracker.blockingReason(to: claim(1)) != nil)
+    #expect(tracker.blockingReason(to: claim(4)) == nil)
     let unreachable = self.tracker(3, statuses(3, down: [2, 3], unreachable: [1]))
-    #expect(unreachable.obstacle(to: claim(1)) != nil)
-    #expect(unreachable.obstacle(to: claim(2)) == nil)
+    #expect(unreachable.blockingReason(to: claim(1)) != nil)
+    #expect(unreachable.blockingReason(to: claim(2)) == nil)
   }
 
   @Test("without a member list, assumes that every server that may have etcd data votes")
@@ -223,26 +223,26 @@ struct QuorumTrackerTests {
   func unhealthy() {
     var reports = statuses(3)
     reports[host(1)]?.unhealthy = ["m3"]
-    #expect(tracker(3, reports).votes.unwell == ["m3"])
+    #expect(tracker(3, reports).votes.unhealthyVoters == ["m3"])
     #expect(!isGranted(tracker(3, reports).decide(claim(1), held: [])))
   }
 
   @Test("detects a split brain and refuses to stop a server")
   func twoClusters() {
-    #expect(tracker(3, withMemberList(statuses(3), three, on: [1, 2, 3])).votes.apart == nil)
+    #expect(tracker(3, withMemberList(statuses(3), three, on: [1, 2, 3])).votes.splitBrain == nil)
     var reset = withMemberList(statuses(3), three, on: [2, 3])
     reset[host(1)]?.member = "m1-00000001"
     reset[host(1)]?.members = ["m1-00000001": true]
-    #expect(tracker(3, reset).votes.apart == ["m1", "m2"])
+    #expect(tracker(3, reset).votes.splitBrain == ["m1", "m2"])
     #expect(!isGranted(tracker(3, reset).decide(claim(3), held: [])))
     // Without member lists, two leaders indicate a split brain. An unhealthy one may just be a stale leader.
     var leaders = statuses(3)
     leaders[host(1)]?.isLeader = true
-    #expect(tracker(3, leaders).votes.apart == nil)
+    #expect(tracker(3, leaders).votes.splitBrain == nil)
     leaders[host(3)]?.isLeader = true
-    #expect(tracker(3, leaders).votes.apart == ["m1", "m3"])
+    #expect(tracker(3, leaders).votes.splitBrain == ["m1", "m3"])
     leaders[host(3)]?.etcd = .unhealthy
-    #expect(tracker(3, leaders).votes.apart == nil)
+    #expect(tracker(3, leaders).votes.splitBrain == nil)
   }
 
   @Test("counts a server as voting while its API is ready, even if the local etcd check fails")
@@ -262,7 +262,7 @@ struct QuorumTrackerTests {
     var reports = statuses(3)
     reports[host(1)]?.upgrading = ["m2", "w1"]
     let tracker = tracker(3, reports, at: [.zero, .seconds(30), .seconds(60)])
-    #expect(tracker.votes.unwell == ["m2"])
+    #expect(tracker.votes.unhealthyVoters == ["m2"])
     guard case .refused(let message) = tracker.decide(claim(1), held: []) else {
       Issue.record("the restart of m1 was granted")
       return
@@ -271,7 +271,7 @@ struct QuorumTrackerTests {
     // The server is running, so the advice to recover it would not help.
     #expect(tracker.remedy.hasSuffix(": helix-infra upgrade status"))
     #expect(self.tracker(3, self.statuses(3, down: [2])).remedy.hasPrefix("recover the unhealthy"))
-    #expect(tracker.obstacle(to: claim(1)) != nil)
+    #expect(tracker.blockingReason(to: claim(1)) != nil)
     #expect(isGranted(tracker.decide(claim(2), held: [])))
     var five = self.statuses(5)
     five[host(4)]?.upgrading = ["m4"]

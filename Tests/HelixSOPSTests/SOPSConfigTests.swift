@@ -295,7 +295,7 @@ struct RuleDecisionTests {
     let decision = try #require(try config().decision(for: file, workingFolder: folder))
     #expect(decision.rule?.number == number)
     #expect(decision.path == path)
-    #expect(decision.passedOver.count == number - 1)
+    #expect(decision.skippedRules.count == number - 1)
   }
 
   @Test("explains why each rule does or does not apply")

@@ -18,27 +18,27 @@ struct ChildProcessTests {
   @Test("reports the exit status and the last lines of stderr")
   func exitStatusAndStderr() async throws {
     let child = try start("echo first >&2; printf 'a\\033[31mb\\n' >&2; exit 7")
-    #expect(await child.ended(within: .seconds(30)) == 7)
+    #expect(await child.waitForExit(within: .seconds(30)) == 7)
     #expect(child.standardErrorTail == ["first", "a\u{FFFD}[31mb"])
     // The process has been reaped.
     #expect(kill(child.id, 0) == -1)
-    #expect(await child.ended(within: .seconds(30)) == 7)
+    #expect(await child.waitForExit(within: .seconds(30)) == 7)
   }
 
   @Test("reports 128 plus the signal number for a killed process")
   func signal() async throws {
     let child = try start("kill -KILL $$")
-    #expect(await child.ended(within: .seconds(30)) == 128 + 9)
+    #expect(await child.waitForExit(within: .seconds(30)) == 128 + 9)
   }
 
   @Test("waiting times out for a running process, and termination kills its process group")
   func end() async throws {
     let mark = "33\(UInt16.random(in: 1000...9999))"
     let child = try start("trap '' TERM; sleep \(mark) & sleep \(mark); wait")
-    #expect(await child.ended(within: .milliseconds(100)) == nil)
-    child.end()
-    child.end()
-    #expect(await child.ended(within: .seconds(30)) == 128 + 9)
+    #expect(await child.waitForExit(within: .milliseconds(100)) == nil)
+    child.terminate()
+    child.terminate()
+    #expect(await child.waitForExit(within: .seconds(30)) == 128 + 9)
     // Poll, because there is no exit notification for grandchildren.
     #expect(
       try await eventually { try runLocally("/usr/bin/pgrep", "-f", "slee[p] \(mark)").isEmpty })
@@ -47,7 +47,7 @@ struct ChildProcessTests {
   @Test("keeps only the last lines of long output")
   func flood() async throws {
     let child = try start("yes word | head -n 500000 >&2; echo end >&2")
-    #expect(await child.ended(within: .seconds(30)) == 0)
+    #expect(await child.waitForExit(within: .seconds(30)) == 0)
     #expect(child.standardErrorTail.last == "end")
     #expect(child.standardErrorTail.count == 8)
   }
@@ -55,7 +55,7 @@ struct ChildProcessTests {
   @Test("a background process does not delay the result")
   func background() async throws {
     let child = try start("sleep 50 >&2 & echo done >&2")
-    #expect(await child.ended(within: .seconds(30)) == 0)
+    #expect(await child.waitForExit(within: .seconds(30)) == 0)
     #expect(child.standardErrorTail == ["done"])
   }
 
@@ -69,7 +69,7 @@ struct ChildProcessTests {
     #expect(fcntl(descriptor, F_GETFL) & O_NONBLOCK != 0)
     #expect(fcntl(descriptor, F_GETFD) & FD_CLOEXEC != 0)
     #expect(write(descriptor, "hello\n", 6) == 6)
-    #expect(await child.ended(within: .seconds(30)) == 0)
+    #expect(await child.waitForExit(within: .seconds(30)) == 0)
     // Descriptor 3 is the directory that ls has opened.
     #expect(child.standardErrorTail == ["0", "1", "2", "3"])
     var buffer = [UInt8](repeating: 0, count: 100)

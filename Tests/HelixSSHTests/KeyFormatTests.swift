@@ -35,7 +35,7 @@ struct KeyFormatTests {
 
   @Test("Blowfish's initial state matches the digits of pi")
   func pi() {
-    #expect(Bcrypt.start.count == 4 * (18 + 4 * 256))
+    #expect(Bcrypt.initialState.count == 4 * (18 + 4 * 256))
     // Machin's formula in 32-bit digits, 64 bits more than are compared.
     let digits = 80
     func arctangent(of inverse: UInt64, times factor: UInt64) -> [UInt64] {
@@ -73,7 +73,7 @@ struct KeyFormatTests {
       bytes += [0, 8, 16, 24].map { UInt8(truncatingIfNeeded: value >> $0) }
     }
     let fraction = Array(bytes.reversed().dropFirst(4).prefix(4 * (digits - 4)))
-    #expect(Array(Bcrypt.start.prefix(fraction.count)) == fraction)
+    #expect(Array(Bcrypt.initialState.prefix(fraction.count)) == fraction)
   }
 
   @Test("decrypts ssh-keygen keys with each supported cipher and various round counts")
@@ -93,8 +93,8 @@ struct KeyFormatTests {
       let text = try text(path)
       #expect(text.isLocked)
       #expect(text.publicKey == (try publicKey(path)))
-      #expect(throws: KeyText.Refusal.wrongPassphrase) { try text.key(passphrase: nil) }
-      #expect(throws: KeyText.Refusal.wrongPassphrase) {
+      #expect(throws: KeyText.DecodingFailure.wrongPassphrase) { try text.key(passphrase: nil) }
+      #expect(throws: KeyText.DecodingFailure.wrongPassphrase) {
         try text.key(passphrase: SecretValue(passphrase + " "))
       }
       let key = try text.key(passphrase: SecretValue(passphrase))
@@ -108,7 +108,7 @@ struct KeyFormatTests {
     try keygen(
       "-t", "ed25519", "-a", "1", "-Z", "chacha20-poly1305@openssh.com", "-N", "secret", "-f", path)
     let problem = KeyFileProblem.cipher(path: path, name: "chacha20-poly1305@openssh.com")
-    #expect(throws: KeyText.Refusal.problem(problem)) {
+    #expect(throws: KeyText.DecodingFailure.problem(problem)) {
       try text(path).key(passphrase: SecretValue("secret"))
     }
     #expect(problem.message.remedy?.contains("ssh-keygen -p -Z aes256-ctr -f \(path)") == true)
@@ -135,8 +135,8 @@ struct KeyFormatTests {
       let key = try text.key(passphrase: passphrase.isEmpty ? nil : SecretValue(passphrase))
       #expect(try key.publicKey == publicKey(path))
       guard !passphrase.isEmpty else { continue }
-      #expect(throws: KeyText.Refusal.wrongPassphrase) { try text.key(passphrase: nil) }
-      #expect(throws: KeyText.Refusal.wrongPassphrase) {
+      #expect(throws: KeyText.DecodingFailure.wrongPassphrase) { try text.key(passphrase: nil) }
+      #expect(throws: KeyText.DecodingFailure.wrongPassphrase) {
         try text.key(passphrase: SecretValue("other"))
       }
     }
@@ -155,7 +155,7 @@ struct KeyFormatTests {
       let text = try text(path)
       // One in 256 wrong passphrases produces valid padding.
       for number in 0..<2000 {
-        #expect(throws: KeyText.Refusal.wrongPassphrase) {
+        #expect(throws: KeyText.DecodingFailure.wrongPassphrase) {
           try text.key(passphrase: SecretValue("wrong\(number)"))
         }
       }
@@ -171,7 +171,7 @@ struct KeyFormatTests {
       try runLocally(
         "/usr/bin/openssl", "pkcs8", "-topk8", "-v1", "PBE-MD5-DES", "-provider", "legacy",
         "-provider", "default", "-in", plain, "-out", path, "-passout", "pass:secret")
-      #expect(throws: KeyText.Refusal.problem(.cipher(path: path, name: nil))) {
+      #expect(throws: KeyText.DecodingFailure.problem(.cipher(path: path, name: nil))) {
         try text(path).key(passphrase: SecretValue("secret"))
       }
     }
@@ -189,7 +189,7 @@ struct KeyFormatTests {
   func weak() throws {
     let path = folder.file("weak")
     try keygen("-t", "rsa", "-b", "1024", "-N", "", "-f", path)
-    #expect(throws: KeyText.Refusal.problem(.weak(path: path, bits: 1024))) {
+    #expect(throws: KeyText.DecodingFailure.problem(.weak(path: path, bits: 1024))) {
       try text(path).key(passphrase: nil)
     }
     #expect(try publicKey(path).rsaBits == 1024)

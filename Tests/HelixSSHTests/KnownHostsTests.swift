@@ -30,26 +30,26 @@ struct KnownHostsTests {
         [3, 4], [3, 4], [3], [5], [6], [], [7], [], [15], [], [], [], [], [],
       ]))
   func lookUp(name: String, lines: [Int]) {
-    #expect(known.answer(for: name, portless: nil).keys.map(\.place.line) == lines)
+    #expect(known.lookUp(for: name, portless: nil).keys.map(\.place.line) == lines)
   }
 
   @Test("separates @revoked and @cert-authority entries from trusted keys")
   func markers() {
-    let old = known.answer(for: "old.example.com", portless: nil)
+    let old = known.lookUp(for: "old.example.com", portless: nil)
     #expect(old.keys.isEmpty)
     #expect(old.revoked.map(\.place.line) == [8])
-    let ca = known.answer(for: "x.ca.example.com", portless: nil)
+    let ca = known.lookUp(for: "x.ca.example.com", portless: nil)
     #expect(ca.keys.isEmpty)
     #expect(ca.authorities.map(\.line) == [9])
   }
 
   @Test("a key known without the port is accepted, but never causes a mismatch")
   func portless() throws {
-    let answer = known.answer(for: "[alpha.example.com]:22022", portless: "alpha.example.com")
+    let answer = known.lookUp(for: "[alpha.example.com]:22022", portless: "alpha.example.com")
     #expect(answer.keys.isEmpty)
     #expect(answer.portless.map(\.place.line) == [3, 4])
     let check = HostKeyCheck(
-      name: "[alpha.example.com]:22022", answer: answer, policy: .strict, file: nil)
+      name: "[alpha.example.com]:22022", knownEntries: answer, policy: .strict, file: nil)
     #expect(check.verdict(on: answer.portless[0].key) == .trusted)
     let other = HostKey(blob: [0, 0, 0, 1, 65])
     #expect(
@@ -59,9 +59,9 @@ struct KnownHostsTests {
 
   @Test("algorithms of known keys are preferred, and weak ones are not offered")
   func algorithms() throws {
-    let answer = known.answer(for: "alpha.example.com", portless: nil)
+    let answer = known.lookUp(for: "alpha.example.com", portless: nil)
     var check = HostKeyCheck(
-      name: "alpha.example.com", answer: answer, policy: .strict, file: nil)
+      name: "alpha.example.com", knownEntries: answer, policy: .strict, file: nil)
     let supported = [
       "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ssh-ed25519", "ssh-rsa", "ssh-dss",
     ]
@@ -69,7 +69,7 @@ struct KnownHostsTests {
       try check.algorithms(supported: supported).get()
         == ["ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384"])
     check = HostKeyCheck(
-      name: "h", answer: .init(keys: [answer.keys[1]]), policy: .strict, file: nil)
+      name: "h", knownEntries: .init(keys: [answer.keys[1]]), policy: .strict, file: nil)
     #expect(
       try check.algorithms(supported: supported).get()
         == ["ecdsa-sha2-nistp256", "ssh-ed25519", "ecdsa-sha2-nistp384"])
@@ -92,7 +92,7 @@ struct KnownHostsTests {
       let lines = printed.split(separator: "\n").filter { $0.hasPrefix("# Host") }.compactMap {
         $0.split(separator: " ").last.flatMap { Int($0) }
       }
-      #expect(hashed.answer(for: name, portless: nil).keys.map(\.place.line) == lines)
+      #expect(hashed.lookUp(for: name, portless: nil).keys.map(\.place.line) == lines)
     }
   }
 
@@ -103,8 +103,8 @@ struct KnownHostsTests {
     known.add(line, file: "f")
     let name = String(repeating: "a", count: 2000)
     #expect(!ConfigPattern.matches(String(line.prefix(401)), name))
-    #expect(known.answer(for: name, portless: nil).keys.isEmpty)
-    #expect(known.answer(for: name + "b", portless: nil).keys.map(\.place.line) == [1])
+    #expect(known.lookUp(for: name, portless: nil).keys.isEmpty)
+    #expect(known.lookUp(for: name + "b", portless: nil).keys.map(\.place.line) == [1])
   }
 
   @Test("base64 round-trips, and invalid input is refused")

@@ -78,7 +78,7 @@ struct LiveConfigTests {
       Issue.record("unexpected error: \(String(describing: error))")
       return
     }
-    #expect(mismatch.ours == ["aes256-ctr", "aes192-ctr"])
+    #expect(mismatch.clientAlgorithms == ["aes256-ctr", "aes192-ctr"])
     #expect(mismatch.offered == ["aes128-ctr"])
     try configure(server, ["IdentityFile \(server.userKey)", "Ciphers ^aes128-*"])
     #expect(try await answer(server, host("there")) == "reached\n")

@@ -143,7 +143,7 @@ struct LiveLoginTests {
     #expect(prompter.questions.count == 3)
     // If prompting is impossible, the error suggests a fix.
     let withoutPrompt = try await LoginBench(server).refusal(settings)
-    #expect(withoutPrompt == .keyFile(.encrypted(path: key, .nobody)))
+    #expect(withoutPrompt == .keyFile(.encrypted(path: key, .unavailable)))
     #expect(
       withoutPrompt?.diagnostic(settings).remedy
         == "run in a terminal, or add the key to ssh-agent: ssh-add \(key)")

@@ -296,7 +296,7 @@ final class LocalAgent: Sendable {
     process = try LocalProcess(
       ["/usr/bin/ssh-agent", "-D", "-a", socket], log: folder.file("agent-log"))
     // The socket file exists shortly before the agent starts listening.
-    _ = try waited { try !sshAdd("-l").contains("Error connecting") }
+    _ = try pollBlocking { try !sshAdd("-l").contains("Error connecting") }
   }
 
   deinit {

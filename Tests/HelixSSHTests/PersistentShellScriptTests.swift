@@ -75,10 +75,10 @@ struct PersistentShellScriptTests {
     let stream = Array("\nhelix-\nhelix-x\n\n\nhelix-mark 17\n".utf8)
     var reader = QueryOutputReader(mark: "helix-mark", limit: 1000)
     for start in stride(from: 0, to: stream.count, by: size) {
-      #expect(reader.ending == nil)
+      #expect(reader.trailer == nil)
       stream[start..<min(stream.count, start + size)].withUnsafeBytes { reader.take($0) }
     }
-    #expect(reader.ending == "17")
+    #expect(reader.trailer == "17")
     #expect(reader.collector.text == "\nhelix-\nhelix-x\n\n")
   }
 
@@ -91,7 +91,7 @@ struct PersistentShellScriptTests {
       rescanned += reader.held.count
       [UInt8](repeating: 0, count: 1024).withUnsafeBytes { reader.take($0) }
     }
-    #expect(rescanned < 1024 && reader.ending == "")
+    #expect(rescanned < 1024 && reader.trailer == "")
   }
 
   @Test("truncates query output at the limit")
@@ -102,6 +102,6 @@ struct PersistentShellScriptTests {
     Array("\nm 0\n".utf8).withUnsafeBytes { reader.take($0) }
     #expect(reader.collector.text.utf8.count == 100)
     #expect(reader.collector.isTruncated)
-    #expect(reader.ending == "0")
+    #expect(reader.trailer == "0")
   }
 }

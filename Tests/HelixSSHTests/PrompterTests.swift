@@ -71,7 +71,7 @@ struct PrompterTests {
   @Test("without a terminal and SSH_ASKPASS, there is no prompt")
   func noTerminal() async throws {
     let prompter = TerminalPrompter(terminal: "/nowhere/tty", askpass: Self.noProgram)
-    await #expect(throws: PromptFailure.nobody) { try await prompter.ask("? ") }
+    await #expect(throws: PromptFailure.unavailable) { try await prompter.ask("? ") }
   }
 
   @Test(
@@ -105,7 +105,7 @@ struct PrompterTests {
     #expect(folder.text(of: "asked") == "For 'x': |")
     let cancelled = try folder.program("#!/bin/sh\necho x; exit 1\n", "no")
     await #expect(throws: PromptFailure.declined) { try await prompter(cancelled).ask("? ") }
-    await #expect(throws: PromptFailure.nobody) { try await prompter("/no/where").ask("? ") }
+    await #expect(throws: PromptFailure.unavailable) { try await prompter("/no/where").ask("? ") }
     let endless = try folder.program("#!/bin/sh\nexec sleep 100\n", "slow")
     let asking = Task { try await prompter(endless).ask("? ") }
     try await Task.sleep(for: .milliseconds(200))

@@ -32,7 +32,7 @@ struct TransportSwitchTests {
   @Test("falls back to OpenSSH only for libssh2 limitations, and only with transport auto")
   func fallbackReason() throws {
     let mismatch = SSHError.noCommonAlgorithm(
-      AlgorithmMismatch(purpose: "cipher", offered: ["a"], ours: ["b"]))
+      AlgorithmMismatch(purpose: "cipher", offered: ["a"], clientAlgorithms: ["b"]))
     #expect(
       try TransportSwitch.reason(for: mismatch, settings { _ in })
         == "libssh2 has no cipher algorithm in common with the host")

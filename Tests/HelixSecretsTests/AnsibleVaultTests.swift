@@ -32,7 +32,7 @@ struct AnsibleVaultTests {
     var settings = VaultSettings()
     settings.identities = identities
     settings.matchesLabels = matching
-    settings.asks = asks
+    settings.promptsForPassword = asks
     return try AnsibleVault(settings, ask: ask).decrypt(text, at: Self.place)
       .map { String(decoding: $0, as: UTF8.self) }
   }
@@ -113,7 +113,7 @@ struct AnsibleVaultTests {
     try folder.write("horse", to: "file")
     var settings = VaultSettings()
     settings.identities = ["prod@\(folder.path)/file", "\(folder.path)/none"]
-    settings.asks = true
+    settings.promptsForPassword = true
     let environment = try AnsibleVault(settings) { _ in SecretValue("typed") }.environment()
     #expect(
       environment.variables["ANSIBLE_VAULT_IDENTITY_LIST"]
@@ -125,7 +125,7 @@ struct AnsibleVaultTests {
       ])
     #expect(try AnsibleVault(VaultSettings()) { _ in nil }.environment().variables.isEmpty)
     settings.identities = ["\(folder.path)/none"]
-    settings.asks = false
+    settings.promptsForPassword = false
     #expect(throws: Diagnostic.self) { try AnsibleVault(settings) { _ in nil }.environment() }
     // Without a dummy password, Ansible would prompt or exit.
     settings.isLocked = true

@@ -40,7 +40,7 @@ struct IdentityVerificationTests {
       of: files.map { "\(scratch.path)/\($0)" }, config: config, workingFolder: "/",
       isRepository: false)
     return try IdentityVerification(ClusterAgeIdentities([finding]), scan: scan, config: config)
-      .proof()
+      .verify()
   }
 
   @Test("counts matching files, decrypts one per rule, and lists files for other recipients")

@@ -11,7 +11,7 @@ struct YAMLOracleTests {
   @Test("parses generated documents like libyaml", arguments: 0..<tries(30))
   func generated(block: Int) throws {
     for number in 0..<60 {
-      let text = YAMLMaker.make(seed: UInt64(block * 1000 + number))
+      let text = YAMLGenerator.make(seed: UInt64(block * 1000 + number))
       compare(text, "seed \(block * 1000 + number)")
     }
   }
@@ -21,7 +21,7 @@ struct YAMLOracleTests {
     var random = SeededGenerator(seed: UInt64(7_000 + block))
     let alphabet = Array(" \n\t:-#'\"[]{},&*!|>?%@`~ab1\\.\r=".utf8)
     for number in 0..<100 {
-      var bytes = Array(YAMLMaker.make(seed: UInt64(50_000 + block * 100 + number)).utf8)
+      var bytes = Array(YAMLGenerator.make(seed: UInt64(50_000 + block * 100 + number)).utf8)
       for _ in 0..<Int.random(in: 1...3, using: &random) where !bytes.isEmpty {
         let place = bytes.indices.randomElement(using: &random) ?? 0
         guard bytes[place] < 0x80 else { continue }
@@ -123,7 +123,7 @@ struct YAMLOracleTests {
       let extras = tree.extras[index]
       var cursor = LocationCursor(file: "", bytes: bytes)
       let place = cursor.location(of: NodeConverter.start(of: index, in: tree))
-      let start = "\(place.line):\(place.column) \(YAMLOracleTests.tag(extras?.meaning))"
+      let start = "\(place.line):\(place.column) \(YAMLOracleTests.tag(extras?.expandedTag))"
       switch node.kind {
       case .scalar:
         let value = YAMLScalar(text: text).value(of: node, extras: extras)

@@ -32,8 +32,8 @@ extension EndToEndTests {
       let applied = try workingCopy.helix("secrets", "bootstrap", "--auto-approve")
       watch.end()
       try #require(applied.status == 0, "\(applied.all)")
-      #expect(watch.looks > 0)
-      #expect(watch.seen.isEmpty)
+      #expect(watch.scanCount > 0)
+      #expect(watch.matches.isEmpty)
       // Join the plan's wrapped lines.
       let shown = applied.output.replacing(/\n */, with: " ")
       #expect(shown.contains("‹secret age identities›: \(recipient), opens 1 file"), "\(shown)")

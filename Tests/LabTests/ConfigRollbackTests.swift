@@ -102,7 +102,7 @@ extension EndToEndTests {
       }
       // An apply that starts before the rollback has finished reports it and fails, by design.
       let steps = "systemctl list-units --no-legend --state=activating,active 'helix-step-*'"
-      let isRolledBack = try waited {
+      let isRolledBack = try pollBlocking {
         try configs() == before && lab.shell("worker-1", steps).output.isEmpty
           && lab.shell("worker-1", "systemctl is-active k3s-agent").status == 0
       }

@@ -124,10 +124,10 @@ extension EndToEndTests {
       let running = try workingCopy.start("exec", "worker-1", "--", "echo begun; sleep 977")
       defer { _ = try? lab.shell("worker-1", "pkill -f 'sleep 977'") }
       let isRunning = { try lab.shell("worker-1", "pgrep -fx 'sleep 977'").status == 0 }
-      #expect(try waited(until: isRunning), "the command never started")
+      #expect(try pollBlocking(until: isRunning), "the command never started")
       kill(try findHelixPID(running.pid), SIGINT)
       #expect(running.finish().status == 130)
-      #expect(try waited { try !isRunning() }, "the command is still running")
+      #expect(try pollBlocking { try !isRunning() }, "the command is still running")
     }
 
     /// Returns the PID of helix-infra, given the PID of the lab's wrapper process.

@@ -74,7 +74,7 @@ struct ForeignCluster {
         grep -q 'Annotations and labels have been set'
       """
     let ready = "k3s kubectl wait --for=condition=Ready --timeout=10s node/\(node.name)"
-    let isRegistered = try waited {
+    let isRegistered = try pollBlocking {
       try lab.shell(node.machine, annotated).status == 0
         && lab.shell(servers[0].machine, ready).status == 0
     }
@@ -182,7 +182,7 @@ extension ForeignCluster {
         END
         """
       // Pods are refused until the namespace has its service account.
-      let isCreated = try waited { try lab.shell(servers[0].machine, create).status == 0 }
+      let isCreated = try pollBlocking { try lab.shell(servers[0].machine, create).status == 0 }
       try #require(isCreated)
     }
   }

@@ -100,7 +100,7 @@ extension EndToEndTests {
       }
       try lab.control("kill", "worker-1")
       try lab.control("start", "worker-1")
-      let isReachable = try waited {
+      let isReachable = try pollBlocking {
         try workingCopy.helix("exec", "worker-1", "--", "true").status == 0
       }
       #expect(isReachable)

@@ -88,14 +88,14 @@ extension EndToEndTests {
         ["-c", #"exec "$@" >"$0""#, file.path, helixInfra, "logs", "k3s_cluster", "-f", "-n", "1"]
           + options)
       let output = { (try? String(contentsOf: file, encoding: .utf8)) ?? "" }
-      #expect(waited { output().contains("worker-1 | ") }, "\(output())")
+      #expect(pollBlocking { output().contains("worker-1 | ") }, "\(output())")
       let word = "new-\(options.count)"
       for host in ["master-1", "worker-1"] { try emitLogLine(word, on: host) }
-      #expect(waited { output().ranges(of: word).count == 2 }, "\(output())")
+      #expect(pollBlocking { output().ranges(of: word).count == 2 }, "\(output())")
       running.signal(SIGINT)
       let result = running.finish()
       #expect(result.status == 130, "\(result.all)")
-      #expect(try waited { try lab.shell("master-1", "pgrep -x journalctl").status == 1 })
+      #expect(try pollBlocking { try lab.shell("master-1", "pgrep -x journalctl").status == 1 })
     }
 
     private func exitsWhenThePipeCloses() throws {

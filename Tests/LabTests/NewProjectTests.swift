@@ -117,7 +117,7 @@ extension EndToEndTests {
 
     private func expectMergeWithoutFirstServer() throws {
       try lab.control("kill", "master-1")
-      let hasLeader = try waited {
+      let hasLeader = try pollBlocking {
         try ["master-2", "master-3"].allSatisfy {
           try lab.shell($0, "curl -fsS 127.0.0.1:2381/health && k3s kubectl get nodes").status == 0
         }

@@ -97,7 +97,7 @@ extension EndToEndTests {
       let lines = inventory.components(separatedBy: "\n")
       let rest = lines.filter { line in !servers.contains { line.contains("\($0):") } }
       try Data(rest.joined(separator: "\n").utf8).write(to: hosts)
-      try #require(try waited { try workingCopy.helix("status").all.contains(command) })
+      try #require(try pollBlocking { try workingCopy.helix("status").all.contains(command) })
       #expect(try workingCopy.helix("drift").all.contains(command))
       let refused = try workingCopy.helix("apply", "--auto-approve")
       #expect(refused.status == 4 && refused.all.contains(command), "\(refused.all)")

@@ -60,7 +60,7 @@ extension EndToEndTests {
       try workingCopy.apply(Self.playbook, killedAt: "master-2/os-update#reboot")
       // apply is refused while the rebooting server is unreachable, so retry.
       var last = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
-      _ = try waited {
+      _ = try pollBlocking {
         if last.status == 4 {
           last = try workingCopy.helix("apply", "--auto-approve", Self.playbook)
         }

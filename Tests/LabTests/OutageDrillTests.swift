@@ -122,7 +122,7 @@ extension EndToEndTests {
       var command: String?
       // Limit the attempts: the timeout of `waited` counts only its pauses, which would allow hundreds of runs.
       var attempts = 60
-      _ = try waited {
+      _ = try pollBlocking {
         attempts -= 1
         output = try workingCopy.helix(subcommand).all
         let fix = output.components(separatedBy: "\n")
@@ -151,7 +151,7 @@ extension EndToEndTests {
 
     private func requireHealthy() throws {
       var output = ""
-      let isHealthy = try waited {
+      let isHealthy = try pollBlocking {
         let status = try workingCopy.helix("status")
         output = status.all
         return status.status == 0

@@ -94,7 +94,7 @@ extension EndToEndTests {
     func killedWhileScaling() throws {
       let running = try workingCopy.start(
         "/usr/bin/env", linode.poolCommand(["scale", "burst", "2", "--auto-approve"]))
-      #expect(waited { !linode.machines.isEmpty })
+      #expect(pollBlocking { !linode.machines.isEmpty })
       running.signal(SIGKILL)
       _ = running.finish()
       try linode.restart()
@@ -150,7 +150,7 @@ final class LabLinode {
       ]
     running = try RunningProcess(Lab.script, lab.runArguments("/usr/bin/env", arguments))
     let state = state.path
-    #expect(waited { FileManager.default.fileExists(atPath: state) })
+    #expect(pollBlocking { FileManager.default.fileExists(atPath: state) })
   }
 
   /// Kills the API server and restarts it with its saved state.
@@ -202,7 +202,7 @@ final class LabLinode {
   deinit {
     // Wait for pending deletions, which would otherwise power off a node during the next test.
     let known = Set(machines.map(\.id))
-    _ = waited { known.isSuperset(of: instanceIDsByNode.values) }
+    _ = pollBlocking { known.isSuperset(of: instanceIDsByNode.values) }
     running?.signal(SIGKILL)
     _ = running?.finish()
   }

@@ -39,7 +39,7 @@ extension EndToEndTests {
       try shell(
         "master-2", "sed -i /10.77.0.112/d /etc/rancher/k3s/config.yaml && systemctl restart k3s")
       var warned = try workingCopy.helix("plan", "--detailed-exitcode")
-      _ = try waited {
+      _ = try pollBlocking {
         warned = try workingCopy.helix("plan", "--detailed-exitcode")
         return warned.status == 0
       }

@@ -120,9 +120,9 @@ extension EndToEndTests {
       #expect(results[2].status == 0, "\(results[2].all)")
       #expect(results[3].status == 0, "\(results[3].all)")
       // The script that types the sudo password has it in its arguments, which is the only allowed match.
-      #expect(watch.looks > 3)
-      #expect(!watch.seen.isEmpty, "the process watch missed the typed password")
-      #expect(watch.seen.allSatisfy { $0.contains("pty.fork") }, "\(watch.seen)")
+      #expect(watch.scanCount > 3)
+      #expect(!watch.matches.isEmpty, "the process watch missed the typed password")
+      #expect(watch.matches.allSatisfy { $0.contains("pty.fork") }, "\(watch.matches)")
       for needle in Self.needles {
         for result in results { #expect(!result.all.contains(needle), "\(result.all)") }
         let grep = try run(

@@ -50,7 +50,7 @@ extension EndToEndTests {
       #expect(text.all.contains("master-3"), "\(text.all)")
       #expect(text.all.contains("fix: "), "\(text.all)")
       var again = text
-      _ = try waited {
+      _ = try pollBlocking {
         again = try workingCopy.helix("status")
         return again.status == 0
       }

@@ -37,7 +37,7 @@ extension EndToEndTests {
     @Test("the archive contains no secrets, whether the cluster is healthy or two servers are down")
     func redactsSecrets() throws {
       // The machines have just booted, so wait until the cluster is healthy.
-      _ = try waited { try workingCopy.helix("status").status == 0 }
+      _ = try pollBlocking { try workingCopy.helix("status").status == 0 }
       try plantCanaries()
 
       let healthy = try bundle("healthy", lastLine: "Nothing is missing.")

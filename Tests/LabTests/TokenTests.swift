@@ -21,7 +21,7 @@ extension EndToEndTests {
 
       let watch = ProcessWatch(for: ["another-token-of-the-lab"])
       let running = try workingCopy.start("token", "rotate", "--auto-approve")
-      let isChanged = try waited {
+      let isChanged = try pollBlocking {
         let token = try lab.shell("master-3", "cat /etc/rancher/k3s/token")
         return token.output.contains("another-token") || !running.isRunning
       }
@@ -45,7 +45,7 @@ extension EndToEndTests {
       #expect(resumed.status == 0, "\(resumed.all)")
       #expect(resumed.errors.hasSuffix("already had before this run.\n"), "\(resumed.all)")
       watch.end()
-      #expect(watch.looks > 3 && watch.seen.isEmpty, "\(watch.seen)")
+      #expect(watch.scanCount > 3 && watch.matches.isEmpty, "\(watch.matches)")
       try workingCopy.expectAllNodesReady()
       try workingCopy.expectEmptyPlan()
       let again = try workingCopy.helix("token", "rotate", "--auto-approve")

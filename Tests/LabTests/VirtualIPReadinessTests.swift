@@ -24,7 +24,7 @@ extension EndToEndTests {
 
     @Test("moves the virtual IP only to a ready server, and removes it once it is unused")
     func followsReadyServer() throws {
-      try #require(try waited { try holders().count == 1 }, "\(logs())")
+      try #require(try pollBlocking { try holders().count == 1 }, "\(logs())")
       try workingCopy.expectEmptyPlan()
       try movesWithoutEtcd(isLeader: false)
       try movesWithoutEtcd(isLeader: true)
@@ -39,7 +39,7 @@ extension EndToEndTests {
       try makeLeader(try #require(Self.servers.first { ($0 == first) == isLeader }))
       try withoutEtcd([first]) {
         let start = ContinuousClock.now
-        let hasMoved = try waited { try holders().contains { $0 != first } }
+        let hasMoved = try pollBlocking { try holders().contains { $0 != first } }
         let role = isLeader ? "the leader" : "a follower"
         print("the virtual IP moved \(ContinuousClock.now - start) after \(role) lost etcd")
         try #require(hasMoved, "\(logs())")
@@ -57,7 +57,9 @@ extension EndToEndTests {
       try withoutEtcd([leader]) {
         let others = Self.servers.filter { $0 != leader }
         try #require(
-          try waited { try others.contains(where: isEtcdLeader) && others.allSatisfy(isReady) })
+          try pollBlocking {
+            try others.contains(where: isEtcdLeader) && others.allSatisfy(isReady)
+          })
       }
       // k3s exits if a long election makes its controllers lose their leases, and the address then has to move.
       let hasExited = try lab.shell(before, process).output != pid
@@ -66,10 +68,10 @@ extension EndToEndTests {
 
     private func staysWithoutQuorum() throws {
       try withoutEtcd(Self.servers) {
-        try #require(try waited { try !Self.servers.contains(where: isReady) })
+        try #require(try pollBlocking { try !Self.servers.contains(where: isReady) })
         // Wait long enough for two failed checks, which would release the address.
         Thread.sleep(forTimeInterval: 12)
-        #expect(try waited { try holders().count == 1 }, "\(logs())")
+        #expect(try pollBlocking { try holders().count == 1 }, "\(logs())")
       }
     }
 
@@ -105,7 +107,9 @@ extension EndToEndTests {
       try runChecked("worker-1", "systemctl restart k3s-agent")
       let balancer = "/var/lib/rancher/k3s/agent/etc/k3s-agent-load-balancer.json"
       try #require(
-        try waited { try lab.shell("worker-1", "grep -F \(Self.address) \(balancer)").status != 0 }
+        try pollBlocking {
+          try lab.shell("worker-1", "grep -F \(Self.address) \(balancer)").status != 0
+        }
       )
       let removal = try workingCopy.helix("apply", "--auto-approve")
       #expect(try removal.status == 0 && holders().isEmpty, "\(removal.all)")
@@ -130,7 +134,7 @@ extension EndToEndTests {
         }
         try body()
       }
-      try #require(try waited { try Self.servers.allSatisfy(isReady) })
+      try #require(try pollBlocking { try Self.servers.allSatisfy(isReady) })
       // A server needs two passed checks and three advertisement intervals before it could claim the address.
       Thread.sleep(forTimeInterval: 7)
     }
@@ -146,7 +150,7 @@ extension EndToEndTests {
         api maintenance/transfer-leadership "{\\"targetID\\":\\"$id\\"}"
         """
       try #require(
-        try waited {
+        try pollBlocking {
           for other in Self.servers where other != server { _ = try lab.shell(other, script) }
           return try isEtcdLeader(server)
         })

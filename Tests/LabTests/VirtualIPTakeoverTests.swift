@@ -36,23 +36,25 @@ extension EndToEndTests {
 
     @Test("moves the virtual IP to exactly one other server when k3s stops or the host loses power")
     func movesOnFailure() throws {
-      #expect(try waited { try isAPIReachable() }, "no server holds the virtual IP")
+      #expect(try pollBlocking { try isAPIReachable() }, "no server holds the virtual IP")
       try workingCopy.expectEmptyPlan()
       let first = try #require(try holders().first)
       _ = try lab.shell(first, "systemctl stop k3s")
       #expect(
-        try waited { try isAPIReachable() && !holders().contains(first) },
+        try pollBlocking { try isAPIReachable() && !holders().contains(first) },
         "\(first) did not release the virtual IP")
       let second = try holders()
       #expect(second.count == 1)
       _ = try lab.shell(first, "systemctl start k3s")
       #expect(
-        try waited { try lab.shell(first, "curl -sk https://127.0.0.1:6443/version").status == 0 })
+        try pollBlocking {
+          try lab.shell(first, "curl -sk https://127.0.0.1:6443/version").status == 0
+        })
       // The virtual IP does not fail back.
       Thread.sleep(forTimeInterval: 5)
       #expect(try holders() == second)
       try lab.control("kill", try #require(second.first))
-      #expect(try waited { try isAPIReachable() }, "no other server claimed the virtual IP")
+      #expect(try pollBlocking { try isAPIReachable() }, "no other server claimed the virtual IP")
       try workingCopy.powerOn(try #require(second.first))
       #expect(try holders().count == 1)
     }

@@ -100,7 +100,7 @@ extension WorkingCopy {
   func powerOff(_ server: String) throws {
     try lab.control("kill", server)
     let others = hosts.filter { $0.hasPrefix("master") && $0 != server }
-    let isHealthy = try waited {
+    let isHealthy = try pollBlocking {
       try others.allSatisfy { try lab.shell($0, "curl -fsS 127.0.0.1:2381/health").status == 0 }
     }
     #expect(isHealthy, "etcd has no leader without \(server)")
@@ -109,7 +109,7 @@ extension WorkingCopy {
   /// Powers on a server, and waits until every node is Ready.
   func powerOn(_ server: String) throws {
     try lab.control("start", server)
-    let areAllReady = try waited {
+    let areAllReady = try pollBlocking {
       // The API responds before the unit is active, and a plan that is saved in between becomes stale.
       guard try lab.shell(server, "systemctl is-active k3s").status == 0 else { return false }
       let nodes = try nodes(from: server)
@@ -209,7 +209,7 @@ extension WorkingCopy {
     let result = try runObservingSteps(applyArguments(playbook)) { started, _, running in
       guard started == step else { return }
       isKilled = true
-      let isObserved = try waited(until: isInProgress)
+      let isObserved = try pollBlocking(until: isInProgress)
       #expect(isObserved, "\(step) started, but had no observable effect")
       Thread.sleep(forTimeInterval: 0.3)
       running.signal(SIGKILL)

@@ -123,7 +123,7 @@ final class WorkingCopy {
       """
     let leaderCheck = "curl -fsS http://127.0.0.1:2381/metrics | grep -q '^etcd_server_is_leader 1'"
     // Retry, because a server that has just restarted may not be reachable yet.
-    let isDone = try waited {
+    let isDone = try pollBlocking {
       for server in (1..<size.servers).map({ "master-\($0)" }) {
         _ = try lab.shell(server, script)
       }
@@ -213,7 +213,7 @@ final class WorkingCopy {
   func wipe(_ node: String) throws {
     let wiped = try lab.control("wipe", node)
     try #require(wiped.status == 0, "\(wiped.all)")
-    let isGone = try waited {
+    let isGone = try pollBlocking {
       try !nodes().contains { $0.hasPrefix("\(node) ") && $0.contains(" Ready=True") }
     }
     #expect(isGone, "\(node) is still Ready")

@@ -60,12 +60,12 @@ extension EndToEndTests {
       )
       try deploy("crashing", on: "worker-1", container: "command: [sh, -c, 'sleep 10; exit 1']")
       let exits = "get pods -l app=crashing -o jsonpath='{..lastState.terminated.exitCode}'"
-      try #require(try waited { try workingCopy.kubectl(exits).contains("1") })
+      try #require(try pollBlocking { try workingCopy.kubectl(exits).contains("1") })
       let cluster = try workingCopy.clusterText()
         .replacing("watch: 5s", with: "watch: 5s, checks: [exit 7]")
       try workingCopy.set("kubelet-arg: [max-pods=80]", of: "agent", in: cluster)
       let running = try workingCopy.start("apply", "--auto-approve")
-      let isActivated = try waited {
+      let isActivated = try pollBlocking {
         try lab.shell("worker-1", "grep -q max-pods /etc/rancher/k3s/config.yaml").status == 0
       }
       // Keep the slow pod unready for longer than the canary watch and the wait for node pressure conditions.

@@ -16,7 +16,7 @@ package func eventually(_ condition: () async throws -> Bool) async rethrows -> 
 /// Blocks the thread until the condition is true; returns false after a timeout.
 ///
 /// A slow check, such as one that starts processes, gets a longer pause so that it does not starve the awaited work.
-package func waited(until condition: () throws -> Bool) rethrows -> Bool {
+package func pollBlocking(until condition: () throws -> Bool) rethrows -> Bool {
   var left = Double(maxPolls) * pause
   while left > 0 {
     let start = ContinuousClock.now

@@ -44,7 +44,7 @@ package final class FakeLinode {
   }
 
   /// Queues faults, each of which applies to one request.
-  package func plan(_ faults: [String]) throws {
+  package func injectFaults(_ faults: [String]) throws {
     try Data(faults.map { "\($0)\n" }.joined().utf8).write(to: state.appending(path: "faults"))
   }
 
@@ -76,7 +76,7 @@ package final class FakeLinode {
   }
 
   /// The logged invocations of the fake k3s.
-  package var calls: [String] {
+  package var k3sCalls: [String] {
     let text = try? String(contentsOf: state.appending(path: "k3s-log"), encoding: .utf8)
     return (text ?? "").split(separator: "\n").map(String.init)
   }

@@ -22,7 +22,7 @@ package final class Moto {
     self.running = running
     let file = folder.file("endpoint")
     let isUp = { FileManager.default.fileExists(atPath: file) }
-    guard waited(until: { isUp() || !running.isRunning }), isUp() else {
+    guard pollBlocking(until: { isUp() || !running.isRunning }), isUp() else {
       running.signal(SIGTERM)
       throw NotStarted(program: program + running.finish().all, code: ETIMEDOUT)
     }

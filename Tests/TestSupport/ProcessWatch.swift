@@ -2,9 +2,9 @@ import Foundation
 
 /// Repeatedly scans the arguments and environments of all local processes, including the nodes', for given strings.
 package final class ProcessWatch: @unchecked Sendable {
-  // Only the scanning thread writes `seen` and `looks`, and they are read after it has exited.
-  package private(set) var seen: [String] = []
-  package private(set) var looks = 0
+  // Only the scanning thread writes `matches` and `scanCount`, and they are read after it has exited.
+  package private(set) var matches: [String] = []
+  package private(set) var scanCount = 0
   private let stopSignal = NSLock()
   private let done = DispatchSemaphore(value: 0)
 
@@ -13,7 +13,7 @@ package final class ProcessWatch: @unchecked Sendable {
     Thread {
       while !self.stopSignal.try() {
         self.scan(for: canaries)
-        self.looks += 1
+        self.scanCount += 1
         Thread.sleep(forTimeInterval: 0.05)
       }
       self.done.signal()
@@ -42,7 +42,7 @@ package final class ProcessWatch: @unchecked Sendable {
           while offset < count {
             let word = (start + offset).assumingMemoryBound(to: CChar.self)
             if canaries.contains(where: { strstr(word, $0) != nil }) {
-              seen.append(String(decoding: buffer[..<count], as: UTF8.self))
+              matches.append(String(decoding: buffer[..<count], as: UTF8.self))
               break
             }
             offset += strlen(word) + 1

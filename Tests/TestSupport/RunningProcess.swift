@@ -143,7 +143,7 @@ package func run(
 }
 
 /// Returns the shell's syntax errors with the affected scripts; empty if all scripts are valid.
-package func unreadable(_ scripts: [String], by shell: String = "sh") throws -> String {
+package func syntaxErrors(_ scripts: [String], by shell: String = "sh") throws -> String {
   let folder = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
   try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
   defer { try? FileManager.default.removeItem(at: folder) }

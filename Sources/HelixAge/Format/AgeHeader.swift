@@ -7,7 +7,7 @@ struct AgeHeader: Sendable {
   /// The header bytes that the MAC covers.
   var authenticatedBytes: [UInt8]
 
-  static let intro = Array("age-encryption.org/v1\n".utf8)
+  static let versionLine = Array("age-encryption.org/v1\n".utf8)
   private static let footer = Array("---".utf8)
   /// The maximum header size, enough for over 1,000 recipients of the largest type.
   private static let limit = 4 << 20
@@ -16,7 +16,7 @@ struct AgeHeader: Sendable {
 
   /// A header for a new file.
   init(_ stanzas: [AgeStanza], key: AgeFileKey) {
-    authenticatedBytes = Self.intro
+    authenticatedBytes = Self.versionLine
     for stanza in stanzas { stanza.append(to: &authenticatedBytes) }
     authenticatedBytes += Self.footer
     self.stanzas = stanzas
@@ -33,7 +33,7 @@ struct AgeHeader: Sendable {
   /// - Throws: an `AgeProblem`, or an error from the reader.
   init(_ reader: BufferedReader) throws {
     (stanzas, mac, authenticatedBytes) = ([], [], [])
-    guard try takeLine(reader, { Array($0) == Self.intro.dropLast() }) else {
+    guard try takeLine(reader, { Array($0) == Self.versionLine.dropLast() }) else {
       throw AgeProblem.header("the file does not start with an age version line")
     }
     while try !reader.peek(3).elementsEqual(Self.footer) {

@@ -8,7 +8,7 @@ struct Payload: Sendable {
   static let tagSize = 16
   static let sealedSize = chunkSize + tagSize
   /// The bytes reserved for the nonce before a chunk, so that the chunk can be decrypted without a copy.
-  static let head = 12
+  static let noncePrefixSize = 12
 
   private let key: SymmetricKey
 

@@ -24,7 +24,8 @@ final class Pipeline: @unchecked Sendable {
     fileprivate let ticket: Int
 
     var bytes: UnsafeMutableRawBufferPointer {
-      UnsafeMutableRawBufferPointer(rebasing: memory[Payload.head..<Payload.head + count])
+      UnsafeMutableRawBufferPointer(
+        rebasing: memory[Payload.noncePrefixSize..<Payload.noncePrefixSize + count])
     }
   }
 
@@ -62,7 +63,7 @@ final class Pipeline: @unchecked Sendable {
     work: @escaping Work
   ) {
     (self.reader, self.chunkSize, self.write, self.work) = (reader, chunkSize, write, work)
-    capacity = Payload.head + min(chunkSize * Self.chunksPerBatch, size ?? .max - 1) + 1
+    capacity = Payload.noncePrefixSize + min(chunkSize * Self.chunksPerBatch, size ?? .max - 1) + 1
   }
 
   /// Processes the entire input.
@@ -110,7 +111,7 @@ final class Pipeline: @unchecked Sendable {
     readLock.lock()
     defer { readLock.unlock() }
     guard !isAtEnd else { return nil }
-    let target = UnsafeMutableRawBufferPointer(rebasing: memory[Payload.head...])
+    let target = UnsafeMutableRawBufferPointer(rebasing: memory[Payload.noncePrefixSize...])
     var count = 0
     if let lookahead {
       target[0] = lookahead

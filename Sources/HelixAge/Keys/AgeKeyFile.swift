@@ -14,7 +14,7 @@ extension AgeKeys {
   ) throws(Diagnostic) -> [any AgeIdentity] {
     let bytes = text.reveal()
     let start = bytes.drop(while: Armor.isBlank)
-    if bytes.starts(with: AgeHeader.intro.dropLast()) || start.starts(with: Armor.begin) {
+    if bytes.starts(with: AgeHeader.versionLine.dropLast()) || start.starts(with: Armor.begin) {
       return [try encryptedFile(bytes, path: path)]
     }
     if start.starts(with: Array("-----BEGIN ".utf8)) {
@@ -119,7 +119,7 @@ extension AgeKeys {
 
   /// Returns an identity that prompts for its passphrase only if a file has a matching stanza.
   private static func locked(
-    _ key: any SSHKeyText, fallbackPublicKey: SSHPublicKey?, path: String,
+    _ key: any ParsedSSHKey, fallbackPublicKey: SSHPublicKey?, path: String,
     _ passphrase: @escaping AgePassphrase
   ) throws -> any AgeIdentity {
     guard let publicKey = key.publicBlob.flatMap({ SSHPublicKey(blob: $0) }) ?? fallbackPublicKey

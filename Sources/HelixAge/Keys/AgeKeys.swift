@@ -76,7 +76,7 @@ package struct AgeKeys: Sendable {
 /// A new identity and its recipient.
 package struct AgeKeyPair: Sendable {
   /// The key types that can be generated.
-  package enum Sort: Sendable {
+  package enum KeyType: Sendable {
     case x25519
     /// A post-quantum hybrid key.
     case hybrid
@@ -88,7 +88,7 @@ package struct AgeKeyPair: Sendable {
   package let identity: SecretValue
 
   /// Generates a random key pair; only tests may pass their own generator.
-  package init(_ keyType: Sort, using generator: inout some RandomNumberGenerator)
+  package init(_ keyType: KeyType, using generator: inout some RandomNumberGenerator)
     throws(AgeProblem)
   {
     let secret = AgeSecret(count: 32) { memory in

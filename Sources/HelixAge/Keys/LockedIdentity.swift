@@ -37,7 +37,7 @@ final class LockedIdentity: AgeIdentity, @unchecked Sendable {
     (self.canMatch, self.unlock) = (canMatch, unlock)
   }
 
-  var asks: Bool { true }
+  var mayPrompt: Bool { true }
   var description: String { "‹locked identity: \(purpose)›" }
 
   var recipients: [String] {

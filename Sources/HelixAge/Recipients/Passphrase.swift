@@ -31,7 +31,7 @@ package struct PassphraseRecipient: AgeRecipient {
 
   package func wrap(_ fileKey: AgeFileKey) throws(AgeProblem) -> AgeStanza {
     var salt = [UInt8](repeating: 0, count: 16)
-    salt.withUnsafeMutableBytes { AgeFileKey.fill($0) }
+    salt.withUnsafeMutableBytes { AgeFileKey.fillWithRandomBytes($0) }
     guard let key = Self.key(passphrase, salt: salt, logN: logN) else {
       throw .key("not enough memory to derive a key from the passphrase")
     }

@@ -53,13 +53,13 @@ package struct ApplyRun: Sendable {
       saved?.request ?? settings.request, operation: operation, catalogue: settings.catalogue,
       vault: settings.vault)
     if let approvedDigest, approvedDigest != project.digest {
-      throw Failure(.refused, filesHaveChanged)
+      throw Failure(.refused, changedFilesError)
     }
     do {
-      return try await RunLock.held(for: project.inventory.cluster?.name.value) {
+      return try await RunLock.withLock(for: project.inventory.cluster?.name.value) {
         try await apply(project)
       }
-    } catch let taken as RunLock.Taken {
+    } catch let taken as RunLock.HeldError {
       throw Failure(.locked, taken.diagnostic)
     }
   }
@@ -74,7 +74,7 @@ package struct ApplyRun: Sendable {
     let cancellation = StopRequest()
     let signals = StopSignals(cancellation)
     defer { signals.end() }
-    let run = RunIdentity.here(command)
+    let run = RunIdentity.current(command)
     let lock = session.clusterLock(for: run)
     let (held, lockErrors) = try await unlessStopped(cancellation) {
       try await acquire(lock, for: project)
@@ -85,7 +85,7 @@ package struct ApplyRun: Sendable {
       // A signal may have arrived while the handler was being swapped.
       if cancellation.isRequested { throw Failure(.interrupted) }
       let (plan, overview, applied) = try await unlessStopped(approvalStop) {
-        try await approved(session, lockErrors: lockErrors)
+        try await planAndApprove(session, lockErrors: lockErrors)
       }
       if approvalStop.isRequested { throw Failure(.interrupted) }
       await applied?.writeMissingRecords(session.connections.shells, fence: held?.fence)
@@ -93,7 +93,7 @@ package struct ApplyRun: Sendable {
       if !plan.pending.isEmpty {
         summary = try await execute(plan, overview, applied, session, run, held, progress, signals)
       } else {
-        if let applied { await session.remember(plan, applied, nil, fence: held?.fence) }
+        if let applied { await session.storeAppliedState(plan, applied, nil, fence: held?.fence) }
         try await recordDeferred(plan, overview, session, run)
       }
       await held?.release()
@@ -147,7 +147,7 @@ package struct ApplyRun: Sendable {
   }
 
   /// Computes and shows the plan, and returns it after approval; the applied state is nil if locking failed.
-  private func approved(
+  private func planAndApprove(
     _ session: CommandContext, lockErrors: [Diagnostic]
   ) async throws -> (Plan, RunOverview?, AppliedState?) {
     let (currentPlan, applied) = try await session.plan(
@@ -208,7 +208,7 @@ package struct ApplyRun: Sendable {
     throw Failure(.refused, plan.refusals.filter { !plan.notes.unreachable.values.contains($0) })
   }
 
-  private var filesHaveChanged: Diagnostic {
+  private var changedFilesError: Diagnostic {
     Diagnostic(
       "the inventory files have changed since \(command) started",
       reason: "the new changes have not been approved",
@@ -232,7 +232,7 @@ package struct ApplyRun: Sendable {
       plan, overview, as: run, fence: held?.fence, parallelism: settings.parallelism, stop: stop,
       events: MultiplexEventSink(sinks), permit: parent?.permit, ask: progress.ask)
     await progress.finish()
-    if let applied { await session.remember(plan, applied, summary, fence: held?.fence) }
+    if let applied { await session.storeAppliedState(plan, applied, summary, fence: held?.fence) }
     // Without the lock, the run has no root access to the servers, or does not connect to them.
     if held != nil { await session.storeSummary(of: record) }
     await held?.recheck(after: summary.failures.map(\.diagnostic))
@@ -250,7 +250,7 @@ package struct ApplyRun: Sendable {
   private func recordDeferred(
     _ plan: Plan, _ overview: RunOverview?, _ session: CommandContext, _ run: RunIdentity
   ) async throws {
-    guard parent == nil, !plan.leftOut.isEmpty else { return }
+    guard parent == nil, !plan.deferredScopes.isEmpty else { return }
     var sinks: [any EventSink] = [try RunRecord()]
     if let stream = ui.eventStream { sinks.append(stream) }
     _ = await session.apply(

@@ -21,6 +21,6 @@ extension RunOutcome {
     guard let summary, summary.hasOnlyDeferrals else { return false }
     let removals = Set(plan.pending.filter { $0.action == .delete }.flatMap(\.steps))
     return summary.failures.allSatisfy { removals.contains($0.step) }
-      && !summary.ends.contains { $0.outcome == .done && removals.contains($0.step) }
+      && !summary.stepResults.contains { $0.outcome == .done && removals.contains($0.step) }
   }
 }

@@ -63,7 +63,7 @@ extension Project {
     let options: [(name: String, values: [String])] = [
       ("--lost", request.lost ?? []), ("--limit", request.limit.map { [$0] } ?? []),
       ("--target", request.targets), ("--tags", request.tags), ("--skip-tags", request.skipTags),
-      ("-e", given.sorted().map { "\($0)=…" }),
+      ("-e", extraVariableNames.sorted().map { "\($0)=…" }),
     ]
     return (operation == nil ? request.playbooks : [])
       + options.flatMap { name, values in values.flatMap { [name, $0] } }

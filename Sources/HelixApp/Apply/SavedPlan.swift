@@ -36,7 +36,7 @@ package struct SavedPlan: Codable, Sendable {
     self.hosts = hosts
     self.plan = plan
     let counts = plan.counts
-    let (heldBack, refused) = plan.exceptions
+    let (heldBack, refused) = plan.blockedCounts
     summary = Summary(
       create: counts[.create] ?? 0, update: counts[.update] ?? 0,
       replace: counts[.replace] ?? 0, delete: counts[.delete] ?? 0, heldBack: heldBack,

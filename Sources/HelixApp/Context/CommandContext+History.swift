@@ -6,9 +6,9 @@ import HelixSpec
 extension CommandContext {
   /// Returns the inputs and changes of a plan for its run record; nil if the run will have no record.
   func overview(of plan: Plan) async -> RunOverview? {
-    guard !plan.pending.isEmpty || !plan.leftOut.isEmpty else { return nil }
+    guard !plan.pending.isEmpty || !plan.deferredScopes.isEmpty else { return nil }
     var git: RunOverview.Revision?
-    if let shell = try? await connections.shells.shell(to: .here) {
+    if let shell = try? await connections.shells.shell(to: .thisMachine) {
       git = await .read(
         inventory: project.request.inventory, sources: Array(project.sources.keys), shell: shell)
     }

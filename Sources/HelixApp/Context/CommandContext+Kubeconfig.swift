@@ -30,7 +30,7 @@ extension CommandContext {
   /// Merges the kubeconfig into the local file.
   package func mergeKubeconfig(_ plan: Plan, events: any EventSink) async throws {
     let summary = await apply(
-      plan, nil, as: .here("kubeconfig"), fence: nil, parallelism: 1, stop: StopRequest(),
+      plan, nil, as: .current("kubeconfig"), fence: nil, parallelism: 1, stop: StopRequest(),
       events: events, ask: { _ in nil })
     guard summary.verdict == .done else {
       throw Failure(.failed, summary.failures.map(\.diagnostic))

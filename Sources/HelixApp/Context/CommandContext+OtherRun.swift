@@ -6,7 +6,7 @@ import HelixSpec
 extension CommandContext {
   /// Returns a warning if a plan has differences while another run holds the cluster lock.
   package func otherRunWarning(for plan: Plan) async throws -> Diagnostic? {
-    guard project.isAboutCluster, let cluster = project.inventory.cluster,
+    guard project.involvesCluster, let cluster = project.inventory.cluster,
       plan.changes.contains(where: \.isDifference)
     else { return nil }
     var requests: [HostName: [FactRequest]] = [:]

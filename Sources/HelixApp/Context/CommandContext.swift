@@ -41,10 +41,10 @@ package struct CommandContext {
     self.secrets = secretsContext.store(directory: secretsDirectory, identities: identities)
     fingerprints = KeyedFingerprinter(
       key: try FingerprintKeyFile(environment: environment).key(), secrets: self.secrets)
-    let lockHosts = project.isAboutCluster ? project.inventory.cluster?.k3s.servers : nil
+    let lockHosts = project.involvesCluster ? project.inventory.cluster?.k3s.servers : nil
     connections = try await HostConnections(
-      project.inventory.hosts, connection, reaching: Set(project.reached),
-      changing: project.changed,
+      project.inventory.hosts, connection, reaching: Set(project.contactedHosts),
+      changing: project.affectedHosts,
       contacting: Set(project.desired.requiredFacts.keys + (lockHosts ?? [])),
       ansible: try await project.ansibleEnvironment(), localHosts: project.catalogue.localHosts,
       secrets: self.secrets)
@@ -108,7 +108,7 @@ package struct CommandContext {
   /// Unlike `KnownSecrets`, it ignores environment variables, because a saved plan must not depend on them.
   private func declaredSecretsRedactor() -> Redactor {
     var values: [(name: String, value: SecretValue)] = []
-    for name in project.confidential {
+    for name in project.declaredSecrets {
       // Encrypted files also contain Boolean settings; do not treat "false" as a secret.
       guard let value = try? secrets.value(of: name), value != SecretValue("false") else {
         continue
@@ -121,7 +121,7 @@ package struct CommandContext {
   /// Runs the catalogue's preflight checks, and returns their warnings.
   @discardableResult
   func runPreflights(_ observation: Observation? = nil) async throws -> [Diagnostic] {
-    guard project.isAboutCluster else { return [] }
+    guard project.involvesCluster else { return [] }
     var warnings: [Diagnostic] = []
     for check in project.catalogue.preflights {
       warnings += try await check(project.inventory, secrets, observation)
@@ -167,17 +167,17 @@ package struct CommandContext {
   }
 
   /// Stores the applied state on the hosts, so that the next plan can distinguish drift from source changes.
-  func remember(
+  func storeAppliedState(
     _ plan: Plan, _ applied: AppliedState, _ summary: RunSummary?, fence: Fence?
   ) async {
-    let done = summary?.ends.filter { $0.outcome == .done }.map(\.step) ?? []
+    let done = summary?.stepResults.filter { $0.outcome == .done }.map(\.step) ?? []
     if project.operation?.leavesDrift == true {
       if !done.isEmpty {
         await applied.store(applied.unsettledRecords, connections.shells, fence: fence)
       }
       return
     }
-    let isWhole = plan.deferred.isEmpty && project.request.isWhole && project.operation == nil
+    let isWhole = plan.deferred.isEmpty && project.request.isUnfiltered && project.operation == nil
     let isDone = (summary?.verdict ?? .done) == .done
     var records = applied.records(
       after: plan, done: Set(done), sources: isWhole && isDone ? project.digest : nil,
@@ -206,7 +206,7 @@ package struct CommandContext {
 
   /// Returns the cluster lock; nil if the project does not involve a cluster.
   func clusterLock(for run: RunIdentity) -> ClusterLock? {
-    guard project.isAboutCluster, let cluster = project.inventory.cluster else { return nil }
+    guard project.involvesCluster, let cluster = project.inventory.cluster else { return nil }
     return ClusterLock(
       cluster: cluster.name.value, servers: cluster.k3s.servers, agents: cluster.k3s.agents,
       others: project.hosts, lost: project.request.lost ?? [], shells: connections.shells, run: run,
@@ -225,7 +225,7 @@ package struct CommandContext {
       diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
       run: run, fence: fence, permit: permit, ask: ask)
     // A host's error output may contain a secret even if the step, such as a restart, writes none.
-    let confidential = project.confidential
+    let confidential = project.declaredSecrets
     return await Executor(
       context: context, parallelism: parallelism, confidential: confidential, events: events
     ).run(plan, overview: overview, stop: stop)

@@ -19,7 +19,7 @@ struct ConnectionLog: Sendable {
   }
 
   /// Logs routine events at level `debug`, and reports those that the user must know about as warnings.
-  func take(_ event: SSHEvent) {
+  func record(_ event: SSHEvent) {
     switch event {
     case .connected(let host, let address):
       logger.debug(

@@ -50,7 +50,7 @@ extension ConnectionSettings {
       return try await prompter.ask(question)
     } catch {
       switch error {
-      case .nobody:
+      case .unavailable:
         throw Diagnostic(
           "cannot prompt for a password", reason: "no terminal is available",
           remedy:

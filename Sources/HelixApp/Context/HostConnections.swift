@@ -30,7 +30,7 @@ package struct HostConnections {
       let store = try secrets()
       known = try hosts.map { host in
         do {
-          return try host.lookingUpSecrets(in: store)
+          return try host.resolvingSecrets(in: store)
         } catch {
           guard reached?.contains(host.name) == false else { throw error }
           var unusable = host
@@ -52,7 +52,7 @@ package struct HostConnections {
     let keep = options.keepConnections
     let provider = SSHShellProvider(
       hostKeys: hostKeys, keepFor: keep == .zero ? nil : keep, sudoPasswords: options.sudoPasswords,
-      report: { log.take($0) })
+      report: { log.record($0) })
     remote = provider
     try await HostKeyReview(settings: options, hidden: Set(hidden))
       .run(on: hosts.filter { (contacted ?? reached)?.contains($0.name) ?? true }, provider)

@@ -199,7 +199,7 @@ extension SecretsContext {
       reason: (config.map { "\($0.file) has no creation_rules" }
         ?? "no .sops.yaml was found in this directory or its parents")
         + ", and no recipient was specified",
-      remedy: remedy ?? "first " + AccessAdvice.generation)
+      remedy: remedy ?? "first " + AccessAdvice.keygenAdvice)
   }
 
   private func noRule(_ path: String, _ config: SOPSConfig) -> Diagnostic {

@@ -7,7 +7,7 @@ import HelixSystem
 extension SnapshotBucket {
   /// Lists the snapshots with the local aws CLI, which works when no server is reachable.
   package func list(_ secrets: any SecretStore) throws -> [EtcdSnapshot] {
-    let text = try answer(["list-objects-v2", "--prefix", folder], secrets)
+    let text = try checkedOutput(["list-objects-v2", "--prefix", folder], secrets)
     // Older versions of the CLI print nothing for an empty prefix.
     guard text.contains("{") else { return [] }
     let contents = try JSONReader.read(text).mapping?["Contents"]?.list ?? []
@@ -22,7 +22,7 @@ extension SnapshotBucket {
   ) throws -> EtcdSnapshot? {
     // A missing token is an error even if there is no snapshot.
     _ = try secrets.value(of: token)
-    for var snapshot in try list(secrets).sorted(by: { $0.saved > $1.saved }) {
+    for var snapshot in try list(secrets).sorted(by: { $0.savedAt > $1.savedAt }) {
       snapshot.token = try match(of: token, with: snapshot.name, secrets)
       if snapshot.token != .other { return snapshot }
     }
@@ -34,7 +34,7 @@ extension SnapshotBucket {
     of token: SecretName, with snapshot: String, _ secrets: any SecretStore
   ) throws -> EtcdSnapshot.Token {
     let key = folder.isEmpty ? snapshot : "\(folder)/\(snapshot)"
-    let head = try ask(["head-object", "--key", key], secrets)
+    let head = try runS3API(["head-object", "--key", key], secrets)
     guard head.status == 0 else {
       throw Diagnostic(
         "cannot read the snapshot s3://\(name)/\(key)", reason: head.errors,
@@ -53,7 +53,7 @@ extension SnapshotBucket {
   {
     let source = snapshot.location.dropFirst("s3://".count)
     let key = folder.isEmpty ? snapshot.name : "\(folder)/\(snapshot.name)"
-    _ = try answer(["copy-object", "--copy-source", "\(source)", "--key", key], secrets)
+    _ = try checkedOutput(["copy-object", "--copy-source", "\(source)", "--key", key], secrets)
   }
 
   /// Returns the token hash that k3s stores with a snapshot; see `EtcdSnapshot.Token`.
@@ -82,8 +82,8 @@ extension SnapshotBucket {
       token: .unknown)
   }
 
-  private func answer(_ arguments: [String], _ secrets: any SecretStore) throws -> String {
-    let result = try ask(arguments, secrets)
+  private func checkedOutput(_ arguments: [String], _ secrets: any SecretStore) throws -> String {
+    let result = try runS3API(arguments, secrets)
     guard result.status == 0 else { throw listingFailure(result.errors) }
     return result.output
   }
@@ -91,7 +91,7 @@ extension SnapshotBucket {
   /// Runs `aws s3api` on the bucket, and returns its exit status and output.
   ///
   /// - Throws: a `Diagnostic` when the CLI cannot be started or times out.
-  package func ask(
+  package func runS3API(
     _ arguments: [String], _ secrets: any SecretStore
   ) throws -> (status: Int, output: String, errors: String) {
     let result: Program.Result
@@ -129,7 +129,7 @@ extension SnapshotBucket {
         .trimmingCharacters(in: .whitespacesAndNewlines)
       // A second line would be parsed as a separate setting.
       guard !value.contains(where: \.isNewline) else {
-        throw listingFailure("\(key.shown) must be a single line")
+        throw listingFailure("\(key.displayText) must be a single line")
       }
       text += "\(name) = \(value)\n"
     }

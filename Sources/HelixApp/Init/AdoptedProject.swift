@@ -153,7 +153,8 @@ package struct AdoptedProject {
     notes.append(
       Diagnostic(
         "the settings of \(variable.host) were not written", reason: reason,
-        remedy: "before you plan, make sure that the host's variables include \(variable.line)",
+        remedy:
+          "before you plan, make sure that the host's variables include \(variable.inlineText)",
         severity: .warning))
   }
 }

@@ -45,7 +45,7 @@ package struct NewSecrets {
     guard !usesSOPS else { return }
     for (name, value) in missing.sortedByName {
       guard !value.reveal().contains(where: { [0x00, 0x0A, 0x0D].contains($0) }) else {
-        throw Self.severalLines(name)
+        throw Self.multilineSecretError(name)
       }
       plaintext.append((Self.path(of: name), value))
     }
@@ -130,7 +130,7 @@ package struct NewSecrets {
       remedy: "rename the existing secret, or run init in another directory")
   }
 
-  private static func severalLines(_ name: SecretName) -> Diagnostic {
+  private static func multilineSecretError(_ name: SecretName) -> Diagnostic {
     Diagnostic(
       "the secret \"\(name.rawValue)\" cannot be stored in \(path(of: name))",
       reason: "it has several lines, which only a SOPS file can store",

@@ -31,7 +31,7 @@ package struct UserAgeKey {
       }
       return UserAgeKey(recipient: recipient, source: finding.source, isNew: false)
     }
-    let path = context.sources.usualFile
+    let path = context.sources.defaultKeyFile
     let unusable = context.findings.first {
       $0.source == path || $0.source.hasPrefix("SOPS_AGE_KEY")
     }

@@ -17,26 +17,26 @@ extension DiskSourceReader {
   ]
 
   /// The cached results by command line, so that each runs once however often the inventory is read.
-  private static let answers = Mutex<[String: InventoryAnswer]>([:])
+  private static let outputCache = Mutex<[String: InventoryOutput]>([:])
 
-  static func answer(from commandLine: String) -> InventoryAnswer? {
-    answers.withLock { $0[commandLine] }
+  static func answer(from commandLine: String) -> InventoryOutput? {
+    outputCache.withLock { $0[commandLine] }
   }
 
-  package func inventory(of files: [String]) throws(Diagnostic) -> InventoryAnswer {
+  package func inventory(of files: [String]) throws(Diagnostic) -> InventoryOutput {
     let words =
-      [InventoryAnswer.program, "--list", "--export"] + files.flatMap { ["-i", $0] }
+      [InventoryOutput.program, "--list", "--export"] + files.flatMap { ["-i", $0] }
     let commandLine = words.map(shellQuoted).joined(separator: " ")
     let known = Self.answer(from: commandLine)
     let answer = if let known { known } else { try answer(to: words, commandLine, files) }
-    Self.answers.withLock { $0[commandLine] = answer }
-    note(answer)
+    Self.outputCache.withLock { $0[commandLine] = answer }
+    recordChecksum(answer)
     return answer
   }
 
   private func answer(
     to words: [String], _ commandLine: String, _ files: [String]
-  ) throws(Diagnostic) -> InventoryAnswer {
+  ) throws(Diagnostic) -> InventoryOutput {
     // Without --output, ansible-core 2.22 replaces secrets in the values with $REDACTED$ (cli/inventory.py).
     let result = try run(words + ["--output", "/dev/stdout"], commandLine)
     let lines = plainLines(String(decoding: result.errors, as: UTF8.self))
@@ -52,7 +52,7 @@ extension DiskSourceReader {
         at: culprit.map { .source(SourceLocation(file: $0, line: 1, column: 1)) })
     }
     let warnings = lines.filter { $0.hasPrefix("[WARNING]: ") }.map { String($0.dropFirst(11)) }
-    return InventoryAnswer(
+    return InventoryOutput(
       source: commandLine, text: String(decoding: result.output, as: UTF8.self),
       warnings: warnings.filter { !$0.hasPrefix("Deprecation warnings can be disabled") })
   }

@@ -7,7 +7,7 @@ internal import Synchronization
 
 /// Reads the user's files from disk and records their checksums.
 package final class DiskSourceReader: SourceReader {
-  private let read = Mutex<[String: String]>([:])
+  private let checksums = Mutex<[String: String]>([:])
   let vault: AnsibleVault?
   /// The contents of files that are not written yet, keyed by the components of their resolved paths.
   private let unsaved: [[String]: String]
@@ -32,7 +32,7 @@ package final class DiskSourceReader: SourceReader {
   }
 
   /// Every file read so far, with its SHA-256.
-  var sources: [String: String] { read.withLock { $0 } }
+  var sources: [String: String] { checksums.withLock { $0 } }
 
   /// The search order, as in https://docs.ansible.com/ansible/latest/reference_appendices/config.html.
   package var ansibleConfigurations: [String] {
@@ -51,9 +51,9 @@ package final class DiskSourceReader: SourceReader {
   }
 
   /// Records the output of `ansible-inventory` as a source, so that a saved plan detects when it changes.
-  func note(_ answer: InventoryAnswer) {
+  func recordChecksum(_ answer: InventoryOutput) {
     let sum = sha256(of: Array(answer.text.utf8))
-    read.withLock { $0[answer.source] = sum }
+    checksums.withLock { $0[answer.source] = sum }
   }
 
   package func decrypted(
@@ -93,12 +93,12 @@ package final class DiskSourceReader: SourceReader {
     }
     // Record the output's checksum, because a remote base can change although no local file does.
     let sum = sha256(of: result.output)
-    read.withLock { $0[call] = sum }
+    checksums.withLock { $0[call] = sum }
     return text
   }
 
   package func text(of path: String) throws(Diagnostic) -> String? {
-    if path.hasPrefix("\(InventoryAnswer.program) "), let answer = Self.answer(from: path) {
+    if path.hasPrefix("\(InventoryOutput.program) "), let answer = Self.answer(from: path) {
       return answer.text
     }
     guard let bytes = try bytes(of: path) else { return nil }
@@ -124,7 +124,7 @@ package final class DiskSourceReader: SourceReader {
     // Machine-specific settings are not recorded, because another machine may apply the plan.
     guard path == "ansible.cfg" || !ansibleConfigurations.contains(path) else { return bytes }
     let sum = sha256(of: bytes)
-    read.withLock { $0[path] = sum }
+    checksums.withLock { $0[path] = sum }
     return bytes
   }
 

@@ -23,7 +23,7 @@ package struct PlanRequest: Codable, Sendable, Equatable {
   }
 
   /// Whether the request covers the playbooks completely, without a limit, targets or tags.
-  var isWhole: Bool {
+  var isUnfiltered: Bool {
     limit == nil && targets.isEmpty && tags.isEmpty && skipTags.isEmpty
   }
 

@@ -76,7 +76,7 @@ struct PlayCompiler {
       }
       items.append(playItems)
     }
-    let conflicts = problems.isEmpty ? declared.findContradictions() : []
+    let conflicts = problems.isEmpty ? declared.findConflicts() : []
     for reason in conflicts {
       guard let number = plays.firstIndex(where: { $0.hasTask(at: reason.location) }),
         let delegated = plays[number].delegated(because: reason)

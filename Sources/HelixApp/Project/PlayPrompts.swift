@@ -28,7 +28,8 @@ extension Project {
     }
     let prompter = TerminalPrompter()
     var answers: [String: String] = [:]
-    for prompt in prompts where !given.contains(prompt.name) && answers[prompt.name] == nil {
+    for prompt in prompts
+    where !extraVariableNames.contains(prompt.name) && answers[prompt.name] == nil {
       guard prompter.canAsk || prompt.defaultValue == nil else { continue }
       answers[prompt.name] = try await prompt.answer(from: prompter)
     }
@@ -54,7 +55,7 @@ extension VariablePrompt {
     } catch {
       throw Diagnostic(
         "no value for the vars_prompt variable \"\(name)\"",
-        reason: error == .nobody ? "no terminal is available" : "no value was entered",
+        reason: error == .unavailable ? "no terminal is available" : "no value was entered",
         remedy: "set it on the command line: -e \(name)=…")
     }
   }

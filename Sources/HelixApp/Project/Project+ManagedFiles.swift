@@ -5,7 +5,8 @@ import HelixSpec
 extension Project {
   /// The files that the playbooks write; nil if options select or alter their tasks.
   var managedFiles: ManagedFiles? {
-    guard operation == nil, request.isWhole, request.lost == nil, request.extraVariables.isEmpty
+    guard operation == nil, request.isUnfiltered, request.lost == nil,
+      request.extraVariables.isEmpty
     else { return nil }
     // A delegated play may write any file, and with `delegate_to` on any host.
     let isNative = plays.allSatisfy { $0.ansible == nil }

@@ -12,7 +12,7 @@ extension Project {
     // Ignore unreadable files here, because `plan` reports them.
     guard let known = try? Self.secretNames(in: files) else { return [] }
     // Skip encrypted variables, whose names are paths that contain brackets.
-    let names = cluster.k3s.secrets.map(\.bare).filter { !$0.isVaulted }.map(\.rawValue)
+    let names = cluster.k3s.secrets.map(\.withoutCodings).filter { !$0.isVaulted }.map(\.rawValue)
       .filter { !$0.contains("[") && !known.contains($0) }
     return names.uniqued().sorted().compactMap { name in
       let guess = correction(of: name, among: known)

@@ -21,7 +21,7 @@ package struct Project {
   /// The hosts that the plays or the operation select, in order and without duplicates.
   package let hosts: [HostName]
   /// The names of the variables that `-e` sets.
-  let given: Set<String>
+  let extraVariableNames: Set<String>
   package let desired: DesiredState
   /// Every file that was read, with its SHA-256.
   package private(set) var sources: [String: String]
@@ -57,7 +57,7 @@ package struct Project {
   ) throws(Diagnostics) -> Inventory {
     let seen = try InventoryReader.inventory(
       inventory, besidePlaybooksIn: ".", reader: reader, extraVariables: extraVariables)
-    return try inventory.reached(as: [(seen, [])])
+    return try inventory.withConnections(as: [(seen, [])])
   }
 
   /// Reads the inventory and, unless there is an operation, the playbooks.
@@ -84,7 +84,7 @@ package struct Project {
     let extraVariables = try ExtraVariables.read(request.extraVariables, reader: reader)
     var inventory = try InventoryReader.read(
       folder: request.inventory, reader: reader, extraVariables: extraVariables
-    ).losing(request.lost ?? [])
+    ).markingLost(request.lost ?? [])
     var request = request
     if request.playbooks.isEmpty {
       request.playbooks = [inventory.cluster?.playbook?.value ?? PlanRequest.defaultPlaybook]
@@ -106,7 +106,7 @@ package struct Project {
     let hosts: [HostName]
     if let operation {
       desired = DesiredState(stages: [try catalogue.stage("operation", of: operation, inventory)])
-      hosts = operation.involvesHosts ? everyHost : []
+      hosts = operation.connectsToHosts ? everyHost : []
     } else {
       try refuseEmptySelection(plays, request)
       if plays.contains(where: { $0.roles.contains(LinodePoolRole.role.name) }) {
@@ -117,11 +117,11 @@ package struct Project {
     }
     var project = Project(
       request: request, operation: operation, catalogue: catalogue, inventory: inventory,
-      plays: plays, hosts: hosts, given: Set(extraVariables.keys),
+      plays: plays, hosts: hosts, extraVariableNames: Set(extraVariables.keys),
       desired: try desired.targeting(request.targets), sources: [:],
       warnings: request.inventoryWarnings + inventory.warnings + warnings)
     project.warnings += try checkConnections(
-      of: inventory, about: project.reached, changing: Array(project.changed))
+      of: inventory, about: project.contactedHosts, changing: Array(project.affectedHosts))
     return project
   }
 
@@ -153,18 +153,18 @@ package struct Project {
   }
 
   /// The hosts that a run may change.
-  var changed: Set<HostName> { Set(hosts + reached) }
+  var affectedHosts: Set<HostName> { Set(hosts + contactedHosts) }
 
   /// The hosts that a run connects to directly; Ansible connects to the others.
-  var reached: [HostName] {
-    let cluster = isAboutCluster ? inventory.clusterMembers : []
+  var contactedHosts: [HostName] {
+    let cluster = involvesCluster ? inventory.clusterMembers : []
     return desired.requiredFacts.keys + cluster
   }
 
   /// Whether a run reads or changes a host of the cluster.
   ///
   /// A role that calls the cluster's API runs on servers, whichever hosts its play selects.
-  var isAboutCluster: Bool {
+  var involvesCluster: Bool {
     guard inventory.cluster?.k3s.servers.isEmpty == false else { return false }
     let members = Set(inventory.clusterMembers)
     return hosts.contains(where: members.contains)
@@ -179,7 +179,7 @@ package struct Project {
   }
 
   /// Every secret in inventory and playbooks, whether or not a plan writes it.
-  var confidential: [SecretName] {
+  var declaredSecrets: [SecretName] {
     // Variables and tasks may use a secret in an encoded form.
     let arguments = tasks.flatMap { $0.arguments.entries.flatMap(\.value.value.secrets) }
     return (KnownSecrets.names(usedBy: inventory) + inventory.variableSecrets + arguments).uniqued()
@@ -187,7 +187,7 @@ package struct Project {
 
   /// Checks connection settings before any host is contacted.
   ///
-  /// It reports unsupported options and unresolved settings of the hosts in `names`, and two hosts in `changed` that
+  /// It reports unsupported options and unresolved settings of the hosts in `names`, and two hosts in `affectedHosts` that
   /// are the same machine. Both lists default to the cluster's hosts.
   ///
   /// - Returns: Warnings.

@@ -38,17 +38,17 @@ package struct FaultRequest {
     var kind: SimulatedFault.Kind?
     for part in text.split(separator: ",") {
       let halves = part.split(separator: "=", maxSplits: 1).map(String.init)
-      guard halves.count == 2 else { throw Self.unreadable(text, String(part)) }
+      guard halves.count == 2 else { throw Self.syntaxError(text, String(part)) }
       switch halves[0] {
       case "host": host = halves[1]
       case "step": step = halves[1]
       case "kind":
         kind = SimulatedFault.Kind(rawValue: halves[1])
         if kind == nil { throw Self.unknownKind(halves[1]) }
-      default: throw Self.unreadable(text, String(part))
+      default: throw Self.syntaxError(text, String(part))
       }
     }
-    guard let kind else { throw Self.unreadable(text, nil) }
+    guard let kind else { throw Self.syntaxError(text, nil) }
     self.kind = kind
   }
 
@@ -60,7 +60,7 @@ package struct FaultRequest {
       remedy: suggestion(for: word, among: known))
   }
 
-  private static func unreadable(_ text: String, _ part: String?) -> Diagnostic {
+  private static func syntaxError(_ text: String, _ part: String?) -> Diagnostic {
     Diagnostic(
       "invalid --fault \"\(text)\"",
       reason: part.map { "\"\($0)\" must start with kind=, host= or step=" } ?? "kind= is required",

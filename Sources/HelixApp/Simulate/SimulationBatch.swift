@@ -30,23 +30,23 @@ package struct SimulationBatch {
     var fewest = 1
     for number in 0..<runs {
       let seed = seed &+ UInt64(number)
-      let result = play(seed, isTracing: false)
+      let result = simulate(seed, isTracing: false)
       if let voters = result.fewestVoters, voters.up - voters.of < fewest {
         fewest = voters.up - voters.of
         report.fewestVoters = .init(up: voters.up, of: voters.of)
         if report.violations.isEmpty { traceSeed = seed }
       }
-      let verdict = RunSummary.Verdict(of: result.ends.map(\.outcome))
+      let verdict = RunSummary.Verdict(of: result.outcomes.map(\.outcome))
       report.outcomes[verdict.rawValue, default: 0] += 1
       guard !result.violations.isEmpty else { continue }
       if report.violations.isEmpty { traceSeed = seed }
       report.violations += result.violations.prefix(1).map { .init(seed: seed, text: $0) }
     }
-    report.setStory(play(traceSeed, isTracing: true), seed: traceSeed)
+    report.setTrace(simulate(traceSeed, isTracing: true), seed: traceSeed)
     return report
   }
 
-  private func play(_ seed: UInt64, isTracing: Bool) -> Simulation.Result {
+  private func simulate(_ seed: UInt64, isTracing: Bool) -> Simulation.Result {
     var simulation = Simulation(
       setup, parallelism: parallelism, seed: seed, faults: faults, isTracing: isTracing)
     return simulation.run()
@@ -101,13 +101,13 @@ package struct SimulationReport: Codable {
     story = Story(seed: seed)
   }
 
-  mutating func setStory(_ result: Simulation.Result, seed: UInt64) {
+  mutating func setTrace(_ result: Simulation.Result, seed: UInt64) {
     story = Story(
       seed: seed,
-      moments: result.story.map {
+      moments: result.trace.map {
         Moment(seconds: Double($0.milliseconds) / 1000, text: $0.text)
       },
-      ends: result.ends.map { step, outcome in
+      ends: result.outcomes.map { step, outcome in
         End(
           step: step.id, title: step.title, outcome: outcome.name, reason: outcome.failureReason)
       })
@@ -119,7 +119,7 @@ extension StepOutcome {
     switch self {
     case .failed(let diagnostic): diagnostic.reason ?? diagnostic.summary
     case .skipped(let failedStep): "\(failedStep) failed"
-    case .done, .interrupted, .notBegun: nil
+    case .done, .interrupted, .notStarted: nil
     }
   }
 }

@@ -15,7 +15,7 @@ package struct JournalRedactor: Sendable {
     var size = 0
     let start = messages.lastIndex { message in
       size += message.utf8.count + 1
-      return size > LoggedObjects.longestValue || LoggedObjects.startsRecord(message.utf8)
+      return size > LoggedObjects.maximumValueLength || LoggedObjects.startsRecord(message.utf8)
     }
     lastRecords[host] = Array(messages[(start ?? 0)...])
     return text.redacted(messages: messages).suffix(batch.count)

@@ -60,7 +60,7 @@ package struct KnownSecrets {
       part -> SecretName? in
       if case .secret(let name) = part { name } else { nil }
     }
-    return (names + values).map(\.bare) + values.filter { $0 != $0.bare }
+    return (names + values).map(\.withoutCodings) + values.filter { $0 != $0.withoutCodings }
   }
 
   private static func literals(in inventory: Inventory) -> [SecretValue] {

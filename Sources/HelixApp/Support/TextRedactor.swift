@@ -26,7 +26,7 @@ package struct TextRedactor: Sendable {
   }
 
   private static func ranges(inJournal bytes: [UInt8]) -> [Range<Int>] {
-    CredentialPatterns.ranges(in: bytes) + LoggedObjects.cutValues(in: bytes)
+    CredentialPatterns.ranges(in: bytes) + LoggedObjects.truncatedValues(in: bytes)
   }
 
   /// Redacts consecutive messages of a journal, which stores each line of a value as its own message.

@@ -25,7 +25,7 @@ struct ConnectionsCommand: AsyncParsableCommand {
       let kept = PersistentConnections()
       let connections = try await kept.list()
       if close { try await kept.closeAll() }
-      console.answer(PersistentConnectionsText(isClosed: close).render(connections))
+      console.writeOutput(PersistentConnectionsText(isClosed: close).render(connections))
     }
   }
 }

@@ -116,9 +116,9 @@ struct ExecCommand: AsyncParsableCommand {
     .run(commands, stop: stop) { answer in
       tally.count(answer)
       if json {
-        if let line = try? ExecLine(answer).jsonLine() { console.answer(line) }
+        if let line = try? ExecLine(answer).jsonLine() { console.writeOutput(line) }
       } else if case .ended(let output) = answer.outcome {
-        console.answer(text.output(output, of: answer.host))
+        console.writeOutput(text.output(output, of: answer.host))
         console.note(text.errors(output, of: answer.host))
       }
       if case .unreachable(let diagnostic) = answer.outcome { console.report([diagnostic]) }

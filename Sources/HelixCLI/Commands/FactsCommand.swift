@@ -42,9 +42,9 @@ struct FactsCommand: AsyncParsableCommand {
       let report = FactsReport(observation, of: selection.names)
       console.report(report.parseErrors + report.warnings)
       if json {
-        console.answer(try report.jsonDocument())
+        console.writeOutput(try report.jsonDocument())
       } else {
-        console.answer(FactsText(style: console.output).render(report))
+        console.writeOutput(FactsText(style: console.output).render(report))
       }
       guard report.isComplete else { throw Failure(.failed) }
     }

@@ -276,7 +276,7 @@ struct FailoverTemplateCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(common).reportingErrors { console in
       let inventory = try self.inventory.read()
-      console.answer(try FailoverTarget(SiteName(name), in: inventory).templateText)
+      console.writeOutput(try FailoverTarget(SiteName(name), in: inventory).templateText)
     }
   }
 }

@@ -26,7 +26,7 @@ struct FailoverPolicyCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(common).reportingErrors { console in
       let policy = try OperatorPolicy(try self.inventory.read())
-      console.answer(policy.text)
+      console.writeOutput(policy.text)
       let warnings = policy.warnings
       if !warnings.isEmpty { console.report(warnings) }
     }

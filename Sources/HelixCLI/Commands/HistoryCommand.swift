@@ -47,7 +47,7 @@ struct HistoryCommand: AsyncParsableCommand {
   }
 
   private func list(_ runs: [HistoryText], on console: Console) {
-    console.answer(HistoryText.list(runs, width: TerminalSize(of: STDOUT_FILENO)?.width))
+    console.writeOutput(HistoryText.list(runs, width: TerminalSize(of: STDOUT_FILENO)?.width))
     guard runs.isEmpty else { return }
     console.note(
       cluster
@@ -93,7 +93,7 @@ struct HistoryCommand: AsyncParsableCommand {
         "run \"\(name)\" is not stored on the servers",
         remedy: "list the runs with: helix-infra history --cluster")
     }
-    for run in found { console.answer(run.details) }
+    for run in found { console.writeOutput(run.details) }
   }
 
   private func show(_ record: String, on console: Console) throws {
@@ -103,18 +103,18 @@ struct HistoryCommand: AsyncParsableCommand {
     let reading = try RunHistory.read(entry.path)
     let lines = reading.lines
     let run = RunExcerpt(started: entry.started, events: lines.map(\.event))
-    console.answer(HistoryText(run: run, isRunning: isRunning).heading + "\n")
+    console.writeOutput(HistoryText(run: run, isRunning: isRunning).heading + "\n")
     var text = RunText(style: console.output)
     for line in lines {
-      for shown in text.lines(line.event) { console.answer("\(line.time)  \(shown)\n") }
+      for shown in text.lines(line.event) { console.writeOutput("\(line.time)  \(shown)\n") }
     }
     if isRunning || !reading.isComplete {
-      console.answer(
+      console.writeOutput(
         isRunning ? "the run is still in progress\n" : "the run was aborted at this point\n")
     }
     for case .stepEnded(let step) in lines.map(\.event) {
       guard case .failed(let why) = step.outcome else { continue }
-      console.answer("\n" + DiagnosticText(style: console.output).render([why]))
+      console.writeOutput("\n" + DiagnosticText(style: console.output).render([why]))
     }
   }
 }

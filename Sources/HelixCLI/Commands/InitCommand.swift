@@ -65,14 +65,14 @@ struct InitCommand: AsyncParsableCommand {
         remedy: "compare the file with the running cluster: \(planCommand(for: source))")
     }
     let project = try AdoptedProject(try await observe(hosts, console), named: name, in: hosts)
-    if let key = project.key { console.answer(NewClusterOptions.text(about: key)) }
+    if let key = project.key { console.writeOutput(NewClusterOptions.text(about: key)) }
     console.report(inventory.selection.warnings + project.notes)
     try project.validate(extraVariables: inventory.extraVars, catalogue: .all, vault: vault)
-    for path in try project.write() { console.answer("Wrote \(path).\n") }
+    for path in try project.write() { console.writeOutput("Wrote \(path).\n") }
     if let warning = inventory.selection.clusterFileWarning(hostsFiles: hosts.hostsFiles) {
       console.report([warning])
     }
-    console.answer("Next: \(planCommand(for: source))\n")
+    console.writeOutput("Next: \(planCommand(for: source))\n")
   }
 
   private func observe(_ hosts: Inventory, _ console: Console) async throws -> RunningCluster {
@@ -81,7 +81,7 @@ struct InitCommand: AsyncParsableCommand {
     let connections = try await HostConnections(hosts, only: Set(names), connection.settings())
     let observation = try await connections.observe(
       Dictionary(names.map { ($0, RunningCluster.requests) }) { first, _ in first },
-      Progress(console), followUp: RunningCluster.followUp)
+      Progress(console), followUp: RunningCluster.followUpRequests)
     do {
       return try RunningCluster(hosts, observation)
     } catch let refusal as RunningCluster.Refusal {

@@ -40,12 +40,12 @@ struct InventoryCommand: AsyncParsableCommand {
       let inventory = try self.inventory.read(isLocked: true)
       console.report(inventory.warnings)
       if let host {
-        console.answer(Data((try variables(of: host, in: inventory) + "\n").utf8))
+        console.writeOutput(Data((try variables(of: host, in: inventory) + "\n").utf8))
       } else {
         switch form {
-        case .list: console.answer(Data((InventoryListing.list(inventory) + "\n").utf8))
+        case .list: console.writeOutput(Data((InventoryListing.list(inventory) + "\n").utf8))
         case .graph:
-          console.answer(
+          console.writeOutput(
             try InventoryListing.graph(inventory) + "\n" + InventoryText.cloud(inventory))
         }
       }

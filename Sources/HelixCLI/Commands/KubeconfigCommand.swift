@@ -69,7 +69,7 @@ struct KubeconfigCommand: AsyncParsableCommand {
     console.report(plan.warnings)
     guard plan.refusals.isEmpty else { throw Failure(.failed, plan.refusals) }
     guard merge else {
-      return console.answer(bytes: try await context.readKubeconfig(plan).reveal())
+      return console.writeOutput(bytes: try await context.readKubeconfig(plan).reveal())
     }
     await progress.expect(plan, parallelism: 1)
     try await context.mergeKubeconfig(plan, events: progress)

@@ -123,7 +123,7 @@ private struct LogsPrinter: Sendable {
     case .entries(let entries):
       let redacted = JournalEntry.redactedLines(of: entries, &redactor)
       let lines = zip(entries, redacted).map { text.output(lines: $1, of: $0.host) }
-      console.answer(lines.joined())
+      console.writeOutput(lines.joined())
     case .empty(let host, let isInstalled):
       console.note(text.note(isInstalled ? "no entries" : "k3s is not installed", of: host))
     case .recovered(let host): console.note(text.note("resumed", of: host))

@@ -56,13 +56,13 @@ struct NewClusterOptions: ParsableArguments {
     if ambiguities.contains(where: { $0.severity == .error }) { throw Diagnostics(ambiguities) }
     let project = try NewProject(
       inventory, version: k3sVersion, virtualIP: vip, vault: options.vault.vault())
-    if let key = project.key { console.answer(Self.text(about: key)) }
+    if let key = project.key { console.writeOutput(Self.text(about: key)) }
     let (paths, warnings) = try project.write()
-    console.answer(paths.map { "Wrote \($0).\n" }.joined())
+    console.writeOutput(paths.map { "Wrote \($0).\n" }.joined())
     let ansible = options.selection.clusterFileWarning(
       hostsFiles: ["\(NewProject.inventoryDirectory)/hosts.yaml"])
     console.report(ambiguities + warnings + [ansible].compactMap(\.self))
-    console.answer(Self.nextSteps(name))
+    console.writeOutput(Self.nextSteps(name))
   }
 
   /// Reports trailing addresses that were probably meant as the cluster name, unless a name was given.

@@ -60,9 +60,9 @@ struct PlanCommand: AsyncParsableCommand {
         key: session.fingerprints)
       console.report(plan.warnings)
       if json {
-        console.answer(try saved.jsonDocument())
+        console.writeOutput(try saved.jsonDocument())
       } else {
-        console.answer(
+        console.writeOutput(
           detail.text(of: plan, hostCount: project.hosts.count, style: console.output))
       }
       // Only the owner may read the plan, because it contains host names and file contents.
@@ -126,9 +126,9 @@ struct ShowCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(common).reportingErrors { console in
       let saved = try SavedPlan.read(path: plan)
-      guard !json else { return console.answer(try saved.jsonDocument()) }
+      guard !json else { return console.writeOutput(try saved.jsonDocument()) }
       console.report(saved.plan.warnings)
-      console.answer(
+      console.writeOutput(
         detail.text(of: saved.plan, hostCount: saved.hosts.count, style: console.output))
     }
   }
@@ -162,7 +162,7 @@ struct DriftCommand: AsyncParsableCommand {
       let drift = DriftText(plan: plan)
       console.report(drift.diagnostics)
       let lines = drift.lines
-      console.answer(lines.isEmpty ? "No drift.\n" : lines.map { $0 + "\n" }.joined())
+      console.writeOutput(lines.isEmpty ? "No drift.\n" : lines.map { $0 + "\n" }.joined())
       guard lines.isEmpty else { throw Failure(.changesPending) }
     }
   }
@@ -198,7 +198,7 @@ struct GraphCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console(options.common).reportingErrors { console in
       let graph = GraphText(try await Plan.read(plans, options, console).graph, isComplete: verbose)
-      console.answer(graph.render(as: format))
+      console.writeOutput(graph.render(as: format))
       let lines = graph.diagram.edgeCount
       if format == .mermaid, lines > GraphText.maxMermaidEdges {
         console.report([
@@ -247,7 +247,7 @@ struct ValidateCommand: AsyncParsableCommand {
         guard output.status == 0 else { throw Diagnostics(plays.failure(output)) }
       }
       let resources = Array(project.desired.resources)
-      console.answer(
+      console.writeOutput(
         "Valid: \(counted(project.inventory.hosts.count, "host")), "
           + "\(counted(project.plays.count, "play")), \(counted(resources.count, "resource")).\n")
     }

@@ -58,9 +58,9 @@ struct PoolListCommand: AsyncParsableCommand {
       observation.hosts[.linode] = try await linode
       let report = try query.report(observation)
       if json {
-        console.answer(try PoolsDocument(report).jsonDocument())
+        console.writeOutput(try PoolsDocument(report).jsonDocument())
       } else {
-        console.answer(PoolsText.render(report))
+        console.writeOutput(PoolsText.render(report))
       }
     }
   }

@@ -37,7 +37,7 @@ struct SchemaCommand: AsyncParsableCommand {
   @OptionGroup var common: CommonOptions
 
   func run() async throws {
-    Console(common).answer(schema + "\n")
+    Console(common).writeOutput(schema + "\n")
   }
 
   private var schema: String {

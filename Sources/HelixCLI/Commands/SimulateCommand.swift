@@ -70,9 +70,10 @@ struct SimulateCommand: AsyncParsableCommand {
         runs: runs ?? (faults.isEmpty ? 1000 : 1))
       let report = batch.report
       if json {
-        console.answer(try report.jsonDocument())
+        console.writeOutput(try report.jsonDocument())
       } else {
-        console.answer(SimulationText(style: console.output, showsWorstRun: verbose).render(report))
+        console.writeOutput(
+          SimulationText(style: console.output, showsWorstRun: verbose).render(report))
       }
       guard report.violations.isEmpty else { throw Failure(.failed) }
     }

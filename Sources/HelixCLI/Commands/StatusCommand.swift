@@ -53,11 +53,11 @@ struct StatusCommand: AsyncParsableCommand {
         query.requiredFacts, progress, events: UnreachableHostFilter(progress),
         followUp: query.followUp)
       let report = query.report(
-        observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.isGone)
+        observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.hasExited)
       if json {
-        console.answer(try report.jsonDocument())
+        console.writeOutput(try report.jsonDocument())
       } else {
-        console.answer(StatusText(style: console.output).render(report))
+        console.writeOutput(StatusText(style: console.output).render(report))
       }
       guard report.isHealthy else { throw Failure(.failed) }
     }

@@ -67,7 +67,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
         archive.add("\(name)/\(file)", text)
       }
       try archive.create(at: path)
-      console.answer(bundle.summary(path: path, unreadableSecrets: known.unreadable) + "\n")
+      console.writeOutput(bundle.summary(path: path, unreadableSecrets: known.unreadable) + "\n")
     }
   }
 

@@ -53,7 +53,7 @@ struct UnlockCommand: AsyncParsableCommand {
         secrets: SecretsContext(inventory).store(directory: secrets.secrets))
       let lock = ClusterLock(
         cluster: cluster.name.value, servers: cluster.k3s.servers, agents: cluster.k3s.agents,
-        others: inventory.hosts.map(\.name), shells: connections.shells, run: .here("unlock"))
+        others: inventory.hosts.map(\.name), shells: connections.shells, run: .current("unlock"))
       try await unlock(lock, of: cluster.name.value, console)
       await connections.close()
     }
@@ -63,7 +63,7 @@ struct UnlockCommand: AsyncParsableCommand {
     let report = try await lock.report()
     console.report(report.connectionErrors)
     let text = LockText(cluster: cluster, style: console.output)
-    if !json { console.answer(text.render(report)) }
+    if !json { console.writeOutput(text.render(report)) }
     let mayRemove = try await mayRemove(report, console)
     var removed: [HostName] = []
     var problems: [Diagnostic] = []
@@ -72,18 +72,21 @@ struct UnlockCommand: AsyncParsableCommand {
     }
     console.report(problems)
     if json {
-      console.answer(try LockDocument(cluster: cluster, report, removed: removed).jsonDocument())
+      console.writeOutput(
+        try LockDocument(cluster: cluster, report, removed: removed).jsonDocument())
     } else if !removed.isEmpty {
-      console.answer(text.removed(removed))
+      console.writeOutput(text.removed(removed))
     }
-    if !mayRemove, let holder = report.living { throw Failure(.locked, stillLockedError(holder)) }
+    if !mayRemove, let holder = report.activeHolder {
+      throw Failure(.locked, stillLockedError(holder))
+    }
     guard !report.isMajorityUnreachable, !problems.contains(where: { $0.severity == .error }) else {
       throw Failure(.failed)
     }
   }
 
   private func mayRemove(_ report: LockReport, _ console: Console) async throws -> Bool {
-    guard report.living != nil, !force else { return true }
+    guard report.activeHolder != nil, !force else { return true }
     guard console.canAsk else { return false }
     do {
       try await console.awaitApproval(
@@ -97,7 +100,7 @@ struct UnlockCommand: AsyncParsableCommand {
   private func stillLockedError(_ holder: LockHolder) -> Diagnostic {
     Diagnostic(
       "the lock is still held by \(holder.description)",
-      reason: "that run is still active: it renewed the lock \(holder.renewed) s ago",
+      reason: "that run is still active: it renewed the lock \(holder.renewedSeconds) s ago",
       remedy: "wait for that run to finish, or remove the lock with --force")
   }
 }
@@ -125,10 +128,10 @@ struct LockDocument: Encodable {
     self.cluster = cluster
     servers = report.servers.map { host, answer in
       switch answer {
-      case .silent(let why):
+      case .unreachable(let why):
         Server(
           host: host.rawValue, state: "silent", holder: nil, removed: false, unreachable: why)
-      case .seen(let lock):
+      case .reachable(let lock):
         Server(
           host: host.rawValue,
           state: lock.state == .live && !lock.isAlive ? "gone" : lock.state.rawValue,

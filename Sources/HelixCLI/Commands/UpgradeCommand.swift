@@ -65,7 +65,7 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
     switch try await query() {
     case .unavailable(let why): throw Failure(.failed, why)
     case .answered(let status):
-      console.answer(
+      console.writeOutput(
         json
           ? try UpgradeStatusDocument(status).jsonDocument()
           : Data(UpgradeStatusText(style: console.output).render(status).utf8))
@@ -85,7 +85,7 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
         case .unavailable(let why): console.report([why])
         case .answered(let status):
           let text = UpgradeStatusText(style: console.output).render(status)
-          console.answer(text, after: isFirst || !isTerminal ? "" : Self.clearScreen)
+          console.writeOutput(text, after: isFirst || !isTerminal ? "" : Self.clearScreen)
           console.report(status.problems)
           isFirst = false
         }

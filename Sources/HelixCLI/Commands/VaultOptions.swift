@@ -34,7 +34,7 @@ struct VaultOptions: ParsableArguments {
       settings.isLocked = isLocked
       settings.identities += identities
       settings.identities += passwordFiles.map { "\(settings.defaultLabel)@\($0)" }
-      settings.asks = settings.asks || asks
+      settings.promptsForPassword = settings.promptsForPassword || asks
     }
   }
 }

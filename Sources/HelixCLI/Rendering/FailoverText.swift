@@ -29,7 +29,7 @@ struct FailoverText {
   }
 
   func holder(_ run: RunIdentity) -> String {
-    "  a run by \(run.who) (started \(run.started), process \(run.pid)) is in progress and will be stopped\n"
+    "  a run by \(run.userAndHost) (started \(run.started), process \(run.pid)) is in progress and will be stopped\n"
   }
 
   func snapshot(_ snapshot: ClusterRecord.Snapshot) -> String {
@@ -76,8 +76,8 @@ struct FailoverText {
     }
     if let run = record.run {
       lines.append(
-        "  locked by \(run.who) since \(run.started)"
-          + (run.isGone ? ", but that run was interrupted" : ""))
+        "  locked by \(run.userAndHost) since \(run.started)"
+          + (run.hasExited ? ", but that run was interrupted" : ""))
     }
     return lines.map { "\($0)\n" }.joined()
   }

@@ -36,7 +36,7 @@ struct HistoryText {
   }
 
   private var cells: [String] {
-    let rest = RunText.rest(
+    let rest = RunText.unappliedSummary(
       leftOut: run.end?.leftOut ?? [], rolledBackHosts: run.end?.rolledBackHosts ?? [])
     let hosts = [run.start?.hosts.map { nameRanges($0, most: 4) }, rest].compactMap(\.self)
     let cells: [String] = [

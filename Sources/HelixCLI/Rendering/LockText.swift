@@ -29,7 +29,7 @@ struct LockText {
   }
 
   private func description(_ answer: LockReport.Answer) -> String {
-    guard case .seen(let lock) = answer else { return style.paint("unreachable", .yellow) }
+    guard case .reachable(let lock) = answer else { return style.paint("unreachable", .yellow) }
     guard let holder = lock.holder else { return "free" }
     let state =
       if lock.isAlive {
@@ -40,7 +40,7 @@ struct LockText {
         "expired"
       }
     return printable(
-      "\(holder.description), lock number \(holder.number), held for \(DurationText(seconds: holder.held).oneUnit()), "
-        + "renewed \(DurationText(seconds: holder.renewed).oneUnit()) ago: ") + state
+      "\(holder.description), lock number \(holder.number), held for \(DurationText(seconds: holder.heldSeconds).oneUnit()), "
+        + "renewed \(DurationText(seconds: holder.renewedSeconds).oneUnit()) ago: ") + state
   }
 }

@@ -13,8 +13,8 @@ struct OutcomeText {
     let hooks = outcome.summary?.pendingHooksMessage
     let sentences = [interruption] + goals.map(outcome.sentence) + [rollback, hooks, advice]
     let last = sentences.compactMap(\.self).map { printable($0) }.joined(separator: " ")
-    let leftOut = (outcome.plan.leftOut + (outcome.summary?.leftOut ?? [])).uniqued()
-    let skipped = RunText.rest(leftOut: leftOut, rolledBackHosts: []) ?? ""
+    let leftOut = (outcome.plan.deferredScopes + (outcome.summary?.leftOut ?? [])).uniqued()
+    let skipped = RunText.unappliedSummary(leftOut: leftOut, rolledBackHosts: []) ?? ""
     return [skipped, last].filter { !$0.isEmpty }.map { $0 + "\n" }.joined()
   }
 

@@ -54,7 +54,7 @@ package struct PlanText {
   /// Returns `Plan: 12 to create, …` or `No changes. …`.
   func closingLine(_ plan: Plan, hostCount: Int) -> String {
     let counts = plan.counts
-    let (deferred, refused) = plan.exceptions
+    let (deferred, refused) = plan.blockedCounts
     var tail = ""
     if deferred > 0 { tail += " \(deferred) deferred." }
     if refused > 0 { tail += " \(refused) refused." }

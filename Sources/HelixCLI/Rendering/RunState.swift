@@ -64,7 +64,7 @@ struct RunState {
     }
   }
 
-  mutating func take(_ event: Event, now: Double) {
+  mutating func apply(_ event: Event, now: Double) {
     switch event {
     case .runStarted: phase = .running
     case .stepWaiting(let event):
@@ -105,7 +105,7 @@ struct RunState {
     switch event.outcome {
     case .done: nodes[index].hasDoneSteps = true
     case .failed, .interrupted: nodes[index].failure = nodes[index].failure ?? event.outcome
-    case .skipped, .notBegun: nodes[index].hasSkippedSteps = true
+    case .skipped, .notStarted: nodes[index].hasSkippedSteps = true
     }
   }
 

@@ -61,7 +61,7 @@ struct RunText {
     case .failed(let why):
       "\(step)  \(style.paint("failed", .red)) after \(seconds): \(printable(why.summary))"
     case .interrupted: "\(step)  interrupted after \(seconds)"
-    case .skipped, .notBegun: nil
+    case .skipped, .notStarted: nil
     }
   }
 }
@@ -71,10 +71,10 @@ struct RunText {
 extension RunText {
   /// Returns the step totals and the path of the run record; errors are printed separately afterwards.
   func summary(_ summary: RunSummary, record: String) -> String {
-    var lines = summary.ends.filter { $0.outcome == .interrupted }.map {
+    var lines = summary.stepResults.filter { $0.outcome == .interrupted }.map {
       "interrupted \($0.step), which may be partially applied"
     }
-    let skipped = summary.ends.compactMap { end -> String? in
+    let skipped = summary.stepResults.compactMap { end -> String? in
       guard case .skipped = end.outcome, end.host != nil else { return nil }
       return end.step.address.scope.name
     }
@@ -84,14 +84,14 @@ extension RunText {
       ("interrupted", "interrupted"), ("not-begun", "not started"),
     ].compactMap { key, word in summary.counts[key].map { "\($0) \(word)" } }
     lines.append(
-      "Apply: \(counted(summary.ends.count, "step")), \(tally.joined(separator: ", "))"
+      "Apply: \(counted(summary.stepResults.count, "step")), \(tally.joined(separator: ", "))"
         + " in \(DurationText(clamping: summary.seconds.rounded()).inSeconds). Record: \(record)")
     return lines.map { $0 + "\n" }.joined()
   }
 
   /// Describes the rollbacks, skipped hosts and deferred changes; returns nil if there are none.
-  static func rest(leftOut: [LeftOut], rolledBackHosts: [HostName]) -> String? {
-    let described = { (left: LeftOut) in
+  static func unappliedSummary(leftOut: [DeferredScope], rolledBackHosts: [HostName]) -> String? {
+    let described = { (left: DeferredScope) in
       left.host + (left.reason.map { " (\(printable($0)))" } ?? "")
     }
     let scopes = ResourceAddress.providerNames.union([ResourceAddress.clusterPrefix])

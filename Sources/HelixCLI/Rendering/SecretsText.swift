@@ -36,7 +36,7 @@ struct DoctorText {
 
   private func files(_ reading: DoctorInput) -> String {
     let own = Set(reading.findings.flatMap(\.recipients))
-    let sealed = reading.scan.sealed
+    let sealed = reading.scan.encryptedFiles
     let decryptable = sealed.count { _, document in
       own.contains { document.isWrapped(for: .age($0)) }
     }
@@ -86,7 +86,7 @@ struct RotationText {
   /// Lists the values that a removed recipient could read.
   private func advice(_ rotations: [(path: String, rotation: Rotation)]) -> String {
     let places = rotations.flatMap { path, rotation in
-      rotation.places.map { place in
+      rotation.secretLocations.map { place in
         let document = place.document > 0 ? " (document \(place.document + 1))" : ""
         return "  \(path)\(document) \(place.steps.sopsPath)\n"
       }

@@ -7,7 +7,7 @@ struct SimulationText {
   var showsWorstRun = false
 
   func render(_ report: SimulationReport) -> String {
-    var lines = showsWorstRun ? story(report) : []
+    var lines = showsWorstRun ? worstRunTimeline(report) : []
     lines += report.violations.prefix(10).map {
       style.paint("violation, seed \($0.seed): \(printable($0.text))", .red)
     }
@@ -15,7 +15,7 @@ struct SimulationText {
     return lines.map { $0 + "\n" }.joined()
   }
 
-  private func story(_ report: SimulationReport) -> [String] {
+  private func worstRunTimeline(_ report: SimulationReport) -> [String] {
     let story = report.story
     var lines = report.runs > 1 ? [style.paint("run with seed \(story.seed)", .bold)] : []
     lines += story.moments.map {

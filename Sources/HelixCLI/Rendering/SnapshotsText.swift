@@ -24,7 +24,7 @@ struct SnapshotsDocument: Encodable {
       Snapshot(
         name: snapshot.name, server: snapshot.server?.rawValue, location: snapshot.location,
         bytes: snapshot.size,
-        saved: Date(timeIntervalSince1970: Double(snapshot.saved)).ISO8601Format(),
+        saved: Date(timeIntervalSince1970: Double(snapshot.savedAt)).ISO8601Format(),
         token: snapshot.token.rawValue)
     }
   }
@@ -39,7 +39,7 @@ enum SnapshotsText {
       + snapshots.map { snapshot in
         [
           snapshot.name, snapshot.server?.rawValue ?? "S3", size(snapshot.size),
-          DurationText(seconds: max(0, now - snapshot.saved)).oneUnit(upTo: .days),
+          DurationText(seconds: max(0, now - snapshot.savedAt)).oneUnit(upTo: .days),
           snapshot.token == .other ? "differs" : snapshot.token.rawValue,
         ]
       }

@@ -70,12 +70,12 @@ extension StatusTable {
   private func row(_ node: StatusReport.Node, _ report: StatusReport) -> [Cell] {
     [
       (printable(node.name), nil), (node.role.rawValue + (node.isUndeclared ? "?" : ""), nil),
-      release(node, report), state(node, report), etcd(node), fsync(node), clock(node, report),
+      versionCell(node, report), state(node, report), etcd(node), fsync(node), clock(node, report),
       certificate(node), disk(node), pods(node),
     ]
   }
 
-  private func release(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
+  private func versionCell(_ node: StatusReport.Node, _ report: StatusReport) -> Cell {
     guard let version = node.version ?? node.installed else { return ("-", nil) }
     return (version, version == report.release ? nil : .yellow)
   }
@@ -129,7 +129,7 @@ extension StatusTable {
 
   private func disk(_ node: StatusReport.Node) -> Cell {
     guard let disk = node.disk, disk.total > 0 else { return ("-", nil) }
-    return ("\(disk.free * 100 / disk.total) %", disk.isShort ? .yellow : nil)
+    return ("\(disk.free * 100 / disk.total) %", disk.isLow ? .yellow : nil)
   }
 
   private func pods(_ node: StatusReport.Node) -> Cell {

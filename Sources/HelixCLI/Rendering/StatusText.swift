@@ -13,7 +13,7 @@ struct StatusText {
 
   func render(_ report: StatusReport) -> String {
     let parts = [
-      headline(report) + whole(report), StatusTable(style: style).render(report),
+      headline(report) + overview(report), StatusTable(style: style).render(report),
       components(report.components), pods(report),
       problems(report),
     ]
@@ -46,9 +46,9 @@ struct StatusText {
 extension StatusText {
   private typealias Line = (name: String, text: String)
 
-  private func whole(_ report: StatusReport) -> String {
+  private func overview(_ report: StatusReport) -> String {
     let lines =
-      [("version", release(report))] + datastore(report) + endpoint(report.endpoint)
+      [("version", versionSummary(report))] + datastore(report) + endpoint(report.endpoint)
       + upgrades(report) + pools(report) + lock(report.lock)
       + (report.snapshot.map {
         [("snapshot", "the latest in S3 is \(DurationText(seconds: $0.age).oneUnit()) old")]
@@ -59,7 +59,7 @@ extension StatusText {
     }.joined()
   }
 
-  private func release(_ report: StatusReport) -> String {
+  private func versionSummary(_ report: StatusReport) -> String {
     let running = report.nodes.compactMap(\.version)
     guard !running.isEmpty else { return "\(report.release) (desired)" }
     let same = running.count { $0 == report.release }
@@ -122,12 +122,12 @@ extension StatusText {
   private func lock(_ lock: StatusReport.Lock?) -> [Line] {
     guard let lock, let holder = lock.holder else { return [] }
     let run = holder.run
-    let who = printable("\(run.who) (\(run.command), process \(run.pid))")
+    let who = printable("\(run.userAndHost) (\(run.command), process \(run.pid))")
     switch lock.state {
     case .free: return [("lock", "")]
     case .live:
       let text = style.paint(
-        "held for \(DurationText(seconds: holder.held).oneUnit()) by \(who)", .cyan)
+        "held for \(DurationText(seconds: holder.heldSeconds).oneUnit()) by \(who)", .cyan)
       guard !lock.hasMajority else { return [("lock", text)] }
       let servers = "\(lock.servers.count) of \(counted(lock.copies, "server"))"
       return [("lock", text), ("", "held on \(servers), which is not a quorum")]

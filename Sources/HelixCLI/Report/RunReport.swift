@@ -76,7 +76,8 @@ struct RunReport {
       ("Result", isRunning ? "running" : end?.verdict.rawValue ?? "aborted"),
       (
         "Not applied",
-        RunText.rest(leftOut: end?.leftOut ?? [], rolledBackHosts: end?.rolledBackHosts ?? [])
+        RunText.unappliedSummary(
+          leftOut: end?.leftOut ?? [], rolledBackHosts: end?.rolledBackHosts ?? [])
       ),
       ("Duration", DurationText(clamping: timeline.seconds.rounded()).compact),
       ("Steps", (ran + notRun).isEmpty ? "none" : (ran + notRun).joined(separator: ", ")),

@@ -32,7 +32,7 @@ enum OutputSchemas {
       "texts": .list(of: .string()),
       "change": .object([
         "address": .string("the resource address, as host/type:name"),
-        "action": .word(["create", "update", "replace", "delete", "none"]),
+        "action": .enumeration(["create", "update", "replace", "delete", "none"]),
         "fields": .list(
           of: .object([
             "name": .string(), "before?": .string(), "after?": .string(),
@@ -42,14 +42,14 @@ enum OutputSchemas {
           ])), "reason": .string(),
         "disruption?": .string("the service interruption that the change causes"),
         "bundle?": .string("the component that this change installs together with other changes"),
-        "origin?": .word(
+        "origin?": .enumeration(
           ["files", "host"],
           """
           where the resource changed since the last apply. files: in the inventory or playbooks; \
           host: on the host (drift). Absent if unknown
           """
         ),
-        "standing": .one([
+        "standing": .oneOf([
           .constant("planned"),
           .openObject(["heldBack": .reference("diagnostic", "why the change is deferred")]),
           .openObject(["refused": .reference("diagnostic", "why the change is refused")]),
@@ -120,7 +120,7 @@ enum OutputSchemas {
   /// The schema of one line of `apply --json`; see docs/reference/json-output.md.
   static let events = JSONSchema.openObject([
     "version?": .exactly(1), "time?": .string(),
-    "event": .word(
+    "event": .enumeration(
       [
         "host-asked", "host-answered", "host-silent", "run-started", "step-waiting", "step-started",
         "instruction-started", "note", "uploading", "step-ended", "run-stopping", "run-ended",
@@ -169,7 +169,7 @@ enum OutputSchemas {
       when(
         "run-ended",
         [
-          "verdict": .word(
+          "verdict": .enumeration(
             ["done", "failed", "partly-done", "interrupted"],
             """
             the result of the run. done: success; failed: a step failed and none succeeded; \
@@ -198,7 +198,7 @@ enum OutputSchemas {
     "unreachable?": .reference(
       "diagnostic", "why the command could not be started on the host, or its result is unknown"),
   ])
-  .and(.one([.having("status", "stdout", "stderr", "truncated"), .having("unreachable")]))
+  .and(.oneOf([.having("status", "stdout", "stderr", "truncated"), .having("unreachable")]))
   .document(
     title: "helix-infra exec, one host",
     definitions: [
@@ -208,7 +208,7 @@ enum OutputSchemas {
   /// The schema of `facts --json`; see docs/reference/json-output.md.
   static let facts = JSONSchema.object([
     "format": .constant("helix-infra/facts"), "version": .exactly(1),
-    "hosts": .mapping(of: .one([.reference("facts"), .reference("silence")])),
+    "hosts": .mapping(of: .oneOf([.reference("facts"), .reference("silence")])),
   ]).document(
     title: "helix-infra facts, version 1",
     definitions: [
@@ -247,11 +247,11 @@ enum OutputSchemas {
         "k3s?": .object([
           "version?": .string(), "sha256?": .string(pattern: "^[0-9a-f]{64}$"),
           "services": .mapping(of: .object(["state": .string(), "enabled": .bool()])),
-          "datastore?": .word(["etcd", "sqlite"]), "etcdHealthy?": .bool(),
+          "datastore?": .enumeration(["etcd", "sqlite"]), "etcdHealthy?": .bool(),
         ]),
         "login": .object([
           "user": .string(), "runsAs": .string(),
-          "through?": .word(["sudo", "doas"], "the privilege escalation method"),
+          "through?": .enumeration(["sudo", "doas"], "the privilege escalation method"),
         ]),
         "needsRoot?": .list(
           of: .string(), "the keys that are missing because the login user cannot become root"),
@@ -295,7 +295,7 @@ enum OutputSchemas {
         "server?": .string("the server that stores the snapshot; absent for a snapshot in S3"),
         "location": .string("a path on the server, or s3://…"), "bytes": .integer(from: 0),
         "saved": .string(format: "date-time"),
-        "token": .word(
+        "token": .enumeration(
           ["matches", "other", "unknown"],
           """
           whether the current token decrypts the snapshot. matches: it does; other: the snapshot \
@@ -317,7 +317,7 @@ enum OutputSchemas {
           of: .object([
             "name": .string("the label of the Linode, which is also its node name"),
             "status": .string("the status that the Linode API reports"),
-            "node": .word(
+            "node": .enumeration(
               ["ready", "not-ready", "none", "unknown"],
               "the status of the Kubernetes node. none: it has not registered yet; unknown: no server is reachable"
             ),
@@ -327,7 +327,8 @@ enum OutputSchemas {
 
   /// The schema of an error, warning or note in any document.
   static let diagnostic = JSONSchema.object([
-    "severity": .word(["error", "warning", "note"]), "summary": .string(), "reason?": .string(),
+    "severity": .enumeration(["error", "warning", "note"]), "summary": .string(),
+    "reason?": .string(),
     "remedy?": .string(), "place?": .openObject().single, "evidence?": .openObject(),
   ])
 
@@ -342,7 +343,7 @@ enum OutputSchemas {
     ], "the voting members of etcd, according to the last quorum check and the steps since then")
 
   /// The schema of a step's outcome.
-  private static let outcome = JSONSchema.word(
+  private static let outcome = JSONSchema.enumeration(
     [
       "done", "failed", "skipped", "interrupted", "not-begun",
     ],

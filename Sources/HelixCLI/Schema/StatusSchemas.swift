@@ -5,7 +5,7 @@ extension OutputSchemas {
   static let status = JSONSchema.object([
     "format": .constant("helix-infra/status"), "version": .exactly(1),
     "healthy": .bool("true if no problem has the severity error"), "cluster": .string(),
-    "standing": .word(
+    "standing": .enumeration(
       ["living", "asleep", "new", "unclear"],
       """
       the state of the cluster. living: running; asleep: stopped, with its data still on disk; \
@@ -13,7 +13,7 @@ extension OutputSchemas {
       """
     ),
     "release": .string("the k3s version that the inventory specifies"), "etcd?": .reference("etcd"),
-    "datastore?": .word(
+    "datastore?": .enumeration(
       ["etcd", "sqlite"], "the cluster's datastore; absent if no reachable server has data"),
     "endpoint?": .object([
       "address": .string(), "answers?": .bool("whether the API is reachable at this address"),
@@ -34,7 +34,7 @@ extension OutputSchemas {
         "causes": .list(
           of: .object([
             "kind": .string(), "namespace": .string(), "name": .string(),
-            "state": .word(
+            "state": .enumeration(
               ["failed", "working", "suspended"], "working: still reconciling or being retried"),
             "message": .string(),
             "holdsUp": .integer("the number of components that this one blocks", from: 0),
@@ -52,7 +52,7 @@ extension OutputSchemas {
     ]),
     "lock?": .object(
       [
-        "state": .word(
+        "state": .enumeration(
           ["free", "live", "gone", "expired"],
           """
           free: not locked; live: held by a run; gone: the holder's process on this machine has \
@@ -77,7 +77,7 @@ extension OutputSchemas {
         "leader?": .string(), "databaseBytes?": .reference("bytes"),
       ]),
       "node": .object([
-        "name": .string(), "role": .word(["server", "agent"]),
+        "name": .string(), "role": .enumeration(["server", "agent"]),
         "declared": .bool("whether the node is in the inventory"),
         "pool?": .string("the node pool that the node belongs to"),
         "unreachable?": .reference("diagnostic"),
@@ -90,7 +90,7 @@ extension OutputSchemas {
         ]), "ready?": .bool("whether the node is Ready in Kubernetes"), "reason?": .string(),
         "pressures": .list(of: .string()), "cordoned": .bool(), "cordonedBy?": .string(),
         "etcd?": .object([
-          "part?": .word(["leader", "follower", "learner"], "the member's role in etcd"),
+          "part?": .enumeration(["leader", "follower", "learner"], "the member's role in etcd"),
           "healthy": .bool(),
           "fsync99Milliseconds?": .number(from: 0), "leaderChanges?": .integer(from: 0),
           "databaseBytes?": .reference("bytes"), "quotaBytes?": .reference("bytes"),
@@ -119,13 +119,13 @@ extension OutputSchemas {
   /// The schema of `upgrade status --json`; see docs/guides/upgrade.md.
   static let upgradeStatus = JSONSchema.object([
     "format": .constant("helix-infra/upgrade-status"), "version": .exactly(1),
-    "state": .word(
+    "state": .enumeration(
       ["done", "under-way", "stuck"],
       """
       under-way: some nodes are not upgraded or not ready yet; stuck: the upgrade cannot continue \
       without intervention
       """
-    ), "strategy": .word(["controller", "ssh"]),
+    ), "strategy": .enumeration(["controller", "ssh"]),
     "wanted": .string("the final k3s version, or the URL of a release channel"),
     "hop": .string(
       "the k3s version of the current upgrade stage, or unknown; for a channel, it is formatted as an image tag"
@@ -136,19 +136,19 @@ extension OutputSchemas {
     title: "helix-infra upgrade status",
     definitions: [
       "node": .object([
-        "node": .string(), "role": .word(["server", "agent"]),
+        "node": .string(), "role": .enumeration(["server", "agent"]),
         "from": .string("the k3s version that the kubelet reports"),
         "to?": .string(
           "the version to upgrade to; absent if the node already runs the version in hop"),
         "isReady": .bool(),
-        "cordoned?": .word(
+        "cordoned?": .enumeration(
           ["helix-infra", "upgrade", "failed upgrade", "somebody"],
           """
           what cordoned the node. upgrade: a running upgrade job; failed upgrade: a job that \
           failed; somebody: a user or another tool
           """
         ),
-        "mark": .word(
+        "mark": .enumeration(
           ["done", "waiting", "held", "left out", "-"],
           """
           the node's state in the UpgradePlan. done: upgraded; waiting: not upgraded yet; held: \
@@ -172,7 +172,7 @@ extension OutputSchemas {
       "holder": holder,
       "server": .object([
         "host": .string(),
-        "state": .word(
+        "state": .enumeration(
           ["free", "live", "gone", "expired", "silent"],
           """
           free: not locked; live: held by a run; gone: the holder's process on this machine has \
@@ -189,7 +189,7 @@ extension OutputSchemas {
             "state", is: .constant("silent"), .having("unreachable"),
             otherwise: .lacking("unreachable")),
           .when(
-            "state", is: .word(["live", "gone", "expired"]), .having("holder"),
+            "state", is: .enumeration(["live", "gone", "expired"]), .having("holder"),
             otherwise: .lacking("holder")),
         ])),
     ])

@@ -77,7 +77,7 @@ struct SupportCollector {
       status.requiredFacts.filter { unreachable[$0.key] == nil }, status.followUp)
     for (host, reason) in unreachable { observation.hosts[host] = .unreachable(reason) }
     let report = status.report(
-      observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.isGone)
+      observation, now: Int(Date().timeIntervalSince1970), hasEnded: \.hasExited)
     bundle.files["status.txt"] = renderer.text(of: report)
     try bundle.add(json: report, as: "status.json")
   }

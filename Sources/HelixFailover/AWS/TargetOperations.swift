@@ -9,7 +9,7 @@ import HelixSpec
 protocol TargetOperation: ClusterOperation {}
 
 extension TargetOperation {
-  var involvesHosts: Bool { false }
+  var connectsToHosts: Bool { false }
 }
 
 /// Updates the stack of a target and, for EC2, starts its fixed machines.

@@ -31,7 +31,7 @@ struct ElasticGroup: Sendable {
 
   /// Returns the autoscaler's objects for a Kubernetes minor version.
   ///
-  /// EC2 needs `onServers`, because only the host network of a server has the credentials of its role.
+  /// EC2 needs `serverPaths`, because only the host network of a server has the credentials of its role.
   func autoscalerObjects(minor: Int, onServers: Bool) -> ManifestValue {
     let spec = target.target
     var objects = AutoscalerObjects(

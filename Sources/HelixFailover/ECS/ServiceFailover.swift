@@ -65,7 +65,7 @@ struct ServiceFailover: TargetFailover {
       throw Failure(.refused, ECSState.drillRefusal)
     }
     // A drill does not switch traffic, so nothing else would find a wrong DNS record.
-    let obstacles = try target.dnsObstacles(await home.askAWS(target.stateRequests))
+    let obstacles = try target.dnsObstacles(await home.queryAWS(target.stateRequests))
     guard obstacles.isEmpty else { throw Failure(.refused, obstacles) }
     try await run(.drill, "Start the services of \(name), and stop them after the drill?")
   }
@@ -178,7 +178,7 @@ private struct ECSServices: TargetServices {
           remedy: "revert that change in aws.yaml until the services are stopped",
           at: target.target.name.location))
     }
-    guard try target.state(await home.askAWS(target.stateRequests)).problem != nil else { return }
+    guard try target.state(await home.queryAWS(target.stateRequests)).problem != nil else { return }
     runner.ui.report([
       Diagnostic(
         "the services keep their earlier settings", reason: reason,

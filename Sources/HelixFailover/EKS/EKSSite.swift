@@ -37,7 +37,7 @@ struct EKSSite: SitePlatform {
       summary: { _ in "" })
     _ = try await home.read(writing, of: target)
     let fact = ClusterObjects.fact(through: target.api)
-    return try await fact.value(in: home.askAWS([fact.request]), of: .aws)
+    return try await fact.value(in: home.queryAWS([fact.request]), of: .aws)
   }
 
   func connect(to cluster: String, _ survey: SiteSurvey, _ ui: any FailoverInterface) async throws {

@@ -149,7 +149,7 @@ extension FailoverTarget {
     let images = DrillIsolation.sideEffectImages(keepingVelero: false)
     return objects.pausable.filter { object in
       target.restore?.namespaces.contains(object.name.namespace) == true
-        && (target.quiet.contains { $0.value == "\(object.name)" }
+        && (target.stoppedInDrills.contains { $0.value == "\(object.name)" }
           || object.images.contains { image in images.contains { image.contains($0) } })
     }
   }

@@ -11,7 +11,7 @@ extension K3sSite {
     try await move.runner.apply(
       "stop workloads that could affect production",
       IsolateCopy(
-        others: move.target.target.quiet.map(\.value),
+        others: move.target.target.stoppedInDrills.map(\.value),
         keepsVelero: move.target.target.restore?.veleroSchedule != nil),
       at: hosts())
     if move.restoresVolumes { try await pauseDrill(in: move) }

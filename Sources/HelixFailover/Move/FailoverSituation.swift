@@ -218,7 +218,7 @@ extension Failover {
 
   func heldRefusal(by run: RunIdentity) -> Diagnostic {
     Diagnostic(
-      "\(run.who) holds the failover lock of cluster \(cluster)",
+      "\(run.userAndHost) holds the failover lock of cluster \(cluster)",
       reason: "the lock holder may still be running",
       remedy: "wait for that run to finish; if it is no longer running, add --take-over")
   }

@@ -85,7 +85,7 @@ extension ClusterRecord {
           remedy: "resume the move: \(nextCommand ?? abortCommand)"))
     }
     guard let destination, destination != here else { return [] }
-    guard let run, !run.isGone else {
+    guard let run, !run.hasExited else {
       return [
         Diagnostic(
           "the move to site \(destination) did not finish",
@@ -96,7 +96,7 @@ extension ClusterRecord {
     throw Failure(
       .locked,
       Diagnostic(
-        "\(run.who) is moving cluster \(cluster) to site \(destination)",
+        "\(run.userAndHost) is moving cluster \(cluster) to site \(destination)",
         reason: "that run started at \(run.started)",
         remedy: "wait for the move to finish; check it with: helix-infra failover status"))
   }

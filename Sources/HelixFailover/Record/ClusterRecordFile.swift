@@ -38,7 +38,7 @@ struct ClusterRecordFile: ClusterRecordStore {
 
   /// - Throws: a `Diagnostic` when the installed aws CLI lacks conditional writes; the check sends no request to S3.
   func refuseOlderCLI() throws {
-    let skeleton = try bucket.ask(["put-object", "--generate-cli-skeleton"], secrets)
+    let skeleton = try bucket.runS3API(["put-object", "--generate-cli-skeleton"], secrets)
     guard skeleton.status == 0, !skeleton.output.contains("IfMatch") else { return }
     throw Diagnostic(
       "the aws CLI is too old for failovers",
@@ -133,7 +133,7 @@ struct ClusterRecordFile: ClusterRecordStore {
   /// Runs the CLI on a separate thread, so that steps continue during the half second that it takes.
   func ask(_ arguments: [String]) async throws -> (status: Int, output: String, errors: String) {
     do {
-      return try await onOwnThread { try bucket.ask(arguments, secrets) }
+      return try await onOwnThread { try bucket.runS3API(arguments, secrets) }
     } catch let why as Diagnostic where why.severity == .warning {
       throw unreachable(why.reason ?? why.summary)
     }

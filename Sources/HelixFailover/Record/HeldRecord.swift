@@ -59,7 +59,7 @@ package actor HeldRecord {
       $0.run = run
       edit(&$0)
     }
-    if let former, !former.isGone { try await clock.sleep(for: Self.takeoverDelay) }
+    if let former, !former.hasExited { try await clock.sleep(for: Self.takeoverDelay) }
   }
 
   /// - Throws: a `Diagnostic` when another run has taken over the record.
@@ -97,7 +97,7 @@ package actor HeldRecord {
   }
 
   private static func lost(to record: ClusterRecord?) -> Diagnostic {
-    let who = record?.run.map { "\($0.who) took over the lock with \"\($0.command)\"" }
+    let who = record?.run.map { "\($0.userAndHost) took over the lock with \"\($0.command)\"" }
     return Diagnostic(
       "this run no longer holds the failover lock",
       reason: who ?? "the cluster record in S3 has changed since this run read it",

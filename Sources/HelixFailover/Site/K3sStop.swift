@@ -30,7 +30,7 @@ struct K3sStop: Resource {
         steps: [
           step(
             movedTo == nil ? "free" : "stop", title, on: host,
-            [movedTo.map(stop) ?? .run(script: "rm -f \(K3sPaths.moved)")], timeout: 300)
+            [movedTo.map(stop) ?? .run(script: "rm -f \(K3sPaths.movedMarker)")], timeout: 300)
         ]))
   }
 

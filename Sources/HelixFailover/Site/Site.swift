@@ -115,7 +115,7 @@ struct Site {
   }
 
   /// Reads facts with the aws CLI.
-  func askAWS(_ requests: [FactRequest]) async throws -> Observation {
+  func queryAWS(_ requests: [FactRequest]) async throws -> Observation {
     try await observe([.aws: requests])
   }
 
@@ -132,7 +132,7 @@ struct Site {
 
   /// Reads a fact about a target, after checking the account.
   func read<Value>(_ fact: Fact<Value>, of target: FailoverTarget) async throws -> Value {
-    try target.value(of: fact, in: await askAWS([target.account.request, fact.request]))
+    try target.value(of: fact, in: await queryAWS([target.account.request, fact.request]))
   }
 }
 

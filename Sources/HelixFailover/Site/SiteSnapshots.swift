@@ -151,7 +151,7 @@ struct SiteSnapshots {
         .sorted { $0.savedByName > $1.savedByName }.dropFirst(Self.retention)
       // k3s stores a second object for each snapshot (pkg/etcd/s3/s3.go).
       for key in old.flatMap({ ["\(directory)/.metadata/\($0.name)", "\(directory)/\($0.name)"] }) {
-        let answer = try bucket.ask(["delete-object", "--key", key], secrets)
+        let answer = try bucket.runS3API(["delete-object", "--key", key], secrets)
         guard answer.status == 0 else {
           throw Diagnostic("cannot delete s3://\(bucket.name)/\(key)", reason: answer.errors)
         }
@@ -162,7 +162,7 @@ struct SiteSnapshots {
 
 extension EtcdSnapshot {
   /// The timestamp that k3s appends to the name (pkg/etcd/snapshot.go), which copying preserves.
-  fileprivate var savedByName: Int { snapshotTime(in: name) ?? saved }
+  fileprivate var savedByName: Int { snapshotTime(in: name) ?? savedAt }
 }
 
 /// Parses the timestamp at the end of a snapshot's name.

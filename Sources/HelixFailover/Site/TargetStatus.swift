@@ -54,7 +54,7 @@ package struct TargetStatus {
 
   /// Checks the stack, which also verifies the AWS credentials.
   private mutating func checkStack(_ home: Site) async throws {
-    let observation = try await home.askAWS(target.stateRequests)
+    let observation = try await home.queryAWS(target.stateRequests)
     let state = try target.state(observation)
     stack = state.description
     if let problem = state.problem { problems.append(problem) }

@@ -17,7 +17,7 @@ struct PhaseChange: Resource, ClusterOperation {
   var timeout = 1800
   let leavesDrift = true
 
-  var involvesHosts: Bool { host != .aws }
+  var connectsToHosts: Bool { host != .aws }
   var address: ResourceAddress { ResourceAddress(.cluster, kind: type) }
   var requiredFacts: [FactQuery] { host == .aws ? [] : [FactQuery(RestoreMark.fact, on: host)] }
 

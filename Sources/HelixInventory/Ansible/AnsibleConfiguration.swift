@@ -30,7 +30,7 @@ package struct AnsibleConfiguration {
     "", "defaults", "vault_identity", "ANSIBLE_VAULT_IDENTITY")
   private static let vaultMatch = Setting(
     "", "defaults", "vault_id_match", "ANSIBLE_VAULT_ID_MATCH")
-  private static let vaultAsks = Setting(
+  private static let askVaultPassword = Setting(
     "", "defaults", "ask_vault_pass", "ANSIBLE_ASK_VAULT_PASS")
   private static let hostList = Setting("", "defaults", "inventory", "ANSIBLE_INVENTORY")
   private static let rolesPath = Setting("", "defaults", "roles_path", "ANSIBLE_ROLES_PATH")
@@ -55,7 +55,10 @@ package struct AnsibleConfiguration {
 
   /// The names of the settings that helix-infra applies: `section.key`, and environment variables.
   static let appliedNames =
-    ([hostList, rolesPath, vaultIdentities, vaultPasswordFile, vaultLabel, vaultMatch, vaultAsks]
+    ([
+      hostList, rolesPath, vaultIdentities, vaultPasswordFile, vaultLabel, vaultMatch,
+      askVaultPassword,
+    ]
     + login).flatMap { ["\($0.section).\($0.key)", $0.environment] }
 
   /// The inventory sources, as absolute paths or relative to the working directory; nil if none is set.
@@ -91,13 +94,13 @@ package struct AnsibleConfiguration {
     warnings = ReportedSetting.all.flatMap { Self.warnings(for: $0, in: lines, reader: reader) }
     let isTrue = { (setting: Setting) in Self.isTrue(value(setting)?.value ?? "") }
     vault.identities = (value(Self.vaultIdentities)?.value ?? "").split(separator: ",")
-      .map(\.trimmingBlanks).filter { !$0.isEmpty }
+      .map(\.trimmingWhitespace).filter { !$0.isEmpty }
     vault.passwordFile = value(Self.vaultPasswordFile).map {
       absolute($0.value, beside: $0.location.file)
     }
     vault.defaultLabel = value(Self.vaultLabel)?.value ?? vault.defaultLabel
     vault.matchesLabels = isTrue(Self.vaultMatch)
-    vault.asks = isTrue(Self.vaultAsks)
+    vault.promptsForPassword = isTrue(Self.askVaultPassword)
     for setting in Self.login {
       guard let found = value(setting) else { continue }
       let text =
@@ -133,14 +136,15 @@ package struct AnsibleConfiguration {
     in list: Located<String>, reader: any SourceReader
   ) -> Located<[String]>? {
     let directory = InventorySource.folder(above: list.location.file)
-    let paths = list.value.split(separator: ",").map(\.trimmingBlanks).filter { !$0.isEmpty }.map {
-      written -> String in
-      if written.hasPrefix("{{CWD}}") { return normalized("." + written.dropFirst(7)) }
-      let path = expanded(
-        written == "~" || written.hasPrefix("~/") ? "$HOME" + written.dropFirst() : written,
-        reader: reader)
-      return normalized(path.hasPrefix("/") ? path : "\(directory)/\(path)")
-    }
+    let paths = list.value.split(separator: ",").map(\.trimmingWhitespace).filter { !$0.isEmpty }
+      .map {
+        written -> String in
+        if written.hasPrefix("{{CWD}}") { return normalized("." + written.dropFirst(7)) }
+        let path = expanded(
+          written == "~" || written.hasPrefix("~/") ? "$HOME" + written.dropFirst() : written,
+          reader: reader)
+        return normalized(path.hasPrefix("/") ? path : "\(directory)/\(path)")
+      }
     return paths.isEmpty ? nil : Located(paths, at: list.location)
   }
 
@@ -199,7 +203,7 @@ private struct ConfigurationLine {
       .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
     for (number, whole) in lines.enumerated() {
       let comment = [" ;", "\t;"].compactMap { whole.firstRange(of: $0)?.lowerBound }.min()
-      let line = whole[..<(comment ?? whole.endIndex)].trimmingBlanks
+      let line = whole[..<(comment ?? whole.endIndex)].trimmingWhitespace
       guard !line.isEmpty, !"#;".contains(line.first ?? "#") else { continue }
       let indented = whole.prefix(while: \.isWhitespace).count
       if let previous = indentation, indented > previous {
@@ -216,9 +220,9 @@ private struct ConfigurationLine {
       indentation = indented
       found.append(
         ConfigurationLine(
-          section: section, key: line[..<sign].trimmingBlanks.lowercased(),
+          section: section, key: line[..<sign].trimmingWhitespace.lowercased(),
           value: Located(
-            line[line.index(after: sign)...].trimmingBlanks,
+            line[line.index(after: sign)...].trimmingWhitespace,
             at: SourceLocation(file: path, line: number + 1, column: 1))))
     }
     for position in found.indices {

@@ -16,7 +16,7 @@ struct AnsibleReader {
   private(set) var hostsFiles: [String] = []
   private var undecrypted: [HostName: UndecryptedFile] = [:]
   /// The output of `ansible-inventory`; nil if there is no dynamic inventory.
-  private var answer: InventoryAnswer?
+  private var answer: InventoryOutput?
 
   private var folder: String { inventorySource.folder }
 
@@ -104,10 +104,11 @@ struct AnsibleReader {
         host: hosts[position].name, variables: variables, defaults: defaults)
       hosts[position].connection = connection.connection()
       let host = hosts[position].name
-      let own = hostProblems[host, default: []] + connection.problems.map { placed($0, at: host) }
+      let own =
+        hostProblems[host, default: []] + connection.problems.map { attributed($0, at: host) }
       hostProblems[host] = own
-      hosts[position].connectionProblems = own + renderingProblems.map { placed($0, at: host) }
-      warnings += connection.warnings.map { placed($0, at: host) }
+      hosts[position].connectionProblems = own + renderingProblems.map { attributed($0, at: host) }
+      warnings += connection.warnings.map { attributed($0, at: host) }
     }
     warnings += templates.warnings
   }
@@ -116,10 +117,12 @@ struct AnsibleReader {
 
   /// Merges the hosts files in order, using `ansible-inventory` if any of them is a dynamic inventory.
   private mutating func inventoryDraft() -> InventoryDraft? {
-    let programs = InventoryPrograms(reader: reader)
-    problems += hostsFiles.compactMap(programs.obstacle)
+    let programs = DynamicInventory(reader: reader)
+    problems += hostsFiles.compactMap(programs.unreadableSourceProblem)
     guard problems.isEmpty else { return nil }
-    guard !hostsFiles.contains(where: programs.isProgram) else { return answeredDraft(programs) }
+    guard !hostsFiles.contains(where: programs.isDynamic) else {
+      return dynamicInventoryDraft(programs)
+    }
     var draft = InventoryDraft()
     for file in hostsFiles {
       do throws(Diagnostic) {
@@ -135,11 +138,13 @@ struct AnsibleReader {
     return draft
   }
 
-  private mutating func answeredDraft(_ programs: InventoryPrograms) -> InventoryDraft? {
+  private mutating func dynamicInventoryDraft(_ programs: DynamicInventory) -> InventoryDraft? {
     do throws(Diagnostic) {
-      let answer = try programs.answer(of: hostsFiles)
+      let answer = try programs.output(of: hostsFiles)
       self.answer = answer
-      warnings += answer.warnings.map { Diagnostic($0, at: .source(top), severity: .warning) }
+      warnings += answer.warnings.map {
+        Diagnostic($0, at: .source(firstFileLocation), severity: .warning)
+      }
       var inventory = YAMLInventory(InventoryDraft())
       do {
         inventory.read(try programs.inventory(from: answer, of: hostsFiles))
@@ -151,7 +156,7 @@ struct AnsibleReader {
         throw Diagnostic(
           "ansible-inventory returned no hosts",
           reason: "it read \(hostsFiles.joined(separator: ", "))",
-          remedy: "check the output of: \(answer.source)", at: .source(top))
+          remedy: "check the output of: \(answer.source)", at: .source(firstFileLocation))
       }
       return inventory.draft
     } catch {
@@ -160,12 +165,12 @@ struct AnsibleReader {
     }
   }
 
-  private func placed(_ problem: Diagnostic, at host: HostName) -> Diagnostic {
+  private func attributed(_ problem: Diagnostic, at host: HostName) -> Diagnostic {
     guard let answer else { return problem }
-    return InventoryPrograms.placed(problem, at: host, in: answer, of: hostsFiles)
+    return DynamicInventory.attributed(problem, at: host, in: answer, of: hostsFiles)
   }
 
-  private var top: SourceLocation {
+  private var firstFileLocation: SourceLocation {
     SourceLocation(file: hostsFiles.first ?? folder)
   }
 
@@ -206,7 +211,7 @@ struct AnsibleReader {
           "invalid host name \"\(host.name)\"",
           reason: "a host name can contain only letters, digits, dots, dashes and underscores",
           remedy: "correct the name, and set the host's address in ansible_host", at: host.location)
-        problem = placed(problem, at: host.name)
+        problem = attributed(problem, at: host.name)
         hostProblems[host.name, default: []].append(problem)
         // An invalid name may be a mistyped line, so warn even if no play uses the host.
         problem.severity = .warning

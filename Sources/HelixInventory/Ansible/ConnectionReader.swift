@@ -63,7 +63,7 @@ struct ConnectionReader {
   }
 
   mutating func plainText(_ entry: Mapping.Entry) -> String? {
-    if entry.value.value.holdsSecret {
+    if entry.value.value.containsSecret {
       problems.append(
         Diagnostic(
           "\(entry.key) cannot be a secret",
@@ -238,7 +238,7 @@ enum SSHOption: Hashable {
     let rest = text[split...].drop(while: \.isWhitespace)
     return .setting(
       key: String(text[..<split]),
-      value: (rest.first == "=" ? rest.dropFirst() : rest).trimmingBlanks)
+      value: (rest.first == "=" ? rest.dropFirst() : rest).trimmingWhitespace)
   }
 
   /// Returns the unquoted, lower-case value if this option sets `name`, which must be lower case.

@@ -9,7 +9,7 @@ enum ConnectionVariables {
   ]
 
   /// Variables that helix-infra reads.
-  private static let read = [
+  private static let supported = [
     "ansible_host", "ansible_ssh_host", "ansible_port", "ansible_ssh_port", "ansible_user",
     "ansible_ssh_user", "ansible_ssh_private_key_file", "ansible_private_key_file",
     "ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args", "ansible_become",
@@ -34,15 +34,16 @@ enum ConnectionVariables {
   static let addresses = ["ansible_host", "ansible_ssh_host"]
 
   /// Variables that cannot be secrets.
-  static let plain = Set(read).subtracting(addresses + ["ansible_user", "ansible_ssh_user"])
+  static let nonSecret = Set(supported).subtracting(
+    addresses + ["ansible_user", "ansible_ssh_user"])
 
   /// Variables that can contain templates; excludes `transport`, which may be an unrelated user variable.
-  static let templatable = loginPasswords + becomePasswords + read + ["host_key"]
+  static let templatable = loginPasswords + becomePasswords + supported + ["host_key"]
 
-  static let all = Set(loginPasswords + becomePasswords + read + ansibleOnly)
+  static let all = Set(loginPasswords + becomePasswords + supported + ansibleOnly)
 
   /// The connection variables, except `ansible_become` and `ansible_become_user`.
-  static let ofLogin = Set(loginPasswords + becomePasswords + read)
+  static let loginSettings = Set(loginPasswords + becomePasswords + supported)
     .subtracting(["ansible_become", "ansible_become_user"])
 }
 

@@ -45,10 +45,10 @@ package enum EncryptedVariables {
             at: $0.location ?? top)
         })
     }
-    return try named(VariableFile.mapping(document, file: file), file: file, top)
+    return try withSecretReferences(VariableFile.mapping(document, file: file), file: file, top)
   }
 
-  private static func named(
+  private static func withSecretReferences(
     _ document: Mapping, file: String, _ top: SourceLocation
   ) throws(Diagnostics) -> Mapping {
     guard isEncrypted(document) else {
@@ -57,7 +57,7 @@ package enum EncryptedVariables {
           "\(file) is not encrypted", reason: "it is named like a SOPS file but has no sops block",
           remedy: "encrypt it: helix-infra secrets encrypt -i \(shellQuoted(file))", at: top))
     }
-    var reading = Reading()
+    var reading = CiphertextReplacer()
     var variables = Mapping()
     for var entry in document.entries where entry.key != metadata {
       let name = SecretName(file).entry(entry.key)
@@ -69,7 +69,7 @@ package enum EncryptedVariables {
     return variables
   }
 
-  private struct Reading {
+  private struct CiphertextReplacer {
     var problems: [Diagnostic] = []
 
     /// Replaces encrypted values with secret references; returns nil for an encrypted comment in a list.

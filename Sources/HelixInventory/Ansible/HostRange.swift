@@ -77,7 +77,7 @@ enum HostRange {
     let last = bounds[1]
     guard !last.isEmpty else { throw malformed(inner, "the range has no end", at: place) }
     if let letters = letters(first, last) {
-      guard !letters.isEmpty else { throw backwards(inner, first, last, at: place) }
+      guard !letters.isEmpty else { throw reversedRangeError(inner, first, last, at: place) }
       return stride(from: 0, to: letters.count, by: step).map { letters[$0] }
     }
     return try numbers(inner, from: first, to: last, by: step, at: place)
@@ -90,7 +90,7 @@ enum HostRange {
     guard let start = Int(first), let end = Int(last) else {
       throw malformed(inner, "start and end must both be numbers or both be letters", at: place)
     }
-    guard start <= end else { throw backwards(inner, first, last, at: place) }
+    guard start <= end else { throw reversedRangeError(inner, first, last, at: place) }
     let isPadded = first.hasPrefix("0") && first.count > 1
     guard !isPadded || first.count == last.count else {
       throw malformed(
@@ -123,7 +123,7 @@ enum HostRange {
       remedy: "use a range such as [1:20], [01:20] or [a:d]", at: place)
   }
 
-  private static func backwards(
+  private static func reversedRangeError(
     _ inner: Substring, _ first: Substring, _ last: Substring, at place: SourceLocation
   ) -> Diagnostic {
     Diagnostic(

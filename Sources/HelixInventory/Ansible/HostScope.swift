@@ -38,7 +38,7 @@ package final class HostScope: VariableScope {
   package var identity: String { host.name.rawValue }
 
   package func member(_ name: String) -> Member? {
-    magic(name) ?? extra(name) ?? own(name)
+    magic(name) ?? extraVariable(name) ?? inventoryVariable(name)
   }
 
   package var memberNames: [String] {
@@ -67,10 +67,12 @@ package final class HostScope: VariableScope {
   }
 
   /// Looks up an extra variable from the command line.
-  package func extra(_ name: String) -> Member? { shared.extraVariables[name].map(Member.written) }
+  package func extraVariable(_ name: String) -> Member? {
+    shared.extraVariables[name].map(Member.written)
+  }
 
   /// Looks up an inventory variable; as in Ansible, `ansible_host` has a default.
-  package func own(_ name: String) -> Member? {
+  package func inventoryVariable(_ name: String) -> Member? {
     if let node = host.variables[name] { return .written(node) }
     if name == Self.address { return .value(.text(host.connection.address)) }
     return FactNames.refusal(of: name)

@@ -8,7 +8,7 @@ struct HostsFiles {
     ["hosts", "inventory"].flatMap { ["\($0).yaml", "\($0).yml", "\($0).ini", $0] }
 
   /// The default of Ansible's INVENTORY_IGNORE_EXTS.
-  private static let ignoredEndings = [
+  private static let ignoredSuffixes = [
     ".bak", ".cfg", ".md", ".orig", ".pyc", ".pyo", ".retry", ".rpm", ".rst", ".swp", ".txt", "~",
   ]
 
@@ -34,7 +34,7 @@ struct HostsFiles {
   private static func isCandidate(_ name: String) -> Bool {
     !TypedDocuments.names.contains(name) && !["group_vars", "host_vars"].contains(name)
       && !name.hasPrefix(".") && !name.hasPrefix("hosts-")
-      && !ignoredEndings.contains(where: name.hasSuffix)
+      && !ignoredSuffixes.contains(where: name.hasSuffix)
   }
 
   private mutating func names(in folder: String) -> [String] {
@@ -58,9 +58,11 @@ struct HostsFiles {
           at: SourceLocation(file: "\(folder)/hosts.yaml")))
       return []
     }
-    let programs = InventoryPrograms(reader: reader)
+    let programs = DynamicInventory(reader: reader)
     for name in files where !found.contains(name) {
-      guard var obstacle = programs.obstacle(in: "\(folder)/\(name)") else { continue }
+      guard var obstacle = programs.unreadableSourceProblem(in: "\(folder)/\(name)") else {
+        continue
+      }
       obstacle.severity = .warning
       warnings.append(obstacle)
     }
@@ -77,7 +79,7 @@ struct HostsFiles {
 
   /// Whether a file is a dynamic inventory, an INI file, or has groups with hosts or children.
   private func listsHosts(_ path: String) -> Bool {
-    guard !InventoryPrograms(reader: reader).isProgram(path) else { return true }
+    guard !DynamicInventory(reader: reader).isDynamic(path) else { return true }
     guard let text = (try? reader.text(of: path)) ?? nil else { return false }
     guard [".yaml", ".yml", ".json"].contains(where: path.hasSuffix) else {
       return path.hasSuffix(".ini")

@@ -31,7 +31,7 @@ struct INIInventory {
     let text = text.first == "\u{FEFF}" ? text.dropFirst() : text[...]
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
     for (number, line) in lines.enumerated() {
-      let content = line.trimmingBlanks
+      let content = line.trimmingWhitespace
       guard let first = content.first, first != "#", first != ";" else { continue }
       let column = line.count - line.drop(while: \.isWhitespace).count + 1
       let place = SourceLocation(
@@ -42,7 +42,7 @@ struct INIInventory {
         draft.problems.append(error)
       }
     }
-    refuseUndefined()
+    reportUndefinedGroups()
   }
 
   private mutating func readLine(_ line: String, at place: SourceLocation) throws(Diagnostic) {
@@ -66,7 +66,7 @@ struct INIInventory {
   }
 
   private static func withoutComment(_ line: String) -> String {
-    line.split(separator: "#", maxSplits: 1)[0].description.trimmingBlanks
+    line.split(separator: "#", maxSplits: 1)[0].description.trimmingWhitespace
   }
 
   private mutating func readHeader(_ line: String, at place: SourceLocation) throws(Diagnostic) {
@@ -113,10 +113,10 @@ struct INIInventory {
         throw Diagnostic(
           "invalid host variable \"\(word)\"", reason: "only variables can follow a host name",
           remedy: "use name=value, and quote values that contain spaces",
-          at: wordPlace(word, in: line, at: place))
+          at: wordLocation(word, in: line, at: place))
       }
       let value = String(word[word.index(after: equals)...])
-      let location = wordPlace(word, in: line, at: place)
+      let location = wordLocation(word, in: line, at: place)
       hosts.variables.set(
         .init(
           key: String(word[..<equals]), keyLocation: location,
@@ -145,8 +145,8 @@ struct INIInventory {
         "invalid variable assignment \"\(line)\"", remedy: "use name=value or name = value",
         at: place)
     }
-    let key = line[..<equals].trimmingBlanks
-    let value = line[line.index(after: equals)...].trimmingBlanks
+    let key = line[..<equals].trimmingWhitespace
+    let value = line[line.index(after: equals)...].trimmingWhitespace
     let keyPlace = SourceLocation(
       file: file, line: place.line, column: place.column, length: key.count)
     draft.setVariables(
@@ -156,7 +156,7 @@ struct INIInventory {
 
   // MARK: - Helpers
 
-  private mutating func refuseUndefined() {
+  private mutating func reportUndefinedGroups() {
     for one in pendingGroups where !defined.contains(one.name) {
       draft.problems.append(
         Diagnostic(
@@ -170,7 +170,7 @@ struct INIInventory {
   }
 
   /// Returns the source location of a word, which is exact unless the word was quoted.
-  private func wordPlace(
+  private func wordLocation(
     _ word: String, in line: String, at place: SourceLocation
   ) -> SourceLocation {
     guard let range = line.firstRange(of: word) else { return place }

@@ -6,7 +6,7 @@ internal import HelixModel
 enum INIValue {
   static func node(_ text: String, at place: SourceLocation) -> YAMLNode {
     var literal = PythonLiteral(text, at: place)
-    guard let (value, written) = literal.whole() else { return YAMLNode(.text(text), at: place) }
+    guard let (value, written) = literal.parse() else { return YAMLNode(.text(text), at: place) }
     if case .text = value { return YAMLNode(value, at: place) }
     return YAMLNode(value, at: place, written: written)
   }
@@ -27,10 +27,10 @@ private struct PythonLiteral {
   }
 
   /// Parses the entire input and returns its value and source text, or nil if it is not a literal.
-  mutating func whole() -> (value: Value, written: String)? {
+  mutating func parse() -> (value: Value, written: String)? {
     let text = rest
     guard let value = elements(closing: nil, depth: 0) else { return nil }
-    return (value, text[..<rest.startIndex].trimmingBlanks)
+    return (value, text[..<rest.startIndex].trimmingWhitespace)
   }
 
   private mutating func value(depth: Int) -> Value? {
@@ -48,7 +48,7 @@ private struct PythonLiteral {
     case "0"..."9", ".", "+", "-": return number()
     default:
       if let strings = strings() { return .text(strings) }
-      let word = rest.prefix(while: Self.isInWord)
+      let word = rest.prefix(while: Self.isIdentifierCharacter)
       rest = rest[word.endIndex...]
       switch word {
       case "None": return .null
@@ -59,7 +59,7 @@ private struct PythonLiteral {
     }
   }
 
-  private static func isInWord(_ scalar: Unicode.Scalar) -> Bool {
+  private static func isIdentifierCharacter(_ scalar: Unicode.Scalar) -> Bool {
     !scalar.isASCII || scalar.isLetter || scalar.isNumber || scalar == "_"
   }
 
@@ -131,7 +131,7 @@ private struct PythonLiteral {
     }
     var token = ""
     while let next = rest.first,
-      Self.isInWord(next) || next == "."
+      Self.isIdentifierCharacter(next) || next == "."
         || (next == "+" || next == "-") && token.last == "e" && !token.hasPrefix("0x")
     {
       token += next.properties.lowercaseMapping
@@ -187,7 +187,7 @@ private struct PythonLiteral {
   private mutating func strings() -> String? {
     var text: String?
     while true {
-      let prefix = rest.prefix(while: Self.isInWord)
+      let prefix = rest.prefix(while: Self.isIdentifierCharacter)
       guard ["", "r", "R", "u", "U"].contains(prefix),
         let quote = rest[prefix.endIndex...].first, quote == "'" || quote == "\""
       else { return text }

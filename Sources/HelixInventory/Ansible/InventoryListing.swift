@@ -15,7 +15,7 @@ package enum InventoryListing {
     "playbook_dir", "play_hosts", "role_name", "role_names", "role_path", "role_uuid",
   ]
 
-  private static let nowhere = SourceLocation(file: "")
+  private static let noLocation = SourceLocation(file: "")
 
   /// Returns the JSON output of `ansible-inventory --list`.
   package static func list(_ inventory: Inventory) -> String { JSONText.write(node(inventory)) }
@@ -77,7 +77,7 @@ package enum InventoryListing {
       entry("hostvars", .mapping(variables)), entry("profile", .text("inventory_legacy")),
     ])
     top.set(entry("_meta", .mapping(meta)))
-    return YAMLNode(.mapping(top), at: nowhere)
+    return YAMLNode(.mapping(top), at: noLocation)
   }
 
   private static func listed(_ host: Host) -> Mapping {
@@ -92,11 +92,11 @@ package enum InventoryListing {
   }
 
   private static func entry(_ key: String, _ value: Value) -> Mapping.Entry {
-    Mapping.Entry(key: key, keyLocation: nowhere, value: YAMLNode(value, at: nowhere))
+    Mapping.Entry(key: key, keyLocation: noLocation, value: YAMLNode(value, at: noLocation))
   }
 
   private static func list(_ names: [String]) -> Value {
-    .list(names.map { YAMLNode(.text($0), at: nowhere) })
+    .list(names.map { YAMLNode(.text($0), at: noLocation) })
   }
 
   /// Builds the graph iteratively, because group depth is unlimited.

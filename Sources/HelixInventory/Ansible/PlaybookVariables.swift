@@ -63,7 +63,7 @@ extension Inventory {
   /// Returns the inventory with each host's connection settings taken from the playbooks that target it.
   ///
   /// - Throws: diagnostics if playbooks disagree, because a run uses one set of connection settings per host.
-  package func reached(as views: [View]) throws(Diagnostics) -> Inventory {
+  package func withConnections(as views: [View]) throws(Diagnostics) -> Inventory {
     var inventory = self
     var problems: [Diagnostic] = []
     for (position, host) in hosts.enumerated() {
@@ -75,15 +75,15 @@ extension Inventory {
       inventory.hosts[position].connectionProblems = first.connectionProblems
       for other in seen.dropFirst()
       where other.connection.withoutLocations != first.connection.withoutLocations {
-        problems.append(Self.differs(first, other))
+        problems.append(Self.connectionConflict(first, other))
       }
     }
     guard problems.isEmpty else { throw Diagnostics(problems.uniqued()) }
     return inventory
   }
 
-  private static func differs(_ host: Host, _ other: Host) -> Diagnostic {
-    let entry = ConnectionVariables.ofLogin.sorted().lazy.compactMap { name in
+  private static func connectionConflict(_ host: Host, _ other: Host) -> Diagnostic {
+    let entry = ConnectionVariables.loginSettings.sorted().lazy.compactMap { name in
       let entries = (host.variables.entry(name), other.variables.entry(name))
       return entries.0?.value.value == entries.1?.value.value ? nil : entries.1 ?? entries.0
     }.first

@@ -182,7 +182,7 @@ struct ReportedSetting: Sendable {
   /// Returns a warning for the setting, or nil if helix-infra's behavior already matches the value.
   func warning(name: String, value: Located<String>) -> Diagnostic? {
     let words = value.value.split(separator: ",").map {
-      $0.trimmingBlanks.lowercased().replacing("ansible.builtin.", with: "")
+      $0.trimmingWhitespace.lowercased().replacing("ansible.builtin.", with: "")
     }
     guard !words.isEmpty, !isSatisfied(words) else { return nil }
     return Diagnostic(

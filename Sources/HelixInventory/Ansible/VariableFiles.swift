@@ -162,7 +162,7 @@ struct VariableFiles {
       isVaulted = VaultedValues.isEncrypted(text)
       let variables = try VariableFile.read(text, file: path, reader: reader)
       warnAboutPriority(variables)
-      refuseUnmarked(variables, path)
+      rejectMisnamedSOPSFile(variables, path)
       return variables
     } catch {
       let found = Diagnostics(of: error, at: SourceLocation(file: path)).all
@@ -184,7 +184,7 @@ struct VariableFiles {
         remedy: "move it to hosts.yaml", at: entry.keyLocation, severity: .warning))
   }
 
-  private mutating func refuseUnmarked(_ variables: Mapping, _ path: String) {
+  private mutating func rejectMisnamedSOPSFile(_ variables: Mapping, _ path: String) {
     guard EncryptedVariables.isEncrypted(variables) else { return }
     problems.append(
       Diagnostic(

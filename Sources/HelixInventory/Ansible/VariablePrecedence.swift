@@ -18,7 +18,7 @@ struct VariablePrecedence {
   /// Variables by host name, in the same order as `groupFiles`.
   private let hostFiles: [[String: FileVariables]]
   /// A cache of merged group variables, shared by hosts with the same groups.
-  private var shared: [[String]: Mapping] = [:]
+  private var groupCache: [[String]: Mapping] = [:]
 
   init(
     draft: InventoryDraft, groupFiles: [[String: FileVariables]],
@@ -39,7 +39,7 @@ struct VariablePrecedence {
   }
 
   private mutating func groupVariables(_ groups: [String]) -> Mapping {
-    if let known = shared[groups] { return known }
+    if let known = groupCache[groups] { return known }
     let names = [InventoryDraft.all] + groups
     var merged = Mapping()
     for name in names { merged = merged.merging(draft.groups[name]?.variables ?? Mapping()) }
@@ -50,7 +50,7 @@ struct VariablePrecedence {
         for file in files { merged = merged.merging(file.encrypted) }
       }
     }
-    shared[groups] = merged
+    groupCache[groups] = merged
     return merged
   }
 }

@@ -13,9 +13,9 @@ package final class VaultedValues: SecretStore {
     case encrypted(String, SourceLocation)
   }
 
-  private static let mark = "$ANSIBLE_VAULT;"
+  private static let headerPrefix = "$ANSIBLE_VAULT;"
   /// The minimum length of a secret to redact; shorter secrets would match ordinary words.
-  private static let shortest = 4
+  private static let minRedactedLength = 4
 
   private let reader: any SourceReader
   private let files = Mutex<[String: Result<[SecretName: Content], Diagnostic>]>([:])
@@ -24,7 +24,7 @@ package final class VaultedValues: SecretStore {
   package init(_ reader: any SourceReader) { self.reader = reader }
 
   /// Returns whether a text starts with the ansible-vault header.
-  package static func isEncrypted(_ text: String) -> Bool { text.hasPrefix(mark) }
+  package static func isEncrypted(_ text: String) -> Bool { text.hasPrefix(headerPrefix) }
 
   /// Returns a vault file's variables as secrets, or a mapping marked as undecrypted if decryption is disabled.
   static func variables(
@@ -36,10 +36,10 @@ package final class VaultedValues: SecretStore {
         unknown.undecryptedFile = file
         return unknown
       }
-      var variables = named(document, .vaulted(file: file)).mapping ?? Mapping()
+      var variables = withSecretReferences(document, .vaulted(file: file)).mapping ?? Mapping()
       // Connection variables other than the address, user and passwords stay plaintext.
       for var entry in document.mapping?.entries ?? []
-      where ConnectionVariables.plain.contains(entry.key) {
+      where ConnectionVariables.nonSecret.contains(entry.key) {
         entry.keyLocation = document.location
         entry.value.location = document.location
         variables.set(entry)
@@ -69,17 +69,18 @@ package final class VaultedValues: SecretStore {
     }
   }
 
-  private static func named(_ node: YAMLNode, _ name: SecretName) -> YAMLNode {
+  private static func withSecretReferences(_ node: YAMLNode, _ name: SecretName) -> YAMLNode {
     let place = SourceLocation(file: node.location.file)
     switch node.value {
     case .null: return YAMLNode(.null, at: place)
     case .list(let elements):
-      let named = elements.enumerated().map { self.named($1, name.element($0)) }
+      let named = elements.enumerated().map { self.withSecretReferences($1, name.element($0)) }
       return YAMLNode(.list(named), at: place)
     case .mapping(let mapping):
       let entries = mapping.entries.map { entry in
         Mapping.Entry(
-          key: entry.key, keyLocation: place, value: named(entry.value, name.entry(entry.key)))
+          key: entry.key, keyLocation: place,
+          value: withSecretReferences(entry.value, name.entry(entry.key)))
       }
       return YAMLNode(.mapping(Mapping(entries)), at: place)
     default: return YAMLNode(.sensitive("\(secret: name)"), at: place)
@@ -139,7 +140,7 @@ extension VaultedValues {
       Self.collect(document, .vaulted(file: file), into: &contents)
     } else {
       // Any value from ansible-inventory may derive from a secret, so index all of them by key path.
-      let isAnswer = file.hasPrefix("\(InventoryAnswer.program) ")
+      let isAnswer = file.hasPrefix("\(InventoryOutput.program) ")
       let documents =
         try? isAnswer
         ? [YAMLReader.readJSON(text, file: file)] : YAMLReader.read(text, file: file)
@@ -158,8 +159,8 @@ extension VaultedValues {
       ((try? contents(of: file)) ?? [:]).values.compactMap { content -> String? in
         guard case .encrypted(let text, let place) = content,
           let bytes = (try? reader.decrypted(text, at: place, toHide: true)) ?? nil,
-          case let text = String(decoding: bytes, as: UTF8.self).trimmingBlanks,
-          text.count >= Self.shortest
+          case let text = String(decoding: bytes, as: UTF8.self).trimmingWhitespace,
+          text.count >= Self.minRedactedLength
         else { return nil }
         return text
       }

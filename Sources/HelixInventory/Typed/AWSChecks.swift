@@ -6,10 +6,11 @@ extension AWSDocument {
     guard let top = Fields(document) else { return [] }
     return accountProblems(top)
       + top.networkProblems(because: "AWS security groups require a prefix length")
-      + top.texts("buckets").filter { !$0.value.isBucket }.map(noBucket)
+      + top.texts("buckets").filter { !$0.value.isBucket }.map(invalidBucketName)
       + top.open("targets").entries.flatMap { entry -> [Diagnostic] in
         guard let fields = Fields(entry.value) else { return [] }
-        return placeProblems(fields, of: entry, in: top) + platformProblems(fields, of: entry)
+        return nameAndRegionProblems(fields, of: entry, in: top)
+          + platformProblems(fields, of: entry)
           + bucketProblems(fields) + restoreProblems(fields) + misplacedKeys(fields)
           + autoscaleProblems(fields) + storageClassProblems(fields) + serviceProblems(fields)
       }
@@ -26,7 +27,7 @@ extension AWSDocument {
     ]
   }
 
-  private static func placeProblems(
+  private static func nameAndRegionProblems(
     _ target: Fields, of entry: Mapping.Entry, in top: Fields
   ) -> [Diagnostic] {
     var problems: [Diagnostic] = []
@@ -134,10 +135,10 @@ extension AWSDocument {
 
   private static func bucketProblems(_ target: Fields) -> [Diagnostic] {
     ["snapshot-bucket", "velero-bucket"].compactMap { target.text($0) }
-      .filter { !$0.value.isBucket }.map(noBucket)
+      .filter { !$0.value.isBucket }.map(invalidBucketName)
   }
 
-  private static func noBucket(_ name: Located<String>) -> Diagnostic {
+  private static func invalidBucketName(_ name: Located<String>) -> Diagnostic {
     Diagnostic(
       "invalid S3 bucket name \"\(name.value)\"",
       reason: "a bucket name must consist of 3 to 63 lower-case letters, digits, dots and dashes",

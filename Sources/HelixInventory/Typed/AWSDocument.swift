@@ -227,7 +227,7 @@ enum AWSDocument {
       }
       target.checks = fields.texts("checks")
       target.dns = fields.fields("dns").flatMap(dns)
-      target.quiet = fields.texts("quiet")
+      target.stoppedInDrills = fields.texts("quiet")
       target.restore = fields.fields("restore").flatMap(restore)
       target.autoscale = fields.fields("autoscale").flatMap(limits)
       target.manifests = fields.texts("manifests").map(\.value)

@@ -162,9 +162,9 @@ enum ClusterDocument {
       version: Located(version, at: tag.location),
       servers: selected(k3s.texts("servers"), in: hosts),
       agents: selected(k3s.texts("agents"), in: hosts), endpoint: k3s.endpoint, token: token)
-    nodes.holdsEndpoint = k3s.mapping["endpoint"]?.mapping != nil
+    nodes.usesVirtualIP = k3s.mapping["endpoint"]?.mapping != nil
     nodes.config = k3s.open("config")
-    nodes.serverConfig = servingEndpoint(k3s.open("server-config"), k3s.endpoint)
+    nodes.serverConfig = addingTLSSAN(k3s.open("server-config"), k3s.endpoint)
     nodes.agentConfig = k3s.open("agent-config")
     nodes.artifacts = origin(k3s.fields("artifacts"))
     nodes.images = images(k3s.fields("artifacts"))
@@ -187,7 +187,7 @@ enum ClusterDocument {
   }
 
   /// Adds the endpoint to `tls-san`, since nodes can join through it only if the server certificate covers it.
-  private static func servingEndpoint(
+  private static func addingTLSSAN(
     _ config: Mapping, _ endpoint: Located<String>?
   ) -> Mapping {
     guard let endpoint else { return config }

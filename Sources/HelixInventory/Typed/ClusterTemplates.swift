@@ -27,7 +27,7 @@ struct ClusterTemplates {
     return mapping(document) { templates, entry in
       switch entry.key {
       // The secrets commands read this section without host variables.
-      case "secrets": templates.refused(entry.value)
+      case "secrets": templates.rejectingTemplates(entry.value)
       case "k3s":
         templates.mapping(entry.value) { templates, entry in
           let nodes =
@@ -63,7 +63,7 @@ struct ClusterTemplates {
 
   private func config(_ written: YAMLNode, of host: Host) throws(Diagnostic) -> Mapping? {
     var node = written
-    if Self.holdsTemplate(written) {
+    if Self.containsTemplate(written) {
       let scope = HostScope(host, names)
       node = try renderer.render(written, in: scope)
         .withOctalDigits(from: try? renderer.render(written, in: OctalScope(scope)))
@@ -83,11 +83,11 @@ struct ClusterTemplates {
     return selected.compactMap { names.hosts[$0.rawValue] }
   }
 
-  static func holdsTemplate(_ node: YAMLNode) -> Bool {
+  static func containsTemplate(_ node: YAMLNode) -> Bool {
     switch node.value {
     case .text(let text): TemplatedNode.mayBeTemplate(text)
-    case .list(let nodes): nodes.contains(where: holdsTemplate)
-    case .mapping(let mapping): mapping.entries.contains { holdsTemplate($0.value) }
+    case .list(let nodes): nodes.contains(where: containsTemplate)
+    case .mapping(let mapping): mapping.entries.contains { containsTemplate($0.value) }
     default: false
     }
   }
@@ -149,8 +149,8 @@ struct ClusterTemplates {
       from: try? renderer.render(node, in: OctalScope(HostScope(first.host, names))))
   }
 
-  private mutating func refused(_ node: YAMLNode) -> YAMLNode {
-    if Self.holdsTemplate(node) {
+  private mutating func rejectingTemplates(_ node: YAMLNode) -> YAMLNode {
+    if Self.containsTemplate(node) {
       problems.append(
         Diagnostic(
           "templates are not supported in the secrets section",

@@ -60,12 +60,12 @@ struct ConfigChecks {
   private mutating func check(_ entry: Mapping.Entry, in part: String) {
     // "key+" appends to the value from earlier files.
     let key = entry.key.hasSuffix("+") ? String(entry.key.dropLast()) : entry.key
-    guard let flag = K3sFlags[key] else { return refuseUnknown(key, at: entry, in: part) }
+    guard let flag = K3sFlags[key] else { return reportUnknownFlag(key, at: entry, in: part) }
     if flag.secrecy == .always, flag.refusal == nil {
       var validator = SchemaValidator()
       validator.check(entry.value, is: .secret, name: key)
       problems += validator.problems
-      if flag.nodes == .servers { checkPart(key, at: entry, in: part) }
+      if flag.nodes == .servers { checkServerOnlyFlag(key, at: entry, in: part) }
       return
     }
     if let refused = flag.refusal {
@@ -76,19 +76,20 @@ struct ConfigChecks {
           at: entry.keyLocation))
       return
     }
-    checkRelease(key, at: entry, in: part)
-    if flag.nodes == .servers { checkPart(key, at: entry, in: part) }
+    checkVersionSupport(key, at: entry, in: part)
+    if flag.nodes == .servers { checkServerOnlyFlag(key, at: entry, in: part) }
     checkType(key, entry, flag.type)
     checkValue(key, entry)
   }
 
-  private func goesToAgents(_ part: String) -> Bool {
+  private func appliesToAgents(_ part: String) -> Bool {
     part == "agent-config" || (part == "config" && hasAgents)
   }
 
-  private mutating func checkRelease(_ key: String, at entry: Mapping.Entry, in part: String) {
+  private mutating func checkVersionSupport(_ key: String, at entry: Mapping.Entry, in part: String)
+  {
     guard let release else { return }
-    let onAgents = goesToAgents(part) && K3sFlags[key]?.nodes == .all
+    let onAgents = appliesToAgents(part) && K3sFlags[key]?.nodes == .all
     guard let first = K3sFlags.firstRelease(with: key, after: release, onAgents: onAgents) else {
       return
     }
@@ -100,7 +101,7 @@ struct ConfigChecks {
         remedy: "set k3s.version to \(first) or later, or remove the key", at: entry.keyLocation))
   }
 
-  private mutating func refuseUnknown(_ key: String, at entry: Mapping.Entry, in part: String) {
+  private mutating func reportUnknownFlag(_ key: String, at entry: Mapping.Entry, in part: String) {
     let isNewer = (release?.minor ?? 0) > K3sFlags.lastMinor && K3sFlags.aliases[key] == nil
     let candidates = K3sFlags.names { part != "agent-config" || $0.nodes == .all }
     let dashed = key.replacing("_", with: "-")
@@ -118,8 +119,9 @@ struct ConfigChecks {
   }
 
   /// Rejects a server-only flag in a section that applies to agents, which would fail to start.
-  private mutating func checkPart(_ key: String, at entry: Mapping.Entry, in part: String) {
-    guard goesToAgents(part) else { return }
+  private mutating func checkServerOnlyFlag(_ key: String, at entry: Mapping.Entry, in part: String)
+  {
+    guard appliesToAgents(part) else { return }
     problems.append(
       Diagnostic(
         "\"\(key)\" is a server-only flag",
@@ -256,7 +258,7 @@ struct ConfigChecks {
 
   /// Splits a value or list item at commas.
   private static func words(_ node: YAMLNode) -> [String] {
-    (node.scalarText ?? "").split(separator: ",").map(\.trimmingBlanks)
+    (node.scalarText ?? "").split(separator: ",").map(\.trimmingWhitespace)
   }
 
   /// k3s also accepts the undocumented `tailscale`, and any name on a node with `flannel-conf`

@@ -37,7 +37,7 @@ package struct JSONSchema: Sendable {
   private var value: Value { Self.mapping(keywords) }
 
   private static func mapping(_ entries: [String: Value]) -> Value {
-    .mapping(Mapping(entries.map { .init(key: $0, keyLocation: nowhere, value: node($1)) }))
+    .mapping(Mapping(entries.map { .init(key: $0, keyLocation: noLocation, value: node($1)) }))
   }
 
   private static func list(_ words: [String]) -> Value { .list(words.map { node(.text($0)) }) }
@@ -46,9 +46,9 @@ package struct JSONSchema: Sendable {
     .list(schemas.map { node($0.value) })
   }
 
-  private static func node(_ value: Value) -> YAMLNode { YAMLNode(value, at: nowhere) }
+  private static func node(_ value: Value) -> YAMLNode { YAMLNode(value, at: noLocation) }
 
-  private static let nowhere = SourceLocation(file: "")
+  private static let noLocation = SourceLocation(file: "")
 }
 
 // MARK: - Scalars
@@ -92,7 +92,7 @@ extension JSONSchema {
     JSONSchema(["const": .integer(number)])
   }
 
-  package static func word(_ words: [String], _ description: String = "") -> JSONSchema {
+  package static func enumeration(_ words: [String], _ description: String = "") -> JSONSchema {
     JSONSchema(["enum": list(words)]).described(description)
   }
 
@@ -166,7 +166,7 @@ extension JSONSchema {
   }
 
   /// Returns a schema that requires exactly one of `schemas` to match.
-  package static func one(_ schemas: [JSONSchema]) -> JSONSchema {
+  package static func oneOf(_ schemas: [JSONSchema]) -> JSONSchema {
     JSONSchema(["oneOf": list(schemas)])
   }
 

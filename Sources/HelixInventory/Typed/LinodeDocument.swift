@@ -193,7 +193,7 @@ extension String {
 /// Reads files with user data for cloud-init.
 struct UserDataFiles {
   /// The first-line prefixes from which cloud-init detects the format (docs.cloud-init.io, user-data formats).
-  private static let beginnings = [
+  private static let formatPrefixes = [
     "#!", "#cloud-config", "#cloud-boothook", "#include", "## template:",
   ]
 
@@ -213,7 +213,7 @@ struct UserDataFiles {
       }
       // A Linux shell would treat the CR of Windows line endings as part of each command.
       let lines = text.replacing("\r\n", with: "\n")
-      guard Self.beginnings.contains(where: lines.hasPrefix) else {
+      guard Self.formatPrefixes.contains(where: lines.hasPrefix) else {
         throw Diagnostic(
           "\(file.value) is not valid cloud-init user data",
           reason: "cloud-init detects the format from the first line",

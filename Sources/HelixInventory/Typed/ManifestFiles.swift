@@ -12,7 +12,7 @@ struct ManifestFiles {
   /// The errors from `kubectl kustomize`.
   ///
   /// They fail only the commands that apply manifests, not the commands that inspect the cluster.
-  private(set) var unbuilt: [Diagnostic] = []
+  private(set) var kustomizeErrors: [Diagnostic] = []
 
   init(reader: any SourceReader) {
     self.reader = reader
@@ -157,7 +157,7 @@ extension ManifestFiles {
     } catch {
       var placed = error
       placed.place = .source(SourceLocation(file: file))
-      unbuilt.append(placed)
+      kustomizeErrors.append(placed)
       return nil
     }
     let objects = try parse(text, file: "kubectl kustomize \(folder)")
@@ -230,8 +230,8 @@ extension ManifestFiles {
   }
 
   private mutating func object(_ top: Fields) -> ManifestObject? {
-    let version = word("apiVersion", of: top, "v1", at: top.location)
-    let kind = word("kind", of: top, "ConfigMap", at: top.location)
+    let version = requiredString("apiVersion", of: top, "v1", at: top.location)
+    let kind = requiredString("kind", of: top, "ConfigMap", at: top.location)
     guard let version, let kind, let name = name(of: top) else { return nil }
     checkMetadata(top.fields("metadata"))
     return ManifestObject(
@@ -240,7 +240,7 @@ extension ManifestFiles {
       body: top.mapping, location: name.location)
   }
 
-  private mutating func word(
+  private mutating func requiredString(
     _ key: String, of fields: Fields, _ example: String, at place: SourceLocation
   ) -> Located<String>? {
     if let node = fields.mapping[key], let text = node.text, !text.isEmpty {
@@ -359,7 +359,8 @@ extension ManifestFiles {
 
   /// Returns the kind that a CustomResourceDefinition defines, and its scope.
   private static func definition(_ object: ManifestObject) -> (String, KindScope)? {
-    guard let names = object.defined, let scope = Fields(object.body["spec"])?.text("scope") else {
+    guard let names = object.definedKind, let scope = Fields(object.body["spec"])?.text("scope")
+    else {
       return nil
     }
     return ("\(names.group)/\(names.kind)", scope.value == "Cluster" ? .cluster : .namespaced)

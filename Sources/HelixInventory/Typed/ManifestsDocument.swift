@@ -27,7 +27,7 @@ enum ManifestsDocument {
             "once", .bool,
             "Whether to stop managing the objects once the phase is ready. After that,"
               + " helix-infra never compares, changes or deletes them.",
-            default: .bool(defaultPhase.isOnce)),
+            default: .bool(defaultPhase.isAppliedOnce)),
           .optional(
             "timeout", .duration,
             "How long to wait for each object and readiness check of the phase.",
@@ -58,7 +58,7 @@ enum ManifestsDocument {
       phases: zip(groups, objects).map { fields, objects in
         var phase = ManifestPhase(name: fields.text("name")?.value, objects: objects)
         phase.checks = (fields.mapping["ready"]?.list ?? []).compactMap(check)
-        phase.isOnce = fields.bool("once") ?? phase.isOnce
+        phase.isAppliedOnce = fields.bool("once") ?? phase.isAppliedOnce
         phase.timeout = fields.seconds("timeout") ?? phase.timeout
         return phase
       }, prune: part.bool("prune") ?? ManifestsSpec.defaultPrune, location: part.location)

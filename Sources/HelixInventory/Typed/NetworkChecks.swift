@@ -48,7 +48,7 @@ struct NetworkChecks {
   private func parts(_ node: YAMLNode) -> [Located<String>] {
     (node.list ?? [node]).flatMap { element in
       (element.scalarText ?? "").split(separator: ",").map {
-        Located($0.trimmingBlanks, at: element.location)
+        Located($0.trimmingWhitespace, at: element.location)
       }
     }
   }

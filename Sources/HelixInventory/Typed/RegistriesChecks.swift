@@ -90,7 +90,7 @@ struct RegistriesChecks {
     case (.fields(let fields), .mapping(let mapping)):
       for entry in mapping.entries { check(entry, among: fields, in: name) }
     default:
-      let wanted = if case .text = schema { "a string" } else { schema.wanted }
+      let wanted = if case .text = schema { "a string" } else { schema.expectedValue }
       warn(
         "\"\(name)\" in registries must be \(wanted)",
         "k3s cannot parse such a file, so the node would not become ready",

@@ -31,11 +31,11 @@ enum RolloutDocument {
 
   private static let hooks: [Schema.Field] = [
     .optional(
-      "before", commands(ofNode),
+      "before", commands(nodeHookFields),
       "Commands that run before each node is cordoned or changed. `$HELIX_NODE` is"
         + " the name of the node."),
     .optional(
-      "after", commands(ofNode),
+      "after", commands(nodeHookFields),
       "Commands that run after each node is healthy again, even if its change was"
         + " rolled back. `$HELIX_NODE` is the name of the node."),
     .optional(
@@ -47,7 +47,7 @@ enum RolloutDocument {
         + " rollout has failed."),
   ]
 
-  private static let ofNode: [Schema.Field] = [
+  private static let nodeHookFields: [Schema.Field] = [
     .optional(
       "on", .enumeration(HookCommand.Place.allCases.map(\.rawValue)),
       "Where the command runs: `here` is the machine that runs helix-infra, and"

@@ -66,7 +66,7 @@ package indirect enum Schema: Sendable {
   }
 
   /// A description of the expected value, for error messages.
-  var wanted: String {
+  var expectedValue: String {
     switch self {
     case .text(let example): "a string such as \(example)"
     case .enumeration(let values): "one of " + values.joined(separator: ", ")
@@ -78,7 +78,7 @@ package indirect enum Schema: Sendable {
     case .secret: "a secret reference such as { secret: NAME }"
     case .list: "a list"
     case .fields, .mapping, .open: "a mapping"
-    case .either(let first, let second): "\(first.wanted), or \(second.wanted)"
+    case .either(let first, let second): "\(first.expectedValue), or \(second.expectedValue)"
     }
   }
 }
@@ -88,7 +88,7 @@ extension Schema {
   var json: JSONSchema {
     switch self {
     case .text: .scalar
-    case .enumeration(let words): .word(words)
+    case .enumeration(let words): .enumeration(words)
     case .integer(let range):
       .integer(from: range.lowerBound, to: range.upperBound == .max ? nil : range.upperBound)
     case .bool: .bool()

@@ -20,7 +20,7 @@ struct SchemaValidator {
         !Self.fits(node, first) || Self.fits(node, second) && !Self.hasKey(node, of: first)
       check(node, is: isSecond ? second : first, name: name)
     case .secret: checkSecret(node, name: name)
-    case .enumeration(let words): checkWord(node, words, name: name)
+    case .enumeration(let words): checkEnumeration(node, words, name: name)
     case .text, .integer, .bool, .duration, .durationOrZero:
       if !Self.fits(node, schema) { refuse(node, name, schema) }
     }
@@ -73,7 +73,7 @@ struct SchemaValidator {
     }
   }
 
-  private mutating func checkWord(_ node: YAMLNode, _ words: [String], name: String) {
+  private mutating func checkEnumeration(_ node: YAMLNode, _ words: [String], name: String) {
     guard let text = node.scalarText else { return refuse(node, name, .enumeration(words)) }
     guard !words.contains(text) else { return }
     problems.append(
@@ -111,7 +111,7 @@ struct SchemaValidator {
   private mutating func refuse(_ node: YAMLNode, _ name: String, _ schema: Schema) {
     problems.append(
       Diagnostic(
-        "\(name) must be \(schema.wanted), but is \(node.shown)",
+        "\(name) must be \(schema.expectedValue), but is \(node.displayText)",
         remedy: schema.isMapping
           ? "add its keys on the following lines, indented, as \"key: value\""
           : "use a value such as \(schema.example)",
@@ -121,7 +121,7 @@ struct SchemaValidator {
 
 extension YAMLNode {
   /// The quoted scalar or the type name, for error messages.
-  fileprivate var shown: String {
+  fileprivate var displayText: String {
     switch value {
     case .null: "empty"
     case .list, .mapping: value.typeName

@@ -28,7 +28,7 @@ struct TypedDocuments {
     var templates = ClusterTemplates(inventory, names: variables, reader: reader)
     let cluster = document("cluster.yaml", ClusterDocument.schema) { document in
       let document = overrides.map(document.overlaid) ?? document
-      guard checkingHosts, ClusterTemplates.holdsTemplate(document) else { return document }
+      guard checkingHosts, ClusterTemplates.containsTemplate(document) else { return document }
       return templates.rendered(document)
     }
     if let document = cluster {
@@ -60,8 +60,8 @@ struct TypedDocuments {
       {
         inventory.warnings.append(warning)
       }
-      let unbuilt = objects.unbuilt
-      inventory.cluster?.manifests?.unbuilt = unbuilt
+      let unbuilt = objects.kustomizeErrors
+      inventory.cluster?.manifests?.buildErrors = unbuilt
       if let playbook = inventory.cluster?.playbook {
         inventory.cluster?.playbook = inventorySource.resolved(playbook)
       }
@@ -82,7 +82,8 @@ struct TypedDocuments {
       SecretManifests.suggestManifests(in: &problems, of: document)
       problems += inventory.cluster.map(SecretManifests.misplaced) ?? []
       inventory.warnings += manifests.warnings + objects.warnings
-      problems += manifests.problems + objects.problems + objects.unbuilt.dropFirst(unbuilt.count)
+      problems +=
+        manifests.problems + objects.problems + objects.kustomizeErrors.dropFirst(unbuilt.count)
     }
     if let document = document("linode.yaml", LinodeDocument.schema) {
       problems += LinodeDocument.problems(document)

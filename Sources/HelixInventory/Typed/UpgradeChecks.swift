@@ -31,13 +31,13 @@ struct UpgradeChecks {
     }
   }
 
-  private var goesOverSSH: Bool { upgrade.text("strategy")?.value == "ssh" }
+  private var usesSSHStrategy: Bool { upgrade.text("strategy")?.value == "ssh" }
 
   // MARK: - Target version
 
   private mutating func checkChannel() {
     guard let channel = upgrade.text("channel") else { return }
-    if goesOverSSH {
+    if usesSSHStrategy {
       problems.append(
         Diagnostic(
           "upgrade.channel requires the controller strategy",
@@ -86,7 +86,9 @@ struct UpgradeChecks {
       before = Located(version, at: tag.location)
     }
     guard let before, let wanted else { return }
-    if let problem = Self.skip(from: before.value, to: wanted) { problems.append(problem) }
+    if let problem = Self.skippedMinorError(from: before.value, to: wanted) {
+      problems.append(problem)
+    }
   }
 
   private mutating func checkStep(from before: K3sVersion?, to stop: Located<K3sVersion>) {
@@ -97,12 +99,14 @@ struct UpgradeChecks {
           "\(stop.value) must be newer than the previous entry, \(before)",
           reason: "nodes are upgraded in this order, and never downgraded",
           remedy: "sort upgrade.through from oldest to newest", at: stop.location))
-    } else if let problem = Self.skip(from: before, to: stop) {
+    } else if let problem = Self.skippedMinorError(from: before, to: stop) {
       problems.append(problem)
     }
   }
 
-  private static func skip(from before: K3sVersion, to stop: Located<K3sVersion>) -> Diagnostic? {
+  private static func skippedMinorError(from before: K3sVersion, to stop: Located<K3sVersion>)
+    -> Diagnostic?
+  {
     guard stop.value.major != before.major || stop.value.minor > before.minor + 1 else {
       return nil
     }
@@ -128,7 +132,7 @@ struct UpgradeChecks {
 
   /// Rejects `prepare` for servers, whose Jobs would deadlock waiting for the server upgrade.
   private mutating func refusePrepare(_ plan: Fields) {
-    guard !goesOverSSH, let entry = plan.entry("prepare") else { return }
+    guard !usesSSHStrategy, let entry = plan.entry("prepare") else { return }
     problems.append(
       Diagnostic(
         "\"prepare\" is not supported for servers",
@@ -150,7 +154,7 @@ struct UpgradeChecks {
           reason: "only key, !key, key=value and key!=value are supported, separated by commas",
           remedy: "use a selector such as app!=storage", at: selector.location))
     }
-    guard goesOverSSH else { return }
+    guard usesSSHStrategy else { return }
     for key in ["exclusive", "prepare", "tolerations", "window"] {
       guard let entry = plan.entry(key) else { continue }
       warnings.append(

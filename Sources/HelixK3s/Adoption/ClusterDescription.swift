@@ -10,7 +10,7 @@ package struct ClusterDescription {
     /// The variable as lines of a YAML file.
     package let text: String
     /// The variable on one line, for messages.
-    package let line: String
+    package let inlineText: String
   }
 
   package let secrets: [SecretName: SecretValue]
@@ -37,9 +37,9 @@ package struct ClusterDescription {
   package func clusterFile(named name: String, playbook: String) -> String {
     var lines = [
       "cluster: \(yamlText(name))", "playbook: \(yamlText(playbook))", "k3s:",
-      "  version: \(cluster.version)", "  servers: \(pattern([cluster.servers]))",
+      "  version: \(cluster.version)", "  servers: \(hostPattern([cluster.servers]))",
     ]
-    if !cluster.agents.isEmpty { lines.append("  agents: \(pattern([cluster.agents]))") }
+    if !cluster.agents.isEmpty { lines.append("  agents: \(hostPattern([cluster.agents]))") }
     if let endpoint { lines.append("  endpoint: \(yamlScalar(endpoint))") }
     lines.append("  token: \(Self.text(of: .secret(token)))")
     let sections = [
@@ -55,7 +55,7 @@ package struct ClusterDescription {
   /// A playbook that applies the k3s role to the nodes, and to no other host.
   package var playbook: String {
     """
-    - hosts: \(pattern([cluster.servers, cluster.agents].filter { !$0.isEmpty }))
+    - hosts: \(hostPattern([cluster.servers, cluster.agents].filter { !$0.isEmpty }))
       become: true
       roles: [\(RoleSpec.k3s.name)]
 
@@ -74,12 +74,12 @@ package struct ClusterDescription {
       return HostVariable(
         host: node.host.name, keys: entries.map(\.key),
         text: "k3s_config:\n" + Self.lines(of: hostSettings).map { "  \($0)\n" }.joined(),
-        line: "k3s_config: { \(inline.joined(separator: ", ")) }")
+        inlineText: "k3s_config: { \(inline.joined(separator: ", ")) }")
     }
   }
 
   /// Returns a host pattern as a YAML scalar, with the group of each set of nodes, or else their names.
-  private func pattern(_ sets: [[RunningNode]]) -> String {
+  private func hostPattern(_ sets: [[RunningNode]]) -> String {
     let inventory = cluster.inventory
     let groups = inventory.groups.filter { $0.name != "all" && $0.name != "ungrouped" }
     // Prefer leaf groups: a parent group stops matching once another of its children gets a host.
@@ -111,7 +111,7 @@ package struct ClusterDescription {
       "!unsafe \(yamlText(text))"
     case .text(let text): yamlScalar(text)
     case .secret(let name): "{ secret: \(yamlText(name.rawValue)) }"
-    case .hidden(let fingerprint, _): yamlText(CredentialPatterns.hiddenMark + fingerprint)
+    case .hidden(let fingerprint, _): yamlText(CredentialPatterns.fingerprintPrefix + fingerprint)
     }
   }
 }

@@ -24,25 +24,25 @@ struct ImportedSettings {
   init(_ cluster: RunningCluster, secretPrefix: String) {
     self.cluster = cluster
     self.secretPrefix = secretPrefix
-    var serverSettings = cluster.servers.map { declarable(of: $0) }
+    var serverSettings = cluster.servers.map { importableSettings(of: $0) }
     importAgentToken(into: &serverSettings)
-    unify(&serverSettings)
-    let agentSettings = cluster.agents.map { declarable(of: $0) }
-    var server = divide(serverSettings, among: cluster.servers)
+    unifySharedSettings(&serverSettings)
+    let agentSettings = cluster.agents.map { importableSettings(of: $0) }
+    var server = extractSharedSettings(serverSettings, among: cluster.servers)
     // A new server must not install a component that another server disables.
     let disabled = serverSettings.flatMap { $0["disable"]?.items ?? [] }.uniqued()
     if server["disable"] == nil, !disabled.isEmpty { server["disable"] = .list(disabled) }
-    let agent = divide(agentSettings, among: cluster.agents)
+    let agent = extractSharedSettings(agentSettings, among: cluster.agents)
     let both = Self.common([server, agent])
     let keys = Set(both.values.keys)
-    all = hidingSecrets(both)
-    servers = hidingSecrets(server.without(keys))
-    agents = hidingSecrets(agent.without(keys), suffix: "-agents")
+    all = extractingSecrets(both)
+    servers = extractingSecrets(server.without(keys))
+    agents = extractingSecrets(agent.without(keys), suffix: "-agents")
   }
 
   // MARK: - One node
 
-  private mutating func declarable(of node: RunningNode) -> K3sSettings {
+  private mutating func importableSettings(of node: RunningNode) -> K3sSettings {
     var settings = node.settings.declarable
     for (key, value) in settings.values.sorted(by: { $0.key < $1.key }) {
       if K3sFlags[key]?.refusal != nil, value == .text("false") {
@@ -80,7 +80,7 @@ struct ImportedSettings {
         ? nil : "it is not a documented flag of k3s"
     }
     let isAgent = node.role == .agent
-    if let reason = node.settings.reasonWithoutEffect(key) { return reason }
+    if let reason = node.settings.reasonIgnored(key) { return reason }
     return K3sFlags.firstRelease(with: key, after: version, onAgents: isAgent).map {
       "k3s supports it only from \($0)"
     }
@@ -116,12 +116,12 @@ struct ImportedSettings {
   }
 
   /// Gives every server the same value for the keys that must not differ.
-  private mutating func unify(_ servers: inout [K3sSettings]) {
+  private mutating func unifySharedSettings(_ servers: inout [K3sSettings]) {
     for key in K3sFlags.names(where: { $0.sharing == .required }) {
       let values = servers.compactMap { $0[key] }
       guard let first = values.first else { continue }
       let differ = Set(servers.map { $0.comparable(key) }).count > 1
-      if differ, Set(servers.map { SharedSetting.agreedValue($0[key], of: key) }).count == 1 {
+      if differ, Set(servers.map { SharedSetting.comparableValue($0[key], of: key) }).count == 1 {
         if key == "disable" { keepDisabledComponents(of: &servers) }
         continue
       }
@@ -153,13 +153,14 @@ struct ImportedSettings {
   // MARK: - Dividing
 
   /// Returns the settings that all nodes of a role share, and stores the rest per host.
-  private mutating func divide(_ settings: [K3sSettings], among nodes: [RunningNode]) -> K3sSettings
+  private mutating func extractSharedSettings(_ settings: [K3sSettings], among nodes: [RunningNode])
+    -> K3sSettings
   {
     let shared = Self.common(settings).without(nodes.count > 1 ? [] : Self.machineKeys)
     for (node, settings) in zip(nodes, settings) {
       let hostSettings = settings.without(Set(shared.values.keys))
       guard !hostSettings.values.isEmpty else { continue }
-      let hidden = hidingSecrets(hostSettings, suffix: "-\(node.name)")
+      let hidden = extractingSecrets(hostSettings, suffix: "-\(node.name)")
       hosts[node.host.name] = hidden
     }
     return shared
@@ -174,7 +175,9 @@ struct ImportedSettings {
   }
 
   /// Moves credentials to `secrets`, under the names of their keys.
-  private mutating func hidingSecrets(_ settings: K3sSettings, suffix: String = "") -> K3sSettings {
+  private mutating func extractingSecrets(_ settings: K3sSettings, suffix: String = "")
+    -> K3sSettings
+  {
     var settings = settings
     for key in K3sFlags.names(where: { $0.secrecy == .always }) {
       guard let value = settings[key] else { continue }

@@ -15,7 +15,7 @@ struct NodeFiles: Sendable {
   var hasRegistries: Bool
 
   /// The first components of the paths that k3s creates (its directory `manifests`).
-  private static let packaged = Set(
+  private static let packagedManifests = Set(
     (K3sFlags.components + ["ccm", "rolebindings"]).map { "\($0).yaml" } + ["metrics-server"])
 
   /// Returns the fact for a node.
@@ -40,7 +40,7 @@ struct NodeFiles: Sendable {
       token: lines["token"].map { SecretValue($0) },
       agentToken: lines["agent-token"].map { SecretValue($0) },
       manifests: lines.all("manifest").filter {
-        !packaged.contains(String($0.prefix { $0 != "/" }))
+        !packagedManifests.contains(String($0.prefix { $0 != "/" }))
       },
       loadBalancers: lines.all("daemonset").filter {
         $0.contains("kube-vip") || $0.contains("metallb")

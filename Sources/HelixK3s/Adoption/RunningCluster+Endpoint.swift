@@ -8,7 +8,7 @@ extension RunningCluster {
     var notes: [Diagnostic] = []
     for (host, port) in nodes.compactMap(\.settings.joinURL).uniqued().map(urlAuthority)
     where !belongsToServer(host) {
-      guard let reason = obstacle(host, port: port) else {
+      guard let reason = reasonNotEndpoint(host, port: port) else {
         usable.append(host)
         continue
       }
@@ -24,15 +24,15 @@ extension RunningCluster {
   private func belongsToServer(_ host: String) -> Bool {
     if servers.contains(where: { $0.isNamed(host) }) { return true }
     // A virtual IP is also on the interface of one server, but every server's certificate has it.
-    let isVirtual = servers.count > 1 && isCertified(host)
+    let isVirtual = servers.count > 1 && isInAllTLSSANs(host)
     return !isVirtual && servers.contains { $0.machine.addresses.contains(host) }
   }
 
-  private func isCertified(_ host: String) -> Bool {
+  private func isInAllTLSSANs(_ host: String) -> Bool {
     servers.allSatisfy { $0.settings.all["tls-san"]?.items.contains(host) == true }
   }
 
-  private func obstacle(_ host: String, port: String?) -> String? {
+  private func reasonNotEndpoint(_ host: String, port: String?) -> String? {
     if isLoopback(host) { return "other machines cannot reach a loopback address" }
     if let agent = agents.first(where: { $0.isNamed(host) }) {
       return "it is the address of the agent \(agent.host.name)"
@@ -41,7 +41,7 @@ extension RunningCluster {
       return "an endpoint must be an IP address or a DNS name without underscores or a final dot"
     }
     if port != "6443" { return "an endpoint must use port 6443" }
-    return isCertified(host) ? nil : "it is not in the tls-san of every server"
+    return isInAllTLSSANs(host) ? nil : "it is not in the tls-san of every server"
   }
 }
 

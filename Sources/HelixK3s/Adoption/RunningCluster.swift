@@ -25,7 +25,7 @@ package struct RunningCluster {
   package static let requests = [K3sHostState.fact.request]
 
   /// Returns the outstanding second-round requests, whose output contains credentials and must not be recorded.
-  package static func followUp(_ observation: Observation) -> [HostName: [FactRequest]] {
+  package static func followUpRequests(_ observation: Observation) -> [HostName: [FactRequest]] {
     var requests: [HostName: [FactRequest]] = [:]
     for host in observation.hosts.keys
     where observation.answer(MachineFacts.fact.request.id, on: host) == nil {
@@ -50,23 +50,23 @@ package struct RunningCluster {
     }
     skipped += inventory.hosts.compactMap { host in
       host.connectionProblems.first.map {
-        Self.skipping(host, "whose connection settings are not supported", $0)
+        Self.skippedHostWarning(host, "whose connection settings are not supported", $0)
       }
     }
     let authority = first.state.serverCA
     if let other = servers.first(where: { $0.state.serverCA != authority }) {
-      throw Self.severalClusters(first, other)
+      throw Self.multipleClustersError(first, other)
     }
     let lists = servers.compactMap { observation.value(of: NodeList.fact, on: $0.host.name) ?? nil }
     let names = Set(nodes.map(\.name))
     for index in nodes.indices {
-      nodes[index].identify(among: lists.first?.nodes ?? [:], namesInUse: names)
+      nodes[index].matchNodeObject(among: lists.first?.nodes ?? [:], namesInUse: names)
     }
     let isForeign = { (node: RunningNode) in
       node.role == .agent && node.live == nil && node.state.agentCA != nil
         && node.state.agentCA != authority
     }
-    skipped += nodes.filter(isForeign).map(Self.foreign)
+    skipped += nodes.filter(isForeign).map(Self.foreignAgentWarning)
     nodes.removeAll(where: isForeign)
     guard let version = nodes.compactMap(\.version).max() else { throw Self.noVersion(first) }
     guard let token = servers.compactMap(\.files.token).first else { throw Self.noToken(first) }
@@ -86,7 +86,7 @@ package struct RunningCluster {
     var hostsWithoutK3s: [String] = []
     for host in inventory.hosts where host.connectionProblems.isEmpty {
       if let failure = observation.unreachableReason(of: host.name) {
-        skipped.append(skipping(host, "which is unreachable", failure))
+        skipped.append(skippedHostWarning(host, "which is unreachable", failure))
         continue
       }
       let state: K3sHostState
@@ -94,7 +94,7 @@ package struct RunningCluster {
         state = try K3sHostState.fact.value(in: observation, of: host.name)
       } catch {
         // The inventory may also list appliances, on which the script cannot run.
-        skipped.append(skipping(host, "whose state cannot be read", error))
+        skipped.append(skippedHostWarning(host, "whose state cannot be read", error))
         continue
       }
       guard let role = RunningNode.role(in: state) else {
@@ -130,7 +130,8 @@ package struct RunningCluster {
 extension RunningCluster {
   /// Diagnostics about skipped hosts, inconsistent nodes, and files and workloads that other tools manage.
   var notes: [Diagnostic] {
-    skipped + nodes.compactMap(\.outdatedProcess) + [mixedVersions].compactMap(\.self) + unmanaged
+    skipped + nodes.compactMap(\.outdatedProcessWarning) + [mixedVersions].compactMap(\.self)
+      + unmanagedNotes
   }
 
   private var mixedVersions: Diagnostic? {
@@ -142,7 +143,7 @@ extension RunningCluster {
       severity: .warning)
   }
 
-  private var unmanaged: [Diagnostic] {
+  private var unmanagedNotes: [Diagnostic] {
     let lists = [
       ("these files in server/manifests", servers.flatMap(\.files.manifests)),
       ("these kube-vip and MetalLB DaemonSets", servers.flatMap(\.files.loadBalancers)),
@@ -158,7 +159,9 @@ extension RunningCluster {
     }
   }
 
-  private static func skipping(_ host: Host, _ cause: String, _ failure: Diagnostic) -> Diagnostic {
+  private static func skippedHostWarning(_ host: Host, _ cause: String, _ failure: Diagnostic)
+    -> Diagnostic
+  {
     Diagnostic(
       "skipped \(host.name), \(cause)", reason: failure.summary,
       remedy: (failure.remedy.map { "\($0); " } ?? "")
@@ -166,7 +169,7 @@ extension RunningCluster {
       at: failure.place, severity: .warning)
   }
 
-  private static func foreign(_ node: RunningNode) -> Diagnostic {
+  private static func foreignAgentWarning(_ node: RunningNode) -> Diagnostic {
     Diagnostic(
       "skipped \(node.host.name), which is an agent of another cluster",
       reason: "it trusts a different CA than the servers use", at: node.place, severity: .warning)
@@ -190,7 +193,9 @@ extension RunningCluster {
         + " docs/getting-started/first-cluster.md")
   }
 
-  private static func severalClusters(_ first: RunningNode, _ other: RunningNode) -> Diagnostic {
+  private static func multipleClustersError(_ first: RunningNode, _ other: RunningNode)
+    -> Diagnostic
+  {
     Diagnostic(
       "\(first.host.name) and \(other.host.name) are not servers of the same cluster",
       reason: "they do not have the same CA, and cluster.yaml describes one cluster",

@@ -41,7 +41,7 @@ struct RunningNode {
     let config = try InstalledConfig.withSecrets.value(in: observation, of: host.name)
     let unit = try InstalledUnit.withSecrets(role).value(in: observation, of: host.name)
     guard let settings = EffectiveSettings(config, unit, role) else {
-      throw config.unreadable(on: host.name, at: .host(host.name, address: host.connection.address))
+      throw config.parseError(on: host.name, at: .host(host.name, address: host.connection.address))
     }
     self.host = host
     self.role = role
@@ -57,7 +57,7 @@ struct RunningNode {
   /// Finds the host's Node object by machine ID if the match is unique, and otherwise by the configured node name.
   ///
   /// Cloned machines share an ID, so the names that other hosts use are excluded.
-  mutating func identify(among nodes: [String: LiveNode], namesInUse: Set<String>) {
+  mutating func matchNodeObject(among nodes: [String: LiveNode], namesInUse: Set<String>) {
     let matches = nodes.filter { key, node in
       !node.machineID.isEmpty && node.machineID == machine.machineID
         && (key == name || !namesInUse.contains(key))
@@ -69,7 +69,7 @@ struct RunningNode {
   /// The refusals for settings that cluster.yaml cannot express, and without which the node would not work.
   var refusals: [Diagnostic] {
     settings.declarable.values.sorted { $0.key < $1.key }.compactMap { key, value in
-      guard settings.reasonWithoutEffect(key) == nil else { return nil }
+      guard settings.reasonIgnored(key) == nil else { return nil }
       if !SettingCredentials.canBeSecret(key),
         value.texts.contains(where: SettingCredentials.hasPassword)
       {
@@ -90,7 +90,7 @@ struct RunningNode {
   }
 
   /// The warning for a process that was started with other settings than its files have now.
-  var outdatedProcess: Diagnostic? {
+  var outdatedProcessWarning: Diagnostic? {
     let keys = settings.differences(from: live?.arguments)
     guard !keys.isEmpty else { return nil }
     return Diagnostic(

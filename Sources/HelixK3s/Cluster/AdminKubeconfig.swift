@@ -8,7 +8,7 @@ package struct AdminKubeconfig: ClusterOperation {
 
   package init(mergingInto path: String) { self.path = path }
 
-  package var involvesHosts: Bool { false }
+  package var connectsToHosts: Bool { false }
 
   package func resources(
     for spec: ClusterSpec, in inventory: Inventory

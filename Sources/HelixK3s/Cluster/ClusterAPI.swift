@@ -23,7 +23,7 @@ package struct ClusterAPI: Sendable {
   package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
   /// The server restarts that must finish first, because the API may be briefly unavailable during one.
-  package var waits: [ResourceAddress] {
+  package var serverServices: [ResourceAddress] {
     cluster.managedServers.map { ClusterState.service($0.host) }
   }
 
@@ -34,7 +34,7 @@ package struct ClusterAPI: Sendable {
     let containers = cluster.members.map {
       ResourceAddress(host: $0.host, kind: K3sResourceType.containers)
     }
-    return Dependency.on(waits) + Dependency.on(containers, .finished)
+    return Dependency.on(serverServices) + Dependency.on(containers, .finished)
   }
 
   package func availability(_ facts: inout FactReader) throws(Diagnostic) -> Availability {
@@ -45,7 +45,7 @@ package struct ClusterAPI: Sendable {
         ?? .unavailable(noServerAvailable)
     case .stopped: return starting(clusterState.serversWithData.first)
     case .new: return starting(cluster.servers.first)
-    case .unseen(let problem), .unclear(let problem): return .unavailable(problem)
+    case .undetermined(let problem), .inconsistent(let problem): return .unavailable(problem)
     }
   }
 

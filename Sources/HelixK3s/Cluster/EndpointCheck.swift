@@ -19,15 +19,17 @@ package struct EndpointCheck: Sendable {
   /// The probes to run; all servers take part, because some load balancers do not route a client to itself.
   package var requests: [HostName: [FactRequest]] {
     Dictionary(
-      uniqueKeysWithValues: cluster.servers.map { ($0.host, [cluster.facts.served.request]) })
+      uniqueKeysWithValues: cluster.servers.map {
+        ($0.host, [cluster.facts.endpointProbes.request])
+      })
   }
 
   /// Returns a warning if the cluster responds at a server's address but not at the endpoint.
   package func warning(_ observation: Observation) -> Diagnostic? {
-    guard let target = cluster.endpoint.map(cluster.authority), let server = cluster.servers.first
+    guard let target = cluster.endpoint.map(cluster.hostAndPort), let server = cluster.servers.first
     else { return nil }
     let probes = cluster.servers.compactMap {
-      observation.value(of: cluster.facts.served, on: $0.host)
+      observation.value(of: cluster.facts.endpointProbes, on: $0.host)
     }
     guard probes.contains(where: { $0.values.contains(where: \.isCluster) }),
       !probes.contains(where: { $0[target]?.isCluster == true })
@@ -36,7 +38,7 @@ package struct EndpointCheck: Sendable {
     return Diagnostic(
       "nothing answers on the endpoint https://\(target)",
       reason: "the servers respond at their own addresses, but the kubeconfig uses the endpoint",
-      remedy: cluster.holdsEndpoint
+      remedy: cluster.usesVirtualIP
         ? "read the log of keepalived on each server, for example: "
           + FixCommand.asRoot("journalctl -u keepalived -n 50 --no-pager", on: server.host)
         : "check the load balancer, DNS name or kube-vip that provides it; to let the servers hold"

@@ -21,11 +21,12 @@ extension K3sCluster {
     var server = common.overlaid(by: Self.settings(spec.k3s.serverConfig, &problems))
     let agent = common.overlaid(by: Self.settings(spec.k3s.agentConfig, &problems))
     var hostSettings = Self.hostSettings(spec.k3s, &problems)
-    let keysFromHosts = Self.share(&hostSettings, into: &server, spec.k3s, &problems)
+    let keysFromHosts = Self.promoteSharedSettings(
+      &hostSettings, into: &server, spec.k3s, &problems)
     let registries = spec.k3s.registries.map { RegistriesFile($0, &problems) }
     let environment = inventory.k3sEnvironment.map { EnvironmentFile($0, &problems) }
     for host in spec.k3s.servers + spec.k3s.agents where !isNodeName(spec.k3s.nodeName(of: host)) {
-      problems.append(Self.notANodeName(host, inventory))
+      problems.append(Self.invalidNodeName(host, inventory))
     }
     if spec.k3s.servers.isEmpty {
       problems.append(
@@ -48,7 +49,7 @@ extension K3sCluster {
     version = spec.k3s.version
     token = spec.k3s.token.value
     endpoint = spec.k3s.endpoint.map { Self.host(of: $0.value) }
-    holdsEndpoint = spec.k3s.holdsEndpoint
+    usesVirtualIP = spec.k3s.usesVirtualIP
     apiPort = server["https-listen-port"]?.texts.first.flatMap { Int($0) } ?? 6443
     servers = members(spec.k3s.servers)
     agents = members(spec.k3s.agents)
@@ -69,16 +70,16 @@ extension K3sCluster {
     upgrade = spec.upgrade
     rollout = spec.rollout
     kubeconfig = spec.kubeconfig
-    givenRoles = given
+    rolesInRun = given
     images = spec.k3s.images
     self.registries = registries
     self.environment = environment
-    facts = Facts(served: EndpointProbe.fact([]), ports: [:], clusterState: [])
+    facts = Facts(endpointProbes: EndpointProbe.fact([]), ports: [:], clusterState: [])
     facts = Self.facts(of: self)
   }
 
   private static func facts(of cluster: K3sCluster) -> Facts {
-    let probes = EndpointProbe.fact(cluster.targets)
+    let probes = EndpointProbe.fact(cluster.probeTargets)
     let clusterState = cluster.servers.flatMap { server in
       [
         FactQuery(K3sHostState.fact, on: server.host), FactQuery(NodeList.fact, on: server.host),
@@ -90,10 +91,10 @@ extension K3sCluster {
         .map { FactQuery($0, on: server.host) }
     }
     return Facts(
-      served: probes,
+      endpointProbes: probes,
       ports: [
-        .server: TakenPort.fact([cluster.apiPort, 2379, 2380, 10250]),
-        .agent: TakenPort.fact([10250]),
+        .server: PortInUse.fact([cluster.apiPort, 2379, 2380, 10250]),
+        .agent: PortInUse.fact([10250]),
       ],
       clusterState: clusterState + directories, directories: directories,
       settings: SettingsFacts(HostRedaction(cluster)))
@@ -105,7 +106,7 @@ extension K3sCluster {
     return parts.count == 2 ? String(parts[0]) : endpoint
   }
 
-  private static func notANodeName(_ host: HostName, _ inventory: Inventory) -> Diagnostic {
+  private static func invalidNodeName(_ host: HostName, _ inventory: Inventory) -> Diagnostic {
     Diagnostic(
       "invalid node name \"\(host)\"",
       reason: "Kubernetes allows only letters, digits, \"-\" and \".\" in node names",
@@ -144,7 +145,7 @@ extension K3sCluster {
   /// Copies the cluster-wide settings that all servers have in `k3s_config` to `server`, and returns their keys.
   ///
   /// Servers may use different S3 buckets; the other cluster-wide settings must not differ.
-  private static func share(
+  private static func promoteSharedSettings(
     _ hostSettings: inout [HostName: K3sSettings], into server: inout K3sSettings,
     _ spec: K3sSpec, _ problems: inout [Diagnostic]
   ) -> [String] {
@@ -157,12 +158,12 @@ extension K3sCluster {
       guard let entry = entries.first else { continue }
       let values = effective.map { comparable($0[key], of: key) }
       if values.contains(where: { $0 != values[0] }) {
-        let agreed = effective.map { SharedSetting.agreedValue($0[key], of: key) }
+        let agreed = effective.map { SharedSetting.comparableValue($0[key], of: key) }
         guard K3sFlags[key]?.sharing == .required,
           let other = agreed.firstIndex(where: { $0 != agreed[0] })
         else { continue }
         let differing = [0, other].map { "\(values[$0] ?? "not set") on \(spec.servers[$0])" }
-        problems.append(mustBeShared(entry, differing))
+        problems.append(sharedSettingMismatch(entry, differing))
         continue
       }
       shared.append(key)
@@ -180,7 +181,9 @@ extension K3sCluster {
     key == "disable" ? value?.items.uniqued().sorted().joined(separator: ",") : value?.plain
   }
 
-  private static func mustBeShared(_ entry: Mapping.Entry, _ values: [String]) -> Diagnostic {
+  private static func sharedSettingMismatch(_ entry: Mapping.Entry, _ values: [String])
+    -> Diagnostic
+  {
     Diagnostic(
       "\"\(entry.key)\" must be the same on all servers",
       reason: "it is \(values.joined(separator: " and ")), and a server with a different value"
@@ -213,14 +216,14 @@ extension K3sCluster {
     if let list = entry.value.list {
       let words = list.compactMap { item -> K3sConfigValue.Word? in
         if let secret = item.namedSecret { return .secret(secret) }
-        return word(item, of: entry.key, &problems).map { .text($0) }
+        return scalarString(item, of: entry.key, &problems).map { .text($0) }
       }
       return K3sConfigValue(words: words, isList: true)
     }
-    return word(entry.value, of: entry.key, &problems).map(K3sConfigValue.text)
+    return scalarString(entry.value, of: entry.key, &problems).map(K3sConfigValue.text)
   }
 
-  private static func word(
+  private static func scalarString(
     _ node: YAMLNode, of key: String, _ problems: inout [Diagnostic]
   ) -> String? {
     switch node.value {

@@ -26,7 +26,7 @@ package struct K3sCluster: Sendable {
   /// The registration address, without a port.
   package var endpoint: String?
   /// Whether the endpoint is a virtual IP that the servers hold.
-  var holdsEndpoint = false
+  var usesVirtualIP = false
   package var apiPort: Int
   /// The servers, in inventory order.
   package var servers: [Member]
@@ -58,7 +58,7 @@ package struct K3sCluster: Sendable {
   /// The variables of the k3s service; nil if there are none.
   var environment: EnvironmentFile?
   /// Every role that the run applies to any host.
-  var givenRoles: Set<String> = []
+  var rolesInRun: Set<String> = []
   /// The rotation that this run performs, if any.
   package var rotation: (any KeyRotation)?
   /// Whether the cluster is restored from another site's snapshot, so existing data on its servers is ignored.
@@ -69,8 +69,8 @@ package struct K3sCluster: Sendable {
 
   /// The facts whose commands depend on the cluster.
   package struct Facts: Sendable {
-    package var served: Fact<[String: EndpointProbe]>
-    var ports: [K3sNodeRole: Fact<[TakenPort]>]
+    package var endpointProbes: Fact<[String: EndpointProbe]>
+    var ports: [K3sNodeRole: Fact<[PortInUse]>]
     /// The queries on all servers from which `ClusterState` is computed.
     package var clusterState: [FactQuery]
     /// The subset of `clusterState` that reads the custom data directories.
@@ -78,25 +78,25 @@ package struct K3sCluster: Sendable {
     var settings: SettingsFacts = .standard
   }
 
-  package static func waitsForQuorum(_ node: String) -> Diagnostic {
+  package static func quorumDeferral(_ node: String) -> Diagnostic {
     Diagnostic(
       "\(node) is deferred until etcd regains quorum",
       reason: "no server of the cluster is responding",
       remedy: "apply this plan, then run apply again")
   }
 
-  package func url(_ server: Member) -> String { "https://\(authority(server.address))" }
+  package func url(_ server: Member) -> String { "https://\(hostAndPort(server.address))" }
 
-  package var endpointURL: String? { endpoint.map { "https://\(authority($0))" } }
+  package var endpointURL: String? { endpoint.map { "https://\(hostAndPort($0))" } }
 
-  package func authority(_ address: String) -> String {
+  package func hostAndPort(_ address: String) -> String {
     let isBare = address.contains(":") && !address.hasPrefix("[")
     return "\(isBare ? "[\(address)]" : address):\(apiPort)"
   }
 
   /// Every `address:port` where the cluster may be served.
-  var targets: [String] {
-    ([endpoint].compactMap(\.self) + servers.map(\.address)).map(authority).uniqued()
+  var probeTargets: [String] {
+    ([endpoint].compactMap(\.self) + servers.map(\.address)).map(hostAndPort).uniqued()
   }
 
   /// Servers, then agents.

@@ -5,6 +5,6 @@ import HelixPlan
 package enum K3sQuorum {
   /// The script whose output `EtcdStatus` parses.
   static let script = renderScript(
-    PackageResources.quorum_status_sh, ["helix_voter_cell": EtcdMember.cell],
+    PackageResources.quorum_status_sh, ["helix_voter_cell": EtcdMember.jsonPath],
     using: [.etcdStatus, .upgradeJobs])
 }

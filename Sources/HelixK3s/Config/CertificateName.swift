@@ -9,7 +9,7 @@ struct CertificateName {
 
   /// Returns nil if no client depends on the address: for agents, and for a single server with an endpoint.
   init?(_ node: K3sNode) {
-    guard let address = node.certifiedAddress,
+    guard let address = node.tlsSANAddress,
       node.cluster.servers.count > 1 || node.cluster.endpoint == nil
     else { return nil }
     self.node = node

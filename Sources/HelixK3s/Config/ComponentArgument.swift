@@ -5,18 +5,18 @@ import HelixSpec
 /// An item of a setting such as `kubelet-arg`, which k3s passes to a Kubernetes component.
 enum ComponentArgument {
   /// The arguments whose installed values `ComponentArguments` checks.
-  static let inspected: [String] =
-    ["service-account-issuer", "encryption-provider-config"] + policies.keys.sorted()
+  static let inspectedNames: [String] =
+    ["service-account-issuer", "encryption-provider-config"] + policyStateFiles.keys.sorted()
 
   /// Policies for which the kubelet keeps a state file, and fails to start if it belongs to another policy
   /// (kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies).
-  static let policies = [
+  static let policyStateFiles = [
     "cpu-manager-policy": "/var/lib/kubelet/cpu_manager_state",
     "memory-manager-policy": "/var/lib/kubelet/memory_manager_state",
   ]
 
   /// Splits `--name=value` into its name and value.
-  static func halves(_ word: String) -> (name: String, value: String) {
+  static func parse(_ word: String) -> (name: String, value: String) {
     let word = word.drop { $0 == "-" }
     let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
     // `name+=value` appends to the value that k3s sets.

@@ -17,7 +17,7 @@ struct ComponentArguments {
   /// The argument names, sorted and without duplicates.
   private var names: [String] {
     let words = settings.values.filter { $0.key.hasSuffix("-arg") }.flatMap(\.value.texts)
-    return Set(words.map { ComponentArgument.halves($0).name }).filter(Self.isName).sorted()
+    return Set(words.map { ComponentArgument.parse($0).name }).filter(Self.isValidName).sorted()
   }
 
   /// The API server builds these names at run time (k8s.io/apiserver pkg/server/options/audit.go).
@@ -28,7 +28,7 @@ struct ComponentArguments {
     }
   }
 
-  private static func isName(_ name: String) -> Bool {
+  private static func isValidName(_ name: String) -> Bool {
     !name.isEmpty
       && name.unicodeScalars.allSatisfy {
         $0 == "-" || ("a"..."z").contains($0) || ("0"..."9").contains($0)
@@ -40,7 +40,7 @@ struct ComponentArguments {
 
 extension ComponentArguments {
   /// The names that are missing from the binary that k3s has unpacked on the host, each with its closest match.
-  var unknown: Fact<[String: String]>? {
+  var unknownFlagsFact: Fact<[String: String]>? {
     let names = names.filter { !Self.isGenerated($0) }
     guard !names.isEmpty else { return nil }
     return Fact<[String: String]>(
@@ -79,7 +79,7 @@ extension ComponentArguments {
 // MARK: - Arguments that servers must agree on
 
 extension ComponentArguments {
-  private static func shown(_ value: K3sConfigValue.Word?, as age: String) -> String {
+  private static func displayText(_ value: K3sConfigValue.Word?, as age: String) -> String {
     switch value {
     case .text(let text): text
     case .secret, .hidden: "the \(age) hidden value"
@@ -88,18 +88,18 @@ extension ComponentArguments {
   }
 
   /// Returns the refusal for an API server argument that needs a staged change, as servers restart one at a time.
-  func needsStages(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
+  func stagedChangeRefusal(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
     throws(Diagnostic) -> Diagnostic?
   {
     guard node.role == .server, node.cluster.servers.count > 1 else { return nil }
-    if let refusal = try issuers(from: installed, fingerprints) { return refusal }
-    return try encryption(from: installed, fingerprints)
+    if let refusal = try issuerChangeRefusal(from: installed, fingerprints) { return refusal }
+    return try encryptionChangeRefusal(from: installed, fingerprints)
   }
 
   /// Checks a change of issuers, of which the first signs and all are accepted.
   ///
   /// Source: kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver
-  private func issuers(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
+  private func issuerChangeRefusal(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
     throws(Diagnostic) -> Diagnostic?
   {
     let name = "service-account-issuer"
@@ -117,7 +117,7 @@ extension ComponentArguments {
     }
     let (old, new) = try (accepted(installed), accepted(settings))
     if try accepts(old, new[0]), try accepts(new, old[0]) { return nil }
-    let (before, after) = (Self.shown(old[0], as: "old"), Self.shown(new[0], as: "new"))
+    let (before, after) = (Self.displayText(old[0], as: "old"), Self.displayText(new[0], as: "new"))
     return Diagnostic(
       "\(name) of cluster \(node.cluster.name) cannot be changed from \(before) to"
         + " \(after) in one step",
@@ -128,7 +128,9 @@ extension ComponentArguments {
         + " and apply again; remove the old issuer when its tokens have expired", at: node.location)
   }
 
-  private func encryption(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
+  private func encryptionChangeRefusal(
+    from installed: K3sSettings, _ fingerprints: any Fingerprinter
+  )
     throws(Diagnostic) -> Diagnostic?
   {
     let name = "encryption-provider-config"
@@ -137,7 +139,7 @@ extension ComponentArguments {
     if try fingerprints.areSame(old, new) { return nil }
     return Diagnostic(
       "\(name) of cluster \(node.cluster.name) cannot be changed from"
-        + " \(Self.shown(old.first, as: "old")) to \(Self.shown(new.first, as: "new"))",
+        + " \(Self.displayText(old.first, as: "old")) to \(Self.displayText(new.first, as: "new"))",
       reason:
         "servers without the new key could not read the Secrets that other servers encrypt with it",
       remedy: "keep the file path and rotate the keys in the file; see"
@@ -153,8 +155,8 @@ extension ComponentArguments {
   func warnings(from installed: K3sSettings, _ fingerprints: any Fingerprinter) throws(Diagnostic)
     -> [Diagnostic]
   {
-    var changed = ComponentArgument.policies
-    for name in ComponentArgument.policies.keys {
+    var changed = ComponentArgument.policyStateFiles
+    for name in ComponentArgument.policyStateFiles.keys {
       let old = try fingerprints.values(ofArgument: name, in: installed["kubelet-arg"])
       let new = try fingerprints.values(ofArgument: name, in: settings["kubelet-arg"])
       if try fingerprints.areSame(old.suffix(1), new.suffix(1)) { changed[name] = nil }

@@ -7,7 +7,7 @@ enum ConfigEncoder {
 
   enum Node {
     /// A scalar in YAML's syntax.
-    case spelled(String)
+    case scalar(String)
     /// Secret text that is escaped when the file is written, with an optional trailing comment.
     case secret(TemplateText, comment: String = "")
     case list([Node])
@@ -25,7 +25,7 @@ enum ConfigEncoder {
   /// Renders the value after a key or a list dash, including the final newline.
   private static func value(_ node: Node, indent: String) -> [TemplateText.Part] {
     switch node {
-    case .spelled(let text): return [.literal(" \(text)\n")]
+    case .scalar(let text): return [.literal(" \(text)\n")]
     case .secret(let text, let comment):
       let line: TemplateText = " \(text.coded(.quotedForYAML) ?? text)\(comment)\n"
       return line.parts
@@ -50,16 +50,16 @@ extension K3sSettings {
       switch word {
       case .secret(let name): .secret("\(secret: name)", comment: " # secret")
       case .text(let text) where K3sFlags[key]?.secrecy != .never && yamlScalar(text) != text:
-        .spelled(SecretName.Coding.quotedForYAML.applied(to: text) ?? "")
-      case .text, .hidden: .spelled(Self.shown(word))
+        .scalar(SecretName.Coding.quotedForYAML.applied(to: text) ?? "")
+      case .text, .hidden: .scalar(Self.displayText(word))
       }
     }
   }
 
   /// The settings as YAML with secret names in place of values; pool digests depend on this exact format.
-  package var shown: String { encoded { .spelled(Self.shown($1)) }.shown }
+  package var displayText: String { encoded { .scalar(Self.displayText($1)) }.displayText }
 
-  private static func shown(_ word: K3sConfigValue.Word) -> String {
+  private static func displayText(_ word: K3sConfigValue.Word) -> String {
     switch word {
     case .text(let text): yamlScalar(text)
     case .secret(let name): "'‹secret \(name.rawValue)›'"

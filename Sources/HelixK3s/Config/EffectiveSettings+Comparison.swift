@@ -14,7 +14,7 @@ extension EffectiveSettings {
   }
 
   /// Returns why a known flag has no effect on this node; nil if it has one.
-  func reasonWithoutEffect(_ key: String) -> String? {
+  func reasonIgnored(_ key: String) -> String? {
     guard let flag = K3sFlags[key] else { return nil }
     guard flag.applies(to: role) else { return "it is a server-only flag" }
     let isUnused = key.hasPrefix("datastore-") && all["datastore-endpoint"] == nil
@@ -25,7 +25,7 @@ extension EffectiveSettings {
   func uncomparedKeys(for wanted: K3sSettings) -> Set<String> {
     let keys = Self.joinKeys.union(["config", "data-dir", "node-label", "node-name", "node-taint"])
       // `init` replaces `with-node-id` with the node's full name, and omits flags that have no effect.
-      .union(["with-node-id"] + K3sFlags.all.map(\.name).filter { reasonWithoutEffect($0) != nil })
+      .union(["with-node-id"] + K3sFlags.all.map(\.name).filter { reasonIgnored($0) != nil })
     // `ImmutableKeys` compares the declared secret with the token that the server has read from the file.
     let replacesFile = wanted["agent-token"] != nil && all["agent-token-file"] != nil
     return replacesFile ? keys.union(["agent-token", "agent-token-file"]) : keys
@@ -53,7 +53,7 @@ extension EffectiveSettings {
   }
 
   /// Returns the refusal for a change of config.yaml that config.yaml.d would override.
-  func overriddenChange(
+  func dropInOverrideRefusal(
     to wanted: K3sSettings, on node: K3sNode, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> Diagnostic? {
     // Labels and taints are applied through the API, and a member ignores `cluster-init` and `server`.

@@ -20,7 +20,7 @@ package struct EffectiveSettings: Sendable {
     command = K3sCommandLine(command: unit.isAdopted ? unit.arguments : [])
     flags = command.flags
     self.role = role
-    for (name, value) in unit.exported {
+    for (name, value) in unit.settingVariables {
       guard let key = K3sFlags.variables[name], key != "config",
         K3sFlags[key]?.applies(to: role) == true
       else { continue }
@@ -122,7 +122,7 @@ extension EffectiveSettings {
     _ fingerprints: (any Fingerprinter)?
   ) -> Bool {
     let areSame = { (one: K3sConfigValue.Word, other: K3sConfigValue.Word) -> Bool in
-      if case .text(let text) = other, one == .text(text.trimmingBlanks) { return true }
+      if case .text(let text) = other, one == .text(text.trimmingWhitespace) { return true }
       return one == other || one == .text("********")
         || (try? fingerprints?.areSame([one], [other])) == true
     }

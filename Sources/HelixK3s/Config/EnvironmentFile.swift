@@ -11,7 +11,7 @@ struct EnvironmentFile: Sendable {
     location = declared.location
     for entry in declared.value.entries {
       guard let value = Self.value(entry.value) else {
-        problems.append(Self.notAValue(entry))
+        problems.append(Self.invalidValueType(entry))
         continue
       }
       if let problem = Self.nameProblem(entry) ?? Self.valueProblem(entry, value) {
@@ -54,7 +54,7 @@ extension EnvironmentFile {
     "K3S_DATASTORE_CERTFILE", "K3S_DATASTORE_KEYFILE", "K3S_SUPERVISOR_PORT",
   ]
 
-  private static func notAValue(_ entry: Mapping.Entry) -> Diagnostic {
+  private static func invalidValueType(_ entry: Mapping.Entry) -> Diagnostic {
     Diagnostic(
       "\"\(entry.key)\" must be a string or a secret, but is \(entry.value.value.typeName)",
       reason: "an environment variable has one value",

@@ -3,7 +3,7 @@ package import HelixModel
 /// The free disk space below which a node's kubelet evicts pods.
 struct EvictionThreshold {
   /// The default of k3s (pkg/daemons/agent/agent.go, `defaultKubeletConfig`); `eviction-hard` replaces all of it.
-  private static let standard = "imagefs.available<5%,nodefs.available<5%"
+  private static let defaultRules = "imagefs.available<5%,nodefs.available<5%"
 
   private static let units: [String: Double] = [
     "": 1, "k": 1e3, "M": 1e6, "G": 1e9, "T": 1e12,
@@ -16,11 +16,11 @@ struct EvictionThreshold {
   init(_ settings: K3sSettings) {
     var arguments: [String: String] = [:]
     for word in settings["kubelet-arg"]?.texts ?? [] {
-      let (name, value) = ComponentArgument.halves(word)
+      let (name, value) = ComponentArgument.parse(word)
       arguments[name] = value
     }
     let hasConfigFile = arguments["config"] != nil || arguments["config-dir"] != nil
-    let hard = arguments["eviction-hard"] ?? (hasConfigFile ? "" : Self.standard)
+    let hard = arguments["eviction-hard"] ?? (hasConfigFile ? "" : Self.defaultRules)
     let soft = arguments["eviction-soft"] ?? ""
     let hasKubelet = settings["disable-agent"]?.texts != ["true"]
     rules = hasKubelet ? "\(hard),\(soft)".split(separator: ",") : []
@@ -33,7 +33,7 @@ struct EvictionThreshold {
     var signals = ["imagefs.available"]
     if ["/", "/var", "/var/lib"].contains(data.mountPoint) { signals.append("nodefs.available") }
     let amounts = rules.compactMap { rule -> Int? in
-      let parts = rule.split(separator: "<").map { String($0).trimmingBlanks }
+      let parts = rule.split(separator: "<").map { String($0).trimmingWhitespace }
       guard parts.count == 2, signals.contains(parts[0]) else { return nil }
       return Self.kibibytes(parts[1], of: Double(size))
     }
@@ -54,14 +54,15 @@ struct EvictionThreshold {
 
 extension K3sNode {
   /// Returns an error if the node's disks cannot hold k3s; callers check this before they drain the node.
-  package func obstacle(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic? {
+  package func diskError(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic?
+  {
     var threshold = EvictionThreshold(cluster.settings(of: host, role)).kibibytes(on: machine.data)
     // An upgrade starts no evictions on a node that is already below the threshold. A single node would lose DNS: the
     // new CoreDNS pod does not tolerate the disk-pressure taint (k3s manifests/coredns.yaml).
     if purpose == .upgrade, cluster.members.count > 1, (machine.data.free ?? 0) < threshold {
       threshold = 0
     }
-    return machine.obstacle(to: purpose, threshold: threshold).map { obstacle in
+    return machine.diskProblem(to: purpose, threshold: threshold).map { obstacle in
       Diagnostic(
         "\(host) \(obstacle.summary)", reason: obstacle.reason,
         remedy: "\(obstacle.advice): \(FixCommand.asRoot(obstacle.script, on: host))",

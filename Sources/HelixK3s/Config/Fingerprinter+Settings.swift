@@ -29,7 +29,7 @@ extension Fingerprinter {
     return resolved
   }
 
-  /// Returns the values of one of `ComponentArgument.inspected`, with fingerprints in place of the secret ones.
+  /// Returns the values of one of `ComponentArgument.inspectedNames`, with fingerprints in place of the secret ones.
   func values(ofArgument name: String, in list: K3sConfigValue?) throws(Diagnostic)
     -> [K3sConfigValue.Word]
   {
@@ -37,7 +37,7 @@ extension Fingerprinter {
     for word in list?.words ?? [] {
       switch word {
       case .text(let text):
-        let argument = ComponentArgument.halves(text)
+        let argument = ComponentArgument.parse(text)
         if argument.name == name { values.append(.text(argument.value)) }
       case .hidden(_, let argument):
         if let argument, argument.name == name { values.append(.hidden(argument.value)) }

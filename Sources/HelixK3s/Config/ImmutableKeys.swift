@@ -33,17 +33,18 @@ struct ImmutableKeys {
     node.cluster.settings(of: node.host, node.role)["agent-token-file"]?.texts.last.map { path in
       Fact<String?>(
         "k3s-agent-token-file", command: "\(ScriptLibrary.token)\nhelix_token \(shellQuoted(path))",
-        parse: { FactLines($0.output)["token-password"] }, summary: { $0.map(short) ?? "absent" })
+        parse: { FactLines($0.output)["token-password"] },
+        summary: { $0.map(abbreviatedHash) ?? "absent" })
     }
   }
 
   /// Returns the reason to refuse the change, or nil if it is allowed.
-  func changed(
+  func changeRefusal(
     from installed: K3sSettings, to wanted: K3sSettings, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> Diagnostic? {
-    if let renamed = renamed(from: installed) { return renamed }
+    if let renamed = nameChangeRefusal(from: installed) { return renamed }
     guard node.role == .server else { return nil }
-    if let readdressed = readdressed(from: installed, to: wanted) { return readdressed }
+    if let readdressed = addressChangeRefusal(from: installed, to: wanted) { return readdressed }
     var changes: [(summary: String, remedy: String)] = []
     for flag in Self.flags {
       let before = installed[flag.name] ?? .text(flag.defaultValue)
@@ -52,10 +53,10 @@ struct ImmutableKeys {
         procedure != .outage || node.cluster.servers.count > 1
       else { continue }
       if procedure == .tokenRotation, try keepsAgentToken(wanted, fingerprints) { continue }
-      changes.append(("\(flag.name) from \(word(before)) to \(word(after))", procedure.remedy))
+      changes.append(
+        ("\(flag.name) from \(displayText(before)) to \(displayText(after))", procedure.remedy))
     }
-    if node.cluster.servers.count > 1, servesLoadBalancers(installed) != servesLoadBalancers(wanted)
-    {
+    if node.cluster.servers.count > 1, isServiceLBEnabled(installed) != isServiceLBEnabled(wanted) {
       changes.append(
         ("whether \(SharedSetting.sharedComponent) is disabled", K3sFlag.Procedure.outage.remedy))
     }
@@ -74,7 +75,7 @@ struct ImmutableKeys {
   ///
   /// etcd identifies a member by the first address of `node-ip`, or else by the one that k3s chose (k3s
   /// pkg/cli/server/server.go, `PrivateIP`).
-  private func readdressed(
+  private func addressChangeRefusal(
     from installed: K3sSettings, to wanted: K3sSettings
   ) -> Diagnostic? {
     let chosen = known?.etcd == nil ? nil : known?.addresses.first
@@ -98,8 +99,8 @@ struct ImmutableKeys {
     return try fingerprints.areSame([.hidden(current)], wanted["agent-token"]?.words ?? [])
   }
 
-  private func servesLoadBalancers(_ settings: K3sSettings) -> Bool {
-    SharedSetting.agreedValue(settings["disable"], of: "disable") == nil
+  private func isServiceLBEnabled(_ settings: K3sSettings) -> Bool {
+    SharedSetting.comparableValue(settings["disable"], of: "disable") == nil
   }
 
   private func differ(
@@ -109,12 +110,12 @@ struct ImmutableKeys {
     return try !fingerprints.areSame(before.words, after.words)
   }
 
-  private func word(_ value: K3sConfigValue) -> String {
+  private func displayText(_ value: K3sConfigValue) -> String {
     value.plain.isEmpty ? "none" : value.plain
   }
 
   /// Returns the refusal for a changed node name, which would register a new node and leave the old one behind.
-  private func renamed(from installed: K3sSettings) -> Diagnostic? {
+  private func nameChangeRefusal(from installed: K3sSettings) -> Diagnostic? {
     // If the config was lost or k3s extends the name, the machine ID of the registered node still confirms its name.
     let isDerived = installed["node-name"] == nil || installed["with-node-id"]?.texts == ["true"]
     if isDerived, let known, known.machineID == machine.machineID { return nil }

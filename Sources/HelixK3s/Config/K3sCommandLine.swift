@@ -8,7 +8,7 @@ struct K3sCommandLine: Sendable {
   /// Every value of every flag, in order, under the flag's long name.
   private(set) var flags = K3sSettings()
   /// Words that belong to no flag; depending on its version, k3s ignores them or also all later flags.
-  private(set) var strayWords: [String] = []
+  private(set) var positionalArguments: [String] = []
 
   /// Parses the command of a unit, which starts with the path of k3s.
   ///
@@ -52,10 +52,10 @@ struct K3sCommandLine: Sendable {
   {
     while let word = rest.popFirst() {
       guard word.hasPrefix("-") else {
-        if role == nil, strayWords.isEmpty, let found = K3sNodeRole(rawValue: word) {
+        if role == nil, positionalArguments.isEmpty, let found = K3sNodeRole(rawValue: word) {
           role = found
         } else {
-          strayWords.append(word)
+          positionalArguments.append(word)
         }
         continue
       }

@@ -11,7 +11,7 @@ package enum K3sConfigReader {
   }
 
   /// Returns the entries as `init` of earlier versions imported them, with Ansible's rules for scalars.
-  static func formerEntries(_ text: String) -> K3sSettings? {
+  static func legacyEntries(_ text: String) -> K3sSettings? {
     entries(try? YAMLReader.read(text, file: "config.yaml", keepingTimes: true)) { node, _ in
       switch node.value {
       case .text(let text): text
@@ -52,7 +52,7 @@ package enum K3sConfigReader {
     // A possible secret keeps its blanks and digits, because the host computes its fingerprint as written.
     let isVerbatim = SettingCredentials.canBeSecret(key)
     switch node.value {
-    case .text(let text): return isVerbatim ? text : text.trimmingBlanks
+    case .text(let text): return isVerbatim ? text : text.trimmingWhitespace
     case .integer where isVerbatim, .number where isVerbatim: return node.written
     case .bool(let flag): return String(flag)
     case .null: return ""

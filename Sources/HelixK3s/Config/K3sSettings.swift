@@ -11,7 +11,7 @@ package struct K3sConfigValue: Sendable, Hashable {
 
     /// Parses a value from a fact's output, in which secrets appear as fingerprints.
     init(reported text: String) {
-      let mark = CredentialPatterns.hiddenMark
+      let mark = CredentialPatterns.fingerprintPrefix
       guard text.hasPrefix(mark) else {
         self = .text(text)
         return
@@ -25,7 +25,7 @@ package struct K3sConfigValue: Sendable, Hashable {
     }
   }
 
-  /// One of `ComponentArgument.inspected`, with the fingerprint of its value.
+  /// One of `ComponentArgument.inspectedNames`, with the fingerprint of its value.
   package struct HiddenArgument: Sendable, Hashable {
     let name: String
     let value: String
@@ -69,7 +69,7 @@ package struct K3sConfigValue: Sendable, Hashable {
 
   /// The items of a list of addresses, which k3s also splits at commas.
   package var items: [String] {
-    texts.flatMap { $0.split(separator: ",") }.map { String($0).trimmingBlanks }
+    texts.flatMap { $0.split(separator: ",") }.map { String($0).trimmingWhitespace }
   }
 }
 

@@ -13,7 +13,7 @@ struct MisimportedSettings {
     _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) {
     self.node = node
-    guard unit.isAdopted, case let former = config.decoded(by: K3sConfigReader.formerEntries),
+    guard unit.isAdopted, case let former = config.decoded(by: K3sConfigReader.legacyEntries),
       former != config,
       let actual = EffectiveSettings(config, unit, node.role)?.declarable,
       let imported = EffectiveSettings(former, unit, node.role)?.declarable

@@ -14,7 +14,7 @@ struct NodeSettings {
   /// The host's own addresses; empty if it could not report them.
   private let addresses: [String]
   /// Whether helix-infra installed the node, and its config file has been deleted since.
-  private let configIsLost: Bool
+  private let isConfigMissing: Bool
 
   static func facts(of node: K3sNode) -> [FactQuery] {
     node.settingsQueries + [FactQuery(MachineFacts.fact, on: node.host)]
@@ -33,7 +33,7 @@ struct NodeSettings {
     state = try facts.read(K3sHostState.fact, on: node.host)
     clusterState = try ClusterState.read(node.cluster, &facts)
     addresses = try facts.read(MachineFacts.fact, on: node.host).addresses
-    configIsLost = !config.exists && unit.isOurs
+    isConfigMissing = !config.exists && unit.isManaged
   }
 
   func settings(_ corrections: Corrections) -> K3sSettings {
@@ -46,9 +46,9 @@ struct NodeSettings {
     settings["node-ip"] = declared["node-ip"] ?? nodeIP(corrections)
     if node.role == .server { settings["tls-san"] = certificateNames(settings, corrections) }
     switch joinConfig {
-    case .begins: settings["cluster-init"] = .text("true")
-    case .joins(let url): settings["server"] = .text(url)
-    case .alone: break
+    case .clusterInit: settings["cluster-init"] = .text("true")
+    case .server(let url): settings["server"] = .text(url)
+    case .standalone: break
     }
     return settings
   }
@@ -103,9 +103,9 @@ extension NodeSettings {
       return automatic ?? (state.datastore == .sqlite && corrections == .written ? nil : current)
     }
     // Only etcd needs a fixed address. Without one, k3s follows the host to a new address.
-    if state.datastore == .sqlite, !configIsLost { return nil }
+    if state.datastore == .sqlite, !isConfigMissing { return nil }
     let live = clusterState.nodes[node.name]?.addresses ?? []
-    if configIsLost { return live.isEmpty ? automatic : .text(live.joined(separator: ",")) }
+    if isConfigMissing { return live.isEmpty ? automatic : .text(live.joined(separator: ",")) }
     // k3s has chosen the address, and chooses the same again.
     return corrections == .written && live == automatic?.items ? automatic : nil
   }
@@ -120,12 +120,12 @@ extension NodeSettings {
       declared["flannel-iface"] == nil,
       state.settings.outsideConfig(node.role, "flannel-iface") == nil
     else { return nil }
-    return suitsPodNetworks(address) ? address : nil
+    return matchesPodIPFamily(address) ? address : nil
   }
 
   /// Whether the node is down because an earlier version added a `node-ip` that k3s rejects.
   private func preventsStart(_ current: K3sConfigValue) -> Bool {
-    current.items == [node.member.address] && !suitsPodNetworks(node.member.address)
+    current.items == [node.member.address] && !matchesPodIPFamily(node.member.address)
       && !state.unit(node.role).isActive
       && state.settings.outsideConfig(node.role, "node-ip") == nil
   }
@@ -133,7 +133,7 @@ extension NodeSettings {
   /// k3s exits unless `node-ip` has every IP family of `cluster-cidr` (pkg/agent/run.go).
   ///
   /// Without `node-ip` it finds an address of each family (pkg/util/net.go, `GetHostnameAndIPs`).
-  private func suitsPodNetworks(_ address: String) -> Bool {
+  private func matchesPodIPFamily(_ address: String) -> Bool {
     let onServers = node.cluster.servers.lazy.compactMap { [clusterState] server in
       clusterState.states[server.host]?.settings.outsideConfig(.server, "cluster-cidr")
     }
@@ -158,7 +158,7 @@ extension NodeSettings {
       let texts = names?.texts ?? []
       names = .list(texts.contains(endpoint) ? texts : texts + [endpoint])
     }
-    guard let address = node.certifiedAddress, names?.items.contains(address) != true else {
+    guard let address = node.tlsSANAddress, names?.items.contains(address) != true else {
       return names
     }
     let isAdded =
@@ -174,7 +174,7 @@ extension NodeSettings {
 
 extension K3sNode {
   /// A server's inventory address, unless k3s always certifies it or it is only an alias for SSH.
-  var certifiedAddress: String? {
+  var tlsSANAddress: String? {
     let address = member.address.lowercased()
     guard role == .server, address != name, !isLoopback(address),
       isIPAddress(address) || isNodeName(address)

@@ -11,13 +11,13 @@ struct ProxyBypass {
   private let machine: MachineFacts
 
   /// k3s passes `CONTAINERD_NAME` to containerd as `NAME` (k3s pkg/agent/containerd/containerd.go).
-  private static let containerd = "CONTAINERD_"
+  private static let containerdPrefix = "CONTAINERD_"
   private static let names = ["NO_PROXY", "no_proxy"]
 
   /// Returns nil if the environment sets no proxy.
   init?(_ node: K3sNode, _ declared: EnvironmentFile, _ machine: MachineFacts) {
     let proxies = ["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"]
-      .flatMap { [$0, Self.containerd + $0] }
+      .flatMap { [$0, Self.containerdPrefix + $0] }
     guard proxies.contains(where: { declared.variables[$0].map { $0.plain != "" } ?? false })
     else { return nil }
     (self.node, self.declared, self.machine) = (node, declared, machine)
@@ -26,7 +26,7 @@ struct ProxyBypass {
   /// The declared environment with the derived entries appended to the user's.
   var environment: EnvironmentFile {
     var environment = declared
-    for prefix in ["", Self.containerd] {
+    for prefix in ["", Self.containerdPrefix] {
       let names = Self.names.map { prefix + $0 }
       let declaredNames = names.filter { declared.variables[$0] != nil }
       // containerd inherits NO_PROXY unless it has its own.
@@ -43,16 +43,16 @@ struct ProxyBypass {
     guard !plain.contains("*") else { return "*" }
     let secret = userLists.filter { $0.plain == nil }.flatMap { $0.parts + [.literal(",")] }
     return TemplateText(
-      joining: secret + [.literal((plain + derived).uniqued().joined(separator: ","))])
+      joining: secret + [.literal((plain + derivedEntries).uniqued().joined(separator: ","))])
   }
 
   private static func entries(of list: String) -> [String] {
-    list.split(separator: ",").map { $0.trimmingBlanks }.filter { !$0.isEmpty }
+    list.split(separator: ",").map { $0.trimmingWhitespace }.filter { !$0.isEmpty }
   }
 
   /// k3s adds the cluster's networks and domains itself, but only on servers (k3s pkg/server/server.go,
   /// `setNoProxyEnv`), and never the addresses of nodes.
-  private var derived: [String] {
+  private var derivedEntries: [String] {
     let settings = node.cluster.serverSettings
     let pods = node.cluster.podNetworks
     let services =

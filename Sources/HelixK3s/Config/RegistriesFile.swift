@@ -12,17 +12,17 @@ package struct RegistriesFile: Sendable, Hashable {
 
   /// Keys whose values must not be plain text in cluster.yaml; every other value is shown in plans.
   private static let secretKeys = ["password", "auth", "identity_token", "identitytoken"]
-  private static let topKeys = ["mirrors", "configs", "auths"]
+  private static let topLevelKeys = ["mirrors", "configs", "auths"]
 
   init(_ declared: Located<Mapping>, _ problems: inout [Diagnostic]) {
     location = declared.location
     mirrored = declared.value["mirrors"]?.mapping?.entries.map(\.key) ?? []
-    for entry in declared.value.entries where !Self.topKeys.contains(entry.key) {
+    for entry in declared.value.entries where !Self.topLevelKeys.contains(entry.key) {
       problems.append(
         Diagnostic(
           "unknown key \"\(entry.key)\" in registries",
-          remedy: suggestion(for: entry.key, among: Self.topKeys)
-            ?? "use only \(Self.topKeys.joined(separator: ", "))",
+          remedy: suggestion(for: entry.key, among: Self.topLevelKeys)
+            ?? "use only \(Self.topLevelKeys.joined(separator: ", "))",
           at: entry.keyLocation))
     }
     Self.refusePlainSecrets(YAMLNode(.mapping(declared.value), at: declared.location), &problems)
@@ -36,13 +36,14 @@ package struct RegistriesFile: Sendable, Hashable {
       if entry.value.namedSecret == nil, let inner = entry.value.mapping {
         return keysWithSecrets(in: inner)
       }
-      return entry.value.namedSecrets.isEmpty && !entry.value.value.holdsSecret ? [] : [entry.key]
+      return entry.value.namedSecrets.isEmpty && !entry.value.value.containsSecret
+        ? [] : [entry.key]
     }
   }
 
   private static func refusePlainSecrets(_ node: YAMLNode, _ problems: inout [Diagnostic]) {
     for entry in node.mapping?.entries ?? [] {
-      let isPlain = entry.value.mapping == nil && !entry.value.value.holdsSecret
+      let isPlain = entry.value.mapping == nil && !entry.value.value.containsSecret
       if isPlain, secretKeys.contains(entry.key) {
         problems.append(Diagnostic.plainTextSecret(entry))
       }
@@ -62,11 +63,11 @@ extension RegistriesFile {
   private static func value(_ node: YAMLNode) -> ConfigEncoder.Node {
     if let secret = node.namedSecret { return .secret("\(secret: secret)") }
     switch node.value {
-    case .null: return .spelled("null")
-    case .bool(let flag): return .spelled(String(flag))
-    case .integer(let number): return .spelled(node.written ?? String(number))
-    case .number(let number): return .spelled(node.written ?? number.description)
-    case .text(let text): return .spelled(scalar(text))
+    case .null: return .scalar("null")
+    case .bool(let flag): return .scalar(String(flag))
+    case .integer(let number): return .scalar(node.written ?? String(number))
+    case .number(let number): return .scalar(node.written ?? number.description)
+    case .text(let text): return .scalar(scalar(text))
     case .sensitive(let text): return .secret(text)
     case .list(let items): return .list(items.map(value))
     case .mapping(let mapping): return .mapping(entries(mapping))

@@ -8,7 +8,7 @@ enum SharedSetting {
   static let sharedComponent = "servicelb"
 
   /// Returns the part of a shared setting that must be equal for a server to join, with the default for an unset key.
-  static func agreedValue(_ value: K3sConfigValue?, of key: String) -> String? {
+  static func comparableValue(_ value: K3sConfigValue?, of key: String) -> String? {
     guard key != "disable" else { return value?.items.first { $0 == sharedComponent } }
     return value?.plain ?? K3sFlags[key]?.defaultValue
   }

@@ -7,11 +7,11 @@ package struct CertificateExpiry: Sendable, Hashable {
   /// The path relative to k3s's data directory, such as `server/tls/client-admin.crt`.
   package var file: String
   /// The expiry time, in seconds since 1970.
-  package var ends: Int
+  package var expiresAt: Int
 
   /// The expiry date, such as `2027-01-31`.
-  var day: String {
-    let date = CalendarDate(daysSince1970: ends / 86_400)
+  var expiryDate: String {
+    let date = CalendarDate(daysSince1970: expiresAt / 86_400)
     return [date.year, date.month, date.day].map { String($0).zeroPadded(to: 2) }
       .joined(separator: "-")
   }
@@ -20,28 +20,30 @@ package struct CertificateExpiry: Sendable, Hashable {
 /// The expiry times of k3s's certificates on a host; only certificates are read, never their keys.
 package struct CertificateExpiries: Sendable, Hashable {
   /// One entry per file.
-  var ends: [CertificateExpiry]
+  var entries: [CertificateExpiry]
   /// Files that contain no readable certificate.
   var unreadable: [String]
   /// The host's clock, in seconds since 1970.
   var now: Int?
 
   /// The certificate that expires first.
-  package var first: CertificateExpiry? { ends.min { ($0.ends, $0.file) < ($1.ends, $1.file) } }
+  package var earliest: CertificateExpiry? {
+    entries.min { ($0.expiresAt, $0.file) < ($1.expiresAt, $1.file) }
+  }
 
   package static let fact = Fact<CertificateExpiries>(
     "certificates", command: command(directories.map { "\($0)/*.crt" }), setup: unitCache,
     parse: parse,
-    summary: { $0.first.map { "\($0.file) expires first" } ?? "none" })
+    summary: { $0.earliest.map { "\($0.file) expires first" } ?? "none" })
 
   /// A sample of the certificates, which is enough for a plan because k3s renews all of them together.
-  static let renewed = Fact<CertificateExpiries>(
+  static let sampleFact = Fact<CertificateExpiries>(
     "k3s-certificates",
     command: command([
       "server/tls/client-admin.crt", "server/tls/serving-kube-apiserver.crt",
       "agent/client-kubelet.crt",
     ]), setup: unitCache, parse: parse,
-    summary: { $0.first.map { "expire on \($0.day)" } ?? "none" })
+    summary: { $0.earliest.map { "expire on \($0.expiryDate)" } ?? "none" })
 
   private static func command(_ files: [String]) -> String {
     renderScript(
@@ -61,32 +63,32 @@ package struct CertificateExpiries: Sendable, Hashable {
       throw Diagnostic(
         "cannot read the certificate expiry dates", reason: "the host's output is incomplete")
     }
-    var expiries = CertificateExpiries(ends: [], unreadable: [])
+    var expiries = CertificateExpiries(entries: [], unreadable: [])
     for line in lines.all("certificate") {
       let cells = words(of: line)
       guard let file = cells.first else { continue }
       if cells.count > 1, let ends = Base64.decode(cells[1]).flatMap(X509.notAfter) {
-        expiries.ends.append(CertificateExpiry(file: file, ends: ends))
+        expiries.entries.append(CertificateExpiry(file: file, expiresAt: ends))
       } else {
         expiries.unreadable.append(file)
       }
     }
-    expiries.dropLeftovers()
+    expiries.removeObsoleteFiles()
     expiries.now = lines.number("now")
     return expiries
   }
 
   /// Removes obsolete certificate files, which k3s neither renews nor reads.
-  private mutating func dropLeftovers() {
+  private mutating func removeObsoleteFiles() {
     // Unused from v1.29.13 on, and deleted only since k3s commit db778faaf. Older versions copy them to
     // agent/, which is checked.
     let unused = ["server/tls/client-kube-proxy.crt", "server/tls/client-k3s-controller.crt"]
-    ends.removeAll { unused.contains($0.file) }
+    entries.removeAll { unused.contains($0.file) }
     let names = [
       "server/tls/client-cloud-controller.crt": "server/tls/client-k3s-cloud-controller.crt"
     ]
-    for (old, new) in names where ends.contains(where: { $0.file == new }) {
-      ends.removeAll { $0.file == old }
+    for (old, new) in names where entries.contains(where: { $0.file == new }) {
+      entries.removeAll { $0.file == old }
     }
   }
 }

@@ -29,7 +29,7 @@ package struct InstalledConfig: Sendable, Hashable {
   var exists: Bool { text != nil }
 
   /// The files that exist, by path.
-  var shown: [String: RedactedText] {
+  var redactedFiles: [String: RedactedText] {
     var files: [String: RedactedText] = [:]
     files[K3sPaths.config] = text.map(RedactedText.init)
     for (name, text) in dropInTexts {
@@ -39,12 +39,12 @@ package struct InstalledConfig: Sendable, Hashable {
   }
 
   /// The files of config.yaml.d, each with the keys that it sets.
-  var overlays: [String] {
+  var dropInSummaries: [String] {
     dropIns.map { ([$0.name] + ($0.entries?.values.keys.sorted() ?? [])).joined(separator: " ") }
   }
 
   /// Returns the error for a host whose files cannot be parsed.
-  func unreadable(on host: HostName, at place: Diagnostic.Place) -> Diagnostic {
+  func parseError(on host: HostName, at place: Diagnostic.Place) -> Diagnostic {
     let dropIn = settings == nil ? nil : dropIns.first { $0.entries == nil }
     let path = dropIn.map { "\(K3sPaths.configDirectory)/\($0.name)" } ?? K3sPaths.config
     return Diagnostic(
@@ -110,7 +110,8 @@ extension InstalledConfig {
   /// The summary includes fingerprints, so that a changed secret makes a saved plan stale.
   private var summary: String {
     guard let text, let access else { return "absent" }
-    let overlaid = overlays.isEmpty ? "" : "; with \(overlays.joined(separator: ", "))"
+    let overlaid =
+      dropInSummaries.isEmpty ? "" : "; with \(dropInSummaries.joined(separator: ", "))"
     return text.split(separator: "\n").joined(separator: " · ") + " (\(access))" + overlaid
   }
 }

@@ -22,7 +22,7 @@ package struct DeprecatedAPIs: Sendable, Hashable {
   var usesTraefikNginxProvider = false
 
   /// Returns the APIs that a version no longer serves.
-  func missing(in version: K3sVersion) -> [API] {
+  func removedAPIs(in version: K3sVersion) -> [API] {
     apis.filter { api in api.minor.map { $0 <= version.minor } ?? false }
   }
 

@@ -6,7 +6,7 @@ package enum EndpointProbe: Sendable, Hashable {
   /// A cluster with this CA responds.
   case cluster(ca: String)
   /// Nothing responds, or the service is not k3s.
-  case nothing
+  case noCluster
   /// The host has no tool that can send the request.
   case unknown
 
@@ -17,7 +17,7 @@ package enum EndpointProbe: Sendable, Hashable {
     Fact<[String: EndpointProbe]>(
       id, command: command(targets), parse: parse,
       summary: { answers in
-        answers.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value.word)" }
+        answers.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value.summaryText)" }
           .joined(separator: ", ")
       })
   }
@@ -34,7 +34,7 @@ package enum EndpointProbe: Sendable, Hashable {
       guard parts.count == 2 else { continue }
       probes[parts[0]] =
         switch parts[1] {
-        case "nothing": .nothing
+        case "nothing": .noCluster
         case "unknown": .unknown
         default: .cluster(ca: parts[1])
         }
@@ -44,10 +44,10 @@ package enum EndpointProbe: Sendable, Hashable {
 
   package var isCluster: Bool { if case .cluster = self { true } else { false } }
 
-  private var word: String {
+  private var summaryText: String {
     switch self {
-    case .cluster(let ca): "serves the cluster with CA \(short(ca))"
-    case .nothing: "serves no cluster"
+    case .cluster(let ca): "serves the cluster with CA \(abbreviatedHash(ca))"
+    case .noCluster: "serves no cluster"
     case .unknown: "cannot be probed"
     }
   }

@@ -13,11 +13,11 @@ package enum EtcdMember: Sendable, Hashable {
   case learner
 
   /// The status and reason of a node's condition, as `kubectl -o jsonpath` prints them.
-  package static let cell =
+  package static let jsonPath =
     #"{.status.conditions[?(@.type=="EtcdIsVoter")].status}:"#
     + #"{.status.conditions[?(@.type=="EtcdIsVoter")].reason}"#
 
-  /// Parses `cell`; nil for a node that is not an etcd member.
+  /// Parses `jsonPath`; nil for a node that is not an etcd member.
   package init?(cell: some StringProtocol) {
     let words = cell.split(separator: ":", omittingEmptySubsequences: false)
     switch (words[0], words.count > 1 ? words[1] : "") {

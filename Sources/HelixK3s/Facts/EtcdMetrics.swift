@@ -22,13 +22,13 @@ package struct EtcdMetrics: Sendable, Hashable {
     command: """
       \(ScriptLibrary.dataDir)
       \(ScriptLibrary.http)
-      [ ! -d \(K3sDataDirectory.onHost.etcdMember) ] || helix_http 127.0.0.1 2381 /metrics | grep -E '\(wanted)'
+      [ ! -d \(K3sDataDirectory.onHost.etcdMember) ] || helix_http 127.0.0.1 2381 /metrics | grep -E '\(metricPattern)'
       echo asked
       """,
     parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
   // Filters the metrics on the host, because the full output has several thousand lines.
-  private static let wanted =
+  private static let metricPattern =
     "^etcd_(server_(has_leader|is_leader|is_learner|leader_changes_seen_total"
     + "|quota_backend_bytes)|mvcc_db_total_size_in_(use_in_)?bytes"
     + "|disk_wal_fsync_duration_seconds_bucket)[ {]"

@@ -7,7 +7,7 @@ struct InstalledRegistries: Sendable, Hashable {
   var mode: String
   var fingerprint: String
   /// The lines without comments; values are redacted except for a few keys.
-  var shown: RedactedText
+  var redactedText: RedactedText
 
   /// Parses the answer to the request in `SettingsFacts`.
   static let fact: Fact<InstalledRegistries?> = fact(.standard)
@@ -36,8 +36,9 @@ struct InstalledRegistries: Sendable, Hashable {
         "cannot read \(K3sPaths.registries)", reason: "the output is incomplete")
     }
     let shown = lines.all("line").map { "\($0)\n" }.joined()
-    return InstalledRegistries(mode: mode, fingerprint: fingerprint, shown: RedactedText(shown))
+    return InstalledRegistries(
+      mode: mode, fingerprint: fingerprint, redactedText: RedactedText(shown))
   }
 
-  private var summary: String { "\(short(fingerprint)) (\(mode))" }
+  private var summary: String { "\(abbreviatedHash(fingerprint)) (\(mode))" }
 }

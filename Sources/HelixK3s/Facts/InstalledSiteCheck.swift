@@ -20,7 +20,7 @@ package struct InstalledSiteCheck: Sendable, Hashable {
     command: """
       if [ -e \(SiteCheckFiles.timer) ]; then
         printf 'fingerprint %s\\n' "$(cat \(SiteCheckFiles.all.joined(separator: " ")) 2>/dev/null | helix_fingerprint)"
-        sed -n 's/^unknown /failure /p' \(SiteCheckFiles.answer) 2>/dev/null
+        sed -n 's/^unknown /failure /p' \(SiteCheckFiles.resultFile) 2>/dev/null
         grep -qF \(SiteCheckFiles.generation) \(SiteCheckFiles.script) 2>/dev/null || echo outdated
       fi
       sed -n 's/^/generation /p' \(SiteCheckFiles.generation) 2>/dev/null
@@ -33,7 +33,7 @@ package struct InstalledSiteCheck: Sendable, Hashable {
       return InstalledSiteCheck(
         fingerprint: lines["fingerprint"], failure: lines["failure"], canSign: lines.has("signs"),
         generation: lines.number("generation"), isOutdated: lines.has("outdated"))
-    }, summary: { $0.fingerprint.map(short) ?? "absent" })
+    }, summary: { $0.fingerprint.map(abbreviatedHash) ?? "absent" })
 }
 
 /// The files of the check with which a server detects that its site is not the active one.
@@ -41,7 +41,7 @@ package enum SiteCheckFiles {
   package static let script = "\(HostPaths.state)/place-check"
   package static let request = "\(HostPaths.state)/place-request"
   /// The result of the last check: `here`, `moved SITE`, or `unknown REASON`.
-  package static let answer = "\(HostPaths.state)/place"
+  package static let resultFile = "\(HostPaths.state)/place"
   /// The highest generation of the cluster record that this server has seen.
   package static let generation = "\(HostPaths.state)/place-generation"
   package static let dropIn = "/etc/systemd/system/k3s.service.d/helix-place.conf"

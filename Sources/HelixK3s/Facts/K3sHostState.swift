@@ -10,13 +10,13 @@ package struct K3sHostState: Sendable, Hashable {
     /// The name without `.service`; another installer may have chosen it.
     package var name: String
     /// The systemd state, such as `active`, `activating`, `inactive` or `failed`.
-    package var activity: String
+    package var activeState: String
     package var isEnabled: Bool
     /// Set if k3s keeps exiting; the unit may then be active, activating or failed.
     package var crashLoop: CrashLoop?
 
-    package var isActive: Bool { activity == "active" }
-    package var isStarting: Bool { activity == "activating" || activity == "reloading" }
+    package var isActive: Bool { activeState == "active" }
+    package var isStarting: Bool { activeState == "activating" || activeState == "reloading" }
     var isRunning: Bool { isActive || isStarting }
   }
 
@@ -28,20 +28,20 @@ package struct K3sHostState: Sendable, Hashable {
   /// The hash of the CA in the agent's data.
   package var agentCA: String?
   /// The hashes of the cluster's successive CAs, oldest first; empty if the CA was never rotated.
-  var authorities: [String] = []
+  var caHistory: [String] = []
   /// The keyed fingerprint of the token password that the server uses.
   var tokenPassword: String?
   /// Whether the password was verified against etcd, which is done only after a token rotation.
-  var tokenIsProved = false
+  var isTokenVerified = false
   var hasNodePassword: Bool
   /// The etcd status that the server reports, without the nodes that its API lists.
-  var votes: EtcdStatus
+  var etcdStatus: EtcdStatus
   /// Whether the API of the running server reports that it is ready; true if no server runs.
   package var apiIsReady: Bool
   /// Whether the running k3s reports that the cluster has a different password for its node.
   var passwordIsRejected: Bool
   /// The start time of the running process, in seconds since 1970.
-  package var started: Int?
+  package var startTime: Int?
   /// Files that changed after the running process started.
   var newerFiles: [String]
   /// Whether k3s was restarted with changed files and has not passed a health check since.
@@ -64,7 +64,7 @@ package struct K3sHostState: Sendable, Hashable {
   /// The checks that fail in the API's `/readyz`; empty if it is ready or does not respond.
   package var failingChecks: [String] = []
   /// Further units of a role that are running or enabled.
-  var secondServices: [String] = []
+  var duplicateServices: [String] = []
   /// The patterns of the environment files and drop-ins of the running k3s.
   var watchedFiles: [String] = []
   /// The name of the running unit, if the recorded checksums of `watchedFiles` are missing or outdated.
@@ -81,13 +81,13 @@ package struct K3sHostState: Sendable, Hashable {
   var containersSince: Int?
 
   /// Whether etcd reports on its local listener that it is healthy; nil on a host without etcd.
-  package var etcdIsHealthy: Bool? { datastore == .etcd ? votes.etcd == .healthy : nil }
-  package var etcdIsLearner: Bool { votes.isLearner }
+  package var etcdIsHealthy: Bool? { datastore == .etcd ? etcdStatus.etcd == .healthy : nil }
+  package var etcdIsLearner: Bool { etcdStatus.isLearner }
   /// The nodes on which a system-upgrade-controller job is running, according to this server.
-  var upgrading: [String] { votes.upgrading.sorted() }
+  var upgradingNodes: [String] { etcdStatus.upgrading.sorted() }
 
   package func unit(_ role: K3sNodeRole) -> Unit {
-    units[role] ?? Unit(name: role.service, activity: "inactive", isEnabled: false)
+    units[role] ?? Unit(name: role.service, activeState: "inactive", isEnabled: false)
   }
 }
 
@@ -96,7 +96,7 @@ extension K3sHostState {
     "k3s-state", command: command(listingUpgrades: true), setup: unitCache,
     parse: parse, summary: \.summary)
 
-  /// The same fact without `upgrading`, which saves a kubectl call; not for plans, which restart servers.
+  /// The same fact without `upgradingNodes`, which saves a kubectl call; not for plans, which restart servers.
   package static let requestWithoutUpgrades = FactRequest(
     id: fact.request.id, command: command(listingUpgrades: false), setup: unitCache)
 
@@ -114,7 +114,7 @@ extension K3sHostState {
       let parts = words(of: line)
       guard parts.count >= 2, let role = K3sNodeRole(service: parts[0]) else { continue }
       units[role] = Unit(
-        name: lines["name-of-\(parts[0])"] ?? parts[0], activity: parts[1],
+        name: lines["name-of-\(parts[0])"] ?? parts[0], activeState: parts[1],
         isEnabled: parts.count > 2 && parts[2].hasPrefix("enabled"),
         crashLoop: lines["crash-loop-of-\(parts[0])"].map(CrashLoop.init(fatalLine:)))
     }
@@ -131,13 +131,13 @@ extension K3sHostState {
     return K3sHostState(
       units: units, datastore: lines["datastore"].flatMap(Datastore.init(rawValue:)),
       serverCA: lines["server-ca"],
-      agentCA: lines["agent-ca"], authorities: lines.all("authority"),
+      agentCA: lines["agent-ca"], caHistory: lines.all("authority"),
       tokenPassword: lines["token-password"],
-      tokenIsProved: lines.has("token-proved"),
+      isTokenVerified: lines.has("token-proved"),
       hasNodePassword: lines.has("node-password"),
-      votes: votes, apiIsReady: !lines.has("api-not-ready"),
+      etcdStatus: votes, apiIsReady: !lines.has("api-not-ready"),
       passwordIsRejected: lines.has("password-rejected"),
-      started: lines["started"].flatMap { Int($0) },
+      startTime: lines["started"].flatMap { Int($0) },
       newerFiles: lines.all("newer"), hasUnverifiedFiles: lines.has("on-trial"),
       hasPendingComponentCheck: lines.has("components-unchecked"),
       hasKeptFailedUpgrade: lines.has("upgrade-kept"),
@@ -147,7 +147,7 @@ extension K3sHostState {
       dataIsAtDefaultPath: lines.has("data-dir-at-default-path"),
       agentPassword: lines["agent-password"],
       failingChecks: lines.all("api-failing"),
-      secondServices: lines.all("second-service").compactMap { words(of: $0).last },
+      duplicateServices: lines.all("second-service").compactMap { words(of: $0).last },
       watchedFiles: lines.all("watches"), unrecordedUnit: lines["unrecorded"],
       environmentFiles: lines.all("environment-file"), hadSQLite: lines.has("had-sqlite"),
       restoreTime: lines.number("restored"), containersSince: containerTimes.max())
@@ -158,21 +158,23 @@ extension K3sHostState {
     // Omit values that change with each restart in a crash loop, because they would make a saved plan stale.
     let isSteady = units.values.allSatisfy { $0.crashLoop == nil }
     for role in [K3sNodeRole.server, .agent] {
-      guard let unit = units[role], unit.isEnabled || unit.activity != "inactive" else { continue }
-      let activity = unit.crashLoop == nil ? unit.activity : "in a crash loop"
+      guard let unit = units[role], unit.isEnabled || unit.activeState != "inactive" else {
+        continue
+      }
+      let activity = unit.crashLoop == nil ? unit.activeState : "in a crash loop"
       parts.append("\(unit.name) \(activity)\(unit.isEnabled ? "" : " not enabled")")
     }
     if let datastore { parts.append("\(datastore.rawValue) data") }
-    if let serverCA { parts.append("server CA \(short(serverCA))") }
-    if let agentCA, serverCA == nil { parts.append("agent CA \(short(agentCA))") }
+    if let serverCA { parts.append("server CA \(abbreviatedHash(serverCA))") }
+    if let agentCA, serverCA == nil { parts.append("agent CA \(abbreviatedHash(agentCA))") }
     if isSteady, let etcdIsHealthy {
       parts.append(etcdIsHealthy ? "etcd healthy" : "etcd unhealthy")
     }
     if isSteady, etcdIsLearner { parts.append("learner") }
     if isSteady, !apiIsReady { parts.append("API not ready") }
-    if isSteady { parts += upgrading.map { "upgrade job running on \($0)" } }
+    if isSteady { parts += upgradingNodes.map { "upgrade job running on \($0)" } }
     if passwordIsRejected { parts.append("node password rejected") }
-    if let tokenPassword { parts.append("token \(short(tokenPassword))") }
+    if let tokenPassword { parts.append("token \(abbreviatedHash(tokenPassword))") }
     if hasUnverifiedFiles { parts.append("health check pending") }
     if hasPendingComponentCheck { parts.append("component check pending") }
     if let rolledBack { parts.append("rolled back \(rolledBack.digest)") }

@@ -48,7 +48,7 @@ struct LabelsAndTaints: Sendable, Hashable {
   /// Parses the `node-label` and `node-taint` settings.
   init(_ settings: K3sSettings) {
     for word in settings["node-label"]?.items ?? [] {
-      let (key, value) = Self.halves(word)
+      let (key, value) = Self.parseLabel(word)
       labels[key] = value
     }
     for taint in (settings["node-taint"]?.items ?? []).compactMap({ NodeTaint(flag: $0) }) {
@@ -58,7 +58,7 @@ struct LabelsAndTaints: Sendable, Hashable {
 
   init() {}
 
-  private static func halves(_ word: String) -> (String, String) {
+  private static func parseLabel(_ word: String) -> (String, String) {
     let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
     return (String(parts[0]), parts.count == 2 ? String(parts[1]) : "")
   }
@@ -80,8 +80,8 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
   static let annotation = "helix.infra/marks"
 
   /// The labels and taints that are declared or were set by an earlier run; all others are unmanaged.
-  var marks: LabelsAndTaints
-  var remembered: Set<String>
+  var managed: LabelsAndTaints
+  var recordedNames: Set<String>
 
   /// Returns a fact with an entry for each requested node; its value is nil if the API does not respond.
   static func fact(_ wanted: [String: LabelsAndTaints]) -> Fact<[String: LiveLabelsAndTaints]?> {
@@ -110,8 +110,9 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
       guard let wanted = wanted[name] else { continue }
       let remembered = Set(cells[2].split(separator: ",").map(String.init))
       nodes[name] = LiveLabelsAndTaints(
-        marks: try marks(labels: cells[3], taints: cells[4], of: wanted.names.union(remembered)),
-        remembered: remembered)
+        managed: try managed(
+          labels: cells[3], taints: cells[4], of: wanted.names.union(remembered)),
+        recordedNames: remembered)
     }
     switch statusLine {
     case "answered": return nodes
@@ -121,11 +122,11 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
     }
   }
 
-  private static func marks(
+  private static func managed(
     labels: Substring, taints: Substring, of names: Set<String>
   ) throws(Diagnostic) -> LabelsAndTaints {
     var marks = LabelsAndTaints()
-    marks.labels = texts(try json(labels)).filter { names.contains("label/\($0.key)") }
+    marks.labels = stringFields(try json(labels)).filter { names.contains("label/\($0.key)") }
     for taint in (try json(taints)?.list ?? []).compactMap({ NodeTaint($0) }) {
       let name = LabelsAndTaints.TaintKey(key: taint.key, effect: taint.effect)
       if names.contains("taint/\(name)") { marks.taints[name] = taint.value }
@@ -135,9 +136,9 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
 
   private static func summary(_ nodes: [String: LiveLabelsAndTaints]) -> String {
     let descriptions = nodes.sorted { $0.key < $1.key }.map { name, live in
-      let labels = live.marks.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-      let taints = live.marks.taints.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-      return "\(name) \((labels + taints + live.remembered.sorted()).joined(separator: " "))"
+      let labels = live.managed.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+      let taints = live.managed.taints.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
+      return "\(name) \((labels + taints + live.recordedNames.sorted()).joined(separator: " "))"
     }
     let text = descriptions.joined(separator: ", ")
     return text.utf8.count > 400 ? "\(nodes.count) nodes, \(shortDigest(text))" : text

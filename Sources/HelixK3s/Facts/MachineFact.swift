@@ -5,17 +5,17 @@ import HelixSpec
 /// The properties of a machine that determine whether k3s can run on it.
 package struct MachineFacts: Sendable, Hashable {
   /// The output of `uname -m`.
-  package var machine: String
+  package var architecture: String
   package var machineID: String
   package var bootID: String
   package var hostname: String
   package var system: String
   var hasSystemd: Bool
   package var memoryKiB: Int?
-  var swaps: Bool
+  var hasSwap: Bool
   var hasMemoryController: Bool
   /// Whether the host uses cgroup v1, on which the kubelet of Kubernetes 1.35 and later does not start by default.
-  var hasOldCgroups: Bool
+  var usesCgroupV1: Bool
   var data: DiskSpace
   var binary: DiskSpace
   /// Every address of the host; empty if they could not be read.
@@ -71,7 +71,7 @@ package struct MachineFacts: Sendable, Hashable {
     /// Needs space for the datastore, logs and containers.
     case run
 
-    fileprivate var needed: (verb: String, data: Int, binary: Int?) {
+    fileprivate var requiredSpace: (verb: String, data: Int, binary: Int?) {
       switch self {
       case .install: ("installing", 1 << 20, 256 << 10)
       case .upgrade: ("upgrading", 256 << 10, 128 << 10)
@@ -83,10 +83,10 @@ package struct MachineFacts: Sendable, Hashable {
   /// The problem with the first directory that is read-only or lacks space, and a script that shows its cause.
   ///
   /// `threshold` is the free space in the data directory, in KiB, below which the kubelet evicts pods.
-  func obstacle(
+  func diskProblem(
     to purpose: Purpose, threshold: Int = 0
   ) -> (summary: String, reason: String, advice: String, script: String)? {
-    let needed = purpose.needed
+    let needed = purpose.requiredSpace
     var demands: [(DiskSpace, Int?, Int)] = [(data, needed.data, 0), (binary, needed.binary, 0)]
     if threshold > 0 {
       let shared = data.mountPoint == binary.mountPoint ? needed.binary ?? 0 : 0
@@ -107,7 +107,7 @@ package struct MachineFacts: Sendable, Hashable {
         let alternative = threshold > 0 ? ", or lower the threshold in kubelet-arg" : ""
         return (
           "has insufficient disk space in \(space.path)",
-          "\(purpose.needed.verb) k3s requires"
+          "\(purpose.requiredSpace.verb) k3s requires"
             + " \(needed >> 10) MiB\(margin), but only \(free >> 10) MiB are free",
           "free or add disk space\(alternative); to list the largest directories",
           "du -xh -d 3 \(shellQuoted(space.mountPoint)) | sort -h | tail"
@@ -120,7 +120,7 @@ package struct MachineFacts: Sendable, Hashable {
   package static let fact = Fact<MachineFacts>(
     "k3s-machine", command: command, setup: unitCache, parse: parse, summary: \.summary)
 
-  private static let binaries = "/usr/local/bin"
+  private static let binaryDirectory = "/usr/local/bin"
 
   private static let command = renderScript(
     PackageResources.machine_fact_sh,
@@ -134,14 +134,14 @@ package struct MachineFacts: Sendable, Hashable {
         "cannot detect the host's architecture", reason: "uname -m printed nothing")
     }
     return MachineFacts(
-      machine: machine, machineID: lines["machine-id"] ?? "", bootID: lines["boot-id"] ?? "",
+      architecture: machine, machineID: lines["machine-id"] ?? "", bootID: lines["boot-id"] ?? "",
       hostname: lines["hostname"] ?? "", system: lines["system"] ?? "an unknown system",
       hasSystemd: lines.has("systemd"), memoryKiB: lines.number("memory"),
-      swaps: lines.has("swap"), hasMemoryController: lines.has("memory-controller"),
-      hasOldCgroups: lines.has("cgroup-v1"),
+      hasSwap: lines.has("swap"), hasMemoryController: lines.has("memory-controller"),
+      usesCgroupV1: lines.has("cgroup-v1"),
       data: DiskSpace(
         path: lines["data-dir"] ?? K3sDataDirectory.standard.path, lines, suffix: "data"),
-      binary: DiskSpace(path: binaries, lines, suffix: "binary"),
+      binary: DiskSpace(path: binaryDirectory, lines, suffix: "binary"),
       addresses: words(of: lines["addresses"] ?? ""),
       interfaces: lines.all("interface").map(words).compactMap { words in
         // The local address of a point-to-point link has no length.
@@ -157,11 +157,11 @@ package struct MachineFacts: Sendable, Hashable {
 
   // Omits or rounds values that change on their own, such as uptime, free bytes and pod bridges.
   private var summary: String {
-    let space = obstacle(to: .install) == nil ? "enough disk space" : "low disk space"
+    let space = diskProblem(to: .install) == nil ? "enough disk space" : "low disk space"
     let memory = memoryKiB.map { "\(($0 + (1 << 20) - 1) >> 20) GiB" } ?? "unknown memory"
     return [
-      hostname, machine, system, "machine-id \(machineID)", memory, space,
-      swaps ? "swap" : "no swap",
+      hostname, architecture, system, "machine-id \(machineID)", memory, space,
+      hasSwap ? "swap" : "no swap",
       hasMemoryController ? "memory cgroup" : "no memory cgroup",
     ].joined(separator: ", ")
   }

@@ -13,8 +13,8 @@ package struct LiveNode: Sendable, Hashable {
   package var isVoter: Bool? { etcd?.isVoter }
   var isCordoned = false
   /// The reason helix-infra cordoned the node; nil if it is not cordoned, or something else cordoned it.
-  var cordonedFor: String?
-  var isCordonedByOthers: Bool { isCordoned && cordonedFor == nil }
+  var cordonReason: String?
+  var isCordonedExternally: Bool { isCordoned && cordonReason == nil }
   /// The pool that the machine belongs to; nil for an inventory host.
   package var pool: String?
   /// The cloud provider's ID of the machine, such as `linode://123`.
@@ -24,7 +24,7 @@ package struct LiveNode: Sendable, Hashable {
   /// Whether the after-all hooks of an earlier run are still pending.
   package var hasPendingAfterAll = false
   /// A server's stage in the rotation of the Secrets encryption key, and a hash of its keys: `rotate-2c26b4…`.
-  package var secretsKeys: String?
+  package var encryptionConfigHash: String?
   /// The node's InternalIP addresses.
   var addresses: [String] = []
   /// The arguments that k3s last started with, including those from its config files, as a JSON list.
@@ -49,11 +49,11 @@ package struct NodeList: Sendable, Hashable {
     #"{range .items[*]}node{"\t"}{.metadata.name}{"\t"}{.status.nodeInfo.machineID}{"\t"}"#
     + #"{.status.nodeInfo.kubeletVersion}{"\t"}"#
     + #"{.status.conditions[?(@.type=="Ready")].status}{"\t"}"#
-    + EtcdMember.cell + #"{"\t"}"#
-    + #"{.spec.unschedulable}{"\t"}{.metadata.annotations.\#(CordonMark.path)}{"\t"}"#
+    + EtcdMember.jsonPath + #"{"\t"}"#
+    + #"{.spec.unschedulable}{"\t"}{.metadata.annotations.\#(CordonAnnotation.path)}{"\t"}"#
     + #"{.metadata.labels.helix\.infra/pool}{"\t"}{.spec.providerID}{"\t"}"#
-    + #"{.metadata.annotations.\#(HookMark.node.path)}{"\t"}"#
-    + #"{.metadata.annotations.\#(HookMark.all.path)}{"\t"}"#
+    + #"{.metadata.annotations.\#(HookAnnotation.node.path)}{"\t"}"#
+    + #"{.metadata.annotations.\#(HookAnnotation.all.path)}{"\t"}"#
     + #"{.metadata.annotations.k3s\.io/encryption-config-hash}{"\t"}"#
     + #"{.status.addresses[?(@.type=="InternalIP")].address}{"\t"}"#
     + #"{.metadata.annotations.k3s\.io/node-args}{"\n"}{end}"#
@@ -72,9 +72,9 @@ package struct NodeList: Sendable, Hashable {
         machineID: String(cells[2]), version: K3sVersion(cells[3]), isReady: cells[4] == "True",
         isReporting: cells[4] == "True" || cells[4] == "False",
         etcd: EtcdMember(cell: cells[5]),
-        isCordoned: cells.count > 6 && cells[6] == "true", cordonedFor: text(cells, 7),
+        isCordoned: cells.count > 6 && cells[6] == "true", cordonReason: text(cells, 7),
         pool: text(cells, 8), providerID: text(cells, 9), pendingHooks: text(cells, 10),
-        hasPendingAfterAll: text(cells, 11) != nil, secretsKeys: text(cells, 12),
+        hasPendingAfterAll: text(cells, 11) != nil, encryptionConfigHash: text(cells, 12),
         addresses: words(of: text(cells, 13) ?? ""), arguments: text(cells, 14))
     }
     switch statusLine {
@@ -99,7 +99,7 @@ package struct NodeList: Sendable, Hashable {
     }
     let pending = nodes.sorted { $0.key < $1.key }.flatMap { name, node in
       [
-        node.cordonedFor.map { _ in "\(name) cordoned" },
+        node.cordonReason.map { _ in "\(name) cordoned" },
         node.pendingHooks.map { "\(name) has pending \($0) hooks" },
         node.hasPendingAfterAll ? "\(name) has pending after-all hooks" : nil,
       ].compactMap(\.self)

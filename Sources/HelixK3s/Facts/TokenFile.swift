@@ -31,6 +31,6 @@ struct TokenFile: Sendable, Hashable {
   }
 
   private var summary: String {
-    "\(caHash.map { "secure format with CA \(short($0))" } ?? "short format"), \(short(password)), \(mode)"
+    "\(caHash.map { "secure format with CA \(abbreviatedHash($0))" } ?? "short format"), \(abbreviatedHash(password)), \(mode)"
   }
 }

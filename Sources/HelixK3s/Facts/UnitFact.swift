@@ -11,7 +11,7 @@ package struct InstalledUnit: Sendable, Hashable {
   /// The words of the command that systemd starts, with variables expanded; empty if there is no unit.
   var arguments: [String] = []
   /// The variables of the unit that k3s reads as settings.
-  var exported: [String: String] = [:]
+  var settingVariables: [String: String] = [:]
   /// The paths of the drop-ins that set `ExecStart`.
   var commandDropIns: [String] = []
   /// The unit's text, without comments and values that may be secret; nil if there is no unit.
@@ -28,7 +28,7 @@ package struct InstalledUnit: Sendable, Hashable {
   static let commands = ["kubectl", "crictl", "ctr"]
 
   /// The command that systemd starts.
-  var shownCommand: RedactedText {
+  var redactedCommand: RedactedText {
     RedactedText(arguments.map { "\(RedactedText($0))" }.joined(separator: " "))
   }
 
@@ -75,17 +75,17 @@ package struct InstalledUnit: Sendable, Hashable {
     }
     return InstalledUnit(
       service: lines["service"], arguments: lines.all("argument"),
-      exported: pairs(exported), commandDropIns: lines.all("command-drop-in"),
+      settingVariables: pairs(exported), commandDropIns: lines.all("command-drop-in"),
       text: lines.has("unit") ? text : nil, environmentMode: lines["environment"],
       variables: lines.all("variable"), scripts: pairs(lines.all("script").map(words)),
       links: pairs(lines.all("link").map(words)).compactMapValues(Link.init(rawValue:)))
   }
 
   /// Whether helix-infra wrote the unit.
-  var isOurs: Bool { text?.contains(GeneratedFile.mark) ?? false }
+  var isManaged: Bool { text?.contains(GeneratedFile.mark) ?? false }
 
   /// Whether another tool installed the unit.
-  var isAdopted: Bool { !isOurs && !arguments.isEmpty }
+  var isAdopted: Bool { !isManaged && !arguments.isEmpty }
 
   private static func pairs(_ lines: [[String]]) -> [String: String] {
     let parts = lines.filter { $0.count == 2 }
@@ -93,17 +93,17 @@ package struct InstalledUnit: Sendable, Hashable {
   }
 
   private var summary: String {
-    var parts = [text.map { "unit \(executed(in: $0))" } ?? "no unit"]
+    var parts = [text.map { "unit \(execStartLine(in: $0))" } ?? "no unit"]
     // Drop-ins and variables can change the flags without changing the unit file.
     if isAdopted, arguments.count > 2 { parts.append("runs \(arguments.joined(separator: " "))") }
     parts.append(environmentMode.map { "environment \($0)" } ?? "no environment")
     parts += variables
-    parts += scripts.sorted { $0.key < $1.key }.map { "\($0.key) \(short($0.value))" }
+    parts += scripts.sorted { $0.key < $1.key }.map { "\($0.key) \(abbreviatedHash($0.value))" }
     parts += links.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value.rawValue)" }
     return parts.joined(separator: ", ")
   }
 
-  private func executed(in text: String) -> String {
+  private func execStartLine(in text: String) -> String {
     text.split(separator: "\n").first { $0.hasPrefix("ExecStart=") }.map(String.init)
       ?? "without ExecStart"
   }
@@ -138,19 +138,19 @@ package struct InstalledBinary: Sendable, Hashable {
   }
 
   private var summary: String {
-    "\(version.map(\.description) ?? "unknown version"), sha256 \(short(sha256))"
+    "\(version.map(\.description) ?? "unknown version"), sha256 \(abbreviatedHash(sha256))"
   }
 }
 
 /// A port that something other than k3s listens on.
-struct TakenPort: Sendable, Hashable {
+struct PortInUse: Sendable, Hashable {
   var port: Int
   /// The name of the process, if known.
   var process: String?
 
   /// Returns a fact that lists which of the ports are used by a process other than k3s.
-  static func fact(_ ports: [Int]) -> Fact<[TakenPort]> {
-    Fact<[TakenPort]>(
+  static func fact(_ ports: [Int]) -> Fact<[PortInUse]> {
+    Fact<[PortInUse]>(
       "k3s-ports", command: command(ports), setup: unitCache, parse: parse,
       summary: { taken in
         taken.isEmpty
@@ -166,7 +166,7 @@ struct TakenPort: Sendable, Hashable {
   }
 
   @Sendable
-  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> [TakenPort] {
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> [PortInUse] {
     let lines = answer.output.split(separator: "\n")
     guard lines.last == "asked" else {
       throw Diagnostic(
@@ -175,7 +175,7 @@ struct TakenPort: Sendable, Hashable {
     return lines.compactMap { line in
       let parts = line.split(separator: " ", maxSplits: 1)
       guard let number = parts.first, let port = Int(number) else { return nil }
-      return TakenPort(port: port, process: parts.count > 1 ? String(parts[1]) : nil)
+      return PortInUse(port: port, process: parts.count > 1 ? String(parts[1]) : nil)
     }
   }
 }

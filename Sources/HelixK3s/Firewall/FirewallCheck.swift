@@ -5,7 +5,7 @@ import HelixSpec
 /// Finds the traffic of the cluster that the firewall of one node does not accept.
 struct FirewallCheck {
   /// Traffic that is not known to be accepted.
-  struct Gap {
+  struct BlockedTraffic {
     var required: RequiredPort
     /// The sending node; nil for pods.
     var sender: HostName?
@@ -13,7 +13,7 @@ struct FirewallCheck {
     var source: String
     /// The subnet that the sender shares with the host.
     var subnet: CIDR?
-    var isProven: Bool
+    var isConfirmed: Bool
     /// The chains that the traffic passes.
     var chains: [String]
   }
@@ -63,18 +63,20 @@ struct FirewallCheck {
       .filter { $0.host != node.host && (sender == nil || $0.host == sender) }
     return firewall.filters.map(\.manager).uniqued().compactMap { manager in
       let gaps = firewall.filters.filter { $0.manager == manager }.flatMap { filter in
-        senders.flatMap { check.gaps(in: filter, from: $0) }
-          + (sender == nil ? check.podGaps(in: filter) : [])
+        senders.flatMap { check.blockedTraffic(in: filter, from: $0) }
+          + (sender == nil ? check.blockedPodTraffic(in: filter) : [])
       }
       return gaps.isEmpty ? nil : check.problem(manager, gaps)
     }
   }
 
-  private func gaps(in filter: PacketFilter, from sender: TrafficSource) -> [Gap] {
+  private func blockedTraffic(in filter: PacketFilter, from sender: TrafficSource)
+    -> [BlockedTraffic]
+  {
     node.cluster.requiredPorts(of: node.role, family: sender.family).compactMap { required in
       guard required.senders != .servers || sender.role == .server else { return nil }
       let expected: [IPAddress?] =
-        sender.expected.isEmpty ? [nil] : sender.expected.map { IPAddress($0) }
+        sender.expectedAddresses.isEmpty ? [nil] : sender.expectedAddresses.map { IPAddress($0) }
       func trace(_ source: IPAddress?, _ port: NetworkPort) -> PacketFilter.Trace {
         filter.trace(packet(from: source, sender.family, to: port))
       }
@@ -84,28 +86,31 @@ struct FirewallCheck {
       guard !isOpen else { return nil }
       let subnet = expected.lazy.compactMap { $0.flatMap(link(to:)) }.first?.network
       // A router may translate the address of a sender in another subnet.
-      let possible = expected + sender.others.map { IPAddress($0) } + (subnet == nil ? [nil] : [])
+      let possible =
+        expected + sender.otherAddresses.map { IPAddress($0) } + (subnet == nil ? [nil] : [])
       let traces = possible.map { trace($0, required.port) }
       let shown =
-        node.cluster.hostsWithSecretAddress.contains(sender.host) ? nil : sender.expected.first
-      return Gap(
+        node.cluster.hostsWithSecretAddress.contains(sender.host)
+        ? nil : sender.expectedAddresses.first
+      return BlockedTraffic(
         required: required, sender: sender.host,
         source: shown ?? "ADDRESS_OF_\(sender.host)",
-        subnet: subnet, isProven: !traces.contains(where: \.mayAccept),
+        subnet: subnet, isConfirmed: !traces.contains(where: \.mayAccept),
         chains: traces.first?.chains ?? [])
     }
   }
 
   /// Returns the pod traffic that may be blocked; the CNI plugin or the network policy controller may still allow it.
-  private func podGaps(in filter: PacketFilter) -> [Gap] {
+  private func blockedPodTraffic(in filter: PacketFilter) -> [BlockedTraffic] {
     node.cluster.podNetworks.flatMap { network in
       node.cluster.requiredPorts(of: node.role, family: network.base.family).compactMap {
-        required -> Gap? in
+        required -> BlockedTraffic? in
         var packet = packet(from: network.base, network.base.family, to: required.port)
         packet.interface = node.cluster.providesNetwork ? "cni0" : nil
         packet.destinations = destinations(network.base.family, preferring: nil)
         guard required.senders == .nodesAndPods, filter.trace(packet).mayDrop else { return nil }
-        return Gap(required: required, source: network.description, isProven: false, chains: [])
+        return BlockedTraffic(
+          required: required, source: network.description, isConfirmed: false, chains: [])
       }
     }
   }
@@ -136,8 +141,8 @@ struct FirewallCheck {
     return links.allSatisfy { $0.name == links[0].name } ? links.first : nil
   }
 
-  private func problem(_ manager: PacketFilter.Manager, _ gaps: [Gap]) -> HostProblem {
-    let proven = gaps.filter(\.isProven)
+  private func problem(_ manager: PacketFilter.Manager, _ gaps: [BlockedTraffic]) -> HostProblem {
+    let proven = gaps.filter(\.isConfirmed)
     let shown = proven.isEmpty ? gaps : proven
     let ports = shown.map(\.required.port.description).uniqued().joined(separator: ", ")
     let senders = shortList(shown.map { $0.sender?.rawValue ?? "pods" }.uniqued())
@@ -146,7 +151,7 @@ struct FirewallCheck {
       "firewall",
       "\(manager.name) on \(node.host) \(proven.isEmpty ? "may block" : "blocks") \(ports) from \(senders)",
       reason: "the cluster needs \(needs.joined(separator: ", "))",
-      remedy: FirewallFix(manager: manager, gaps: gaps).remedy(on: node.host),
+      remedy: FirewallFix(manager: manager, blockedTraffic: gaps).remedy(on: node.host),
       fixedBy: [manager.name, ".nft"],
       blocks: proven.contains(where: \.required.isEssential) ? .newNode : .noNode)
   }

@@ -6,7 +6,7 @@ import HelixModel
 /// were never saved, which may include the one for SSH.
 struct FirewallFix {
   let manager: PacketFilter.Manager
-  let gaps: [FirewallCheck.Gap]
+  let blockedTraffic: [FirewallCheck.BlockedTraffic]
 
   /// Sources that need the same rules.
   private struct Group {
@@ -17,22 +17,23 @@ struct FirewallFix {
   }
 
   /// The number of nodes above which their subnet replaces their addresses.
-  private static let longestList = 16
+  private static let maximumListedNodes = 16
 
   func remedy(on host: HostName) -> String {
-    let pods = gaps.filter { $0.sender == nil }.map(\.source).uniqued()
-    let commands = (groups.flatMap(commands) + pods.map(trust)).joined(separator: "; ")
+    let pods = blockedTraffic.filter { $0.sender == nil }.map(\.source).uniqued()
+    let commands = (groups.flatMap(commands) + pods.map(trustCommand)).joined(separator: "; ")
     let command = FixCommand.asRoot(commands, on: host)
     guard case .nftables = manager else { return "allow the traffic: \(command)" }
     return "add these rules to the host's nftables configuration, and load them now: \(command)"
   }
 
   private var groups: [Group] {
-    var bySource: [String: [FirewallCheck.Gap]] = [:]
+    var bySource: [String: [FirewallCheck.BlockedTraffic]] = [:]
     var order: [String] = []
-    let counts = Dictionary(gaps.map { ($0.required.port, 1) }, uniquingKeysWith: +)
-    for gap in gaps where gap.sender != nil {
-      let subnet = counts[gap.required.port, default: 0] > Self.longestList ? gap.subnet : nil
+    let counts = Dictionary(blockedTraffic.map { ($0.required.port, 1) }, uniquingKeysWith: +)
+    for gap in blockedTraffic where gap.sender != nil {
+      let subnet =
+        counts[gap.required.port, default: 0] > Self.maximumListedNodes ? gap.subnet : nil
       let source = subnet?.subnet ?? gap.source
       if bySource[source] == nil { order.append(source) }
       bySource[source, default: []].append(gap)
@@ -98,7 +99,7 @@ struct FirewallFix {
   }
 
   /// Returns the command that accepts all traffic of a pod network, as docs.k3s.io/installation/requirements does.
-  private func trust(_ network: String) -> String {
+  private func trustCommand(_ network: String) -> String {
     switch manager {
     case .ufw: "ufw prepend allow from \(network)"
     case .firewalld: firewallCommand("--zone=trusted --add-source=\(network)")

@@ -88,7 +88,7 @@ struct NFTable {
   {
     guard let entry = left?.mapping?.entries.first else { return [.unknown] }
     let words = ["protocol", "field", "key"].compactMap { entry.value.mapping?[$0]?.text }
-    let implied = entry.key == "payload" ? words.prefix(1).compactMap(Self.hasHeader) : []
+    let implied = entry.key == "payload" ? words.prefix(1).compactMap(Self.impliedCondition) : []
     guard let field = Self.field(([entry.key] + words).joined(separator: " ")),
       ["==", "!=", "in"].contains(operation), let patterns = right.flatMap(patterns)
     else { return implied + [.unknown] }
@@ -96,7 +96,7 @@ struct NFTable {
   }
 
   /// Returns the condition that a match on a header implies.
-  private static func hasHeader(_ header: String) -> PacketCondition? {
+  private static func impliedCondition(_ header: String) -> PacketCondition? {
     switch header {
     case "ip": PacketCondition(.family, [.init(first: "ipv4")])
     case "ip6": PacketCondition(.family, [.init(first: "ipv6")])

@@ -15,28 +15,30 @@ struct PacketCondition: Sendable {
   }
 
   /// Returns nil if the condition cannot be evaluated.
-  let holds: @Sendable (Packet) -> Bool?
-  let namesPort: Bool
+  let evaluate: @Sendable (Packet) -> Bool?
+  let isPortCondition: Bool
 
-  static let unknown = PacketCondition(holds: { _ in nil }, namesPort: false)
+  static let unknown = PacketCondition(evaluate: { _ in nil }, isPortCondition: false)
 }
 
 extension PacketCondition {
   /// Creates the condition that a field matches one of the patterns, or none if it is negated.
   init(_ field: Field, _ patterns: [Pattern], isNegated: Bool = false) {
-    let test = Self.test(field, patterns)
-    holds = { packet in test(packet).map { $0 != isNegated } }
-    if case .port = field { namesPort = true } else { namesPort = false }
+    let test = Self.predicate(field, patterns)
+    evaluate = { packet in test(packet).map { $0 != isNegated } }
+    if case .port = field { isPortCondition = true } else { isPortCondition = false }
   }
 
-  private static func test(_ field: Field, _ patterns: [Pattern]) -> @Sendable (Packet) -> Bool? {
+  private static func predicate(_ field: Field, _ patterns: [Pattern])
+    -> @Sendable (Packet) -> Bool?
+  {
     let names = patterns.map { $0.first.lowercased() }
     switch field {
     case .source:
-      guard let contains = addresses(patterns) else { return unknown.holds }
+      guard let contains = addressPredicate(patterns) else { return unknown.evaluate }
       return { $0.source.map(contains) }
     case .destination:
-      guard let contains = addresses(patterns) else { return unknown.holds }
+      guard let contains = addressPredicate(patterns) else { return unknown.evaluate }
       return { packet in
         guard let expected = packet.destinations.first else { return nil }
         if contains(expected) { return true }
@@ -47,13 +49,13 @@ extension PacketCondition {
         Int(pattern.first).flatMap { first in Int(pattern.last ?? pattern.first).map { (first, $0) }
         }
       }
-      guard ranges.count == patterns.count else { return unknown.holds }
+      guard ranges.count == patterns.count else { return unknown.evaluate }
       return { packet in
         guard let port = packet.port.number else { return false }
         return ranges.contains { $0.0 <= port && port <= $0.1 }
       }
     case .transport:
-      guard patterns.allSatisfy({ $0.last == nil }) else { return unknown.holds }
+      guard patterns.allSatisfy({ $0.last == nil }) else { return unknown.evaluate }
       let matching = NetworkPort.Transport.allCases.filter {
         names.contains($0.rawValue) || names.contains("\($0.number)")
       }
@@ -78,7 +80,7 @@ extension PacketCondition {
   }
 
   /// Returns nil if a pattern is not an address, a network or a range of addresses.
-  private static func addresses(_ patterns: [Pattern]) -> (@Sendable (IPAddress) -> Bool)? {
+  private static func addressPredicate(_ patterns: [Pattern]) -> (@Sendable (IPAddress) -> Bool)? {
     let networks = patterns.filter { $0.last == nil }.compactMap {
       CIDR(addressOrNetwork: $0.first)
     }

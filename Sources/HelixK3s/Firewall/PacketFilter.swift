@@ -109,7 +109,9 @@ struct PacketFilter: Sendable {
       case .accept: trace.mayAccept = true
       case .drop:
         // A drop with an unknown condition is a blocklist or a sanity check, unless it names the port.
-        if matches == true || rule.conditions.contains(where: \.namesPort) { trace.mayDrop = true }
+        if matches == true || rule.conditions.contains(where: \.isPortCondition) {
+          trace.mayDrop = true
+        }
       case .return: mayReturn = true
       case .jump(let target): if run(target, packet, &trace) { continue }
       case .goto(let target): if run(target, packet, &trace) { mayReturn = true }
@@ -126,7 +128,7 @@ extension PacketFilter.Rule {
   fileprivate func matches(_ packet: Packet) -> Bool? {
     var result: Bool? = true
     for condition in conditions {
-      let holds = condition.holds(packet)
+      let holds = condition.evaluate(packet)
       if holds == false { return false }
       if holds == nil { result = nil }
     }

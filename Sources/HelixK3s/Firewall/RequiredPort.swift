@@ -26,7 +26,7 @@ extension K3sCluster {
         .init(port: .tcp($0), purpose: "etcd", senders: .servers, isEssential: true)
       }
       // A server that has sent an advertisement receives those of its peer as replies, so a drop is not certain.
-      if holdsEndpoint {
+      if usesVirtualIP {
         ports.append(.init(port: .vrrp, purpose: "virtual IP", senders: .servers))
       }
     }

@@ -8,9 +8,9 @@ struct TrafficSource: Sendable {
   var role: K3sNodeRole
   var family: IPFamily
   /// The expected source addresses; empty if none is known.
-  var expected: [String]
+  var expectedAddresses: [String]
   /// Other addresses that the node may use, depending on its routes.
-  var others: [String]
+  var otherAddresses: [String]
 
   /// Returns all nodes.
   ///
@@ -55,8 +55,10 @@ struct TrafficSource: Sendable {
     host = member.host
     self.role = role
     family = isIPv6 ? .ipv6 : .ipv4
-    self.expected = expected
-    others = choices.flatMap(\.self).filter { $0.contains(":") == isIPv6 && !expected.contains($0) }
-      .uniqued()
+    self.expectedAddresses = expected
+    otherAddresses = choices.flatMap(\.self).filter {
+      $0.contains(":") == isIPv6 && !expected.contains($0)
+    }
+    .uniqued()
   }
 }

@@ -26,12 +26,12 @@ struct ClusterKubeconfig: Resource {
   }
 
   private var localFact: Fact<KubeconfigContent?> {
-    KubeconfigContent.kept(at: spec.path.value, name: cluster.name)
+    KubeconfigContent.localFact(at: spec.path.value, name: cluster.name)
   }
 
   var requiredFacts: [FactQuery] {
     let served = rewrite.map { rewrite in
-      cluster.servers.map { FactQuery(KubeconfigContent.served(rewrite), on: $0.host) }
+      cluster.servers.map { FactQuery(KubeconfigContent.serverFact(rewrite), on: $0.host) }
     }
     return cluster.facts.clusterState + (served ?? []) + [FactQuery(localFact, on: .controller)]
   }
@@ -45,7 +45,7 @@ struct ClusterKubeconfig: Resource {
         Diagnostic("no server of \(cluster.name) has a kubeconfig yet", at: spec.path.location)
       )
     }
-    if let local, !spec.merge, local.clusters > 1 || !local.hasOwnEntry {
+    if let local, !spec.merge, local.clusterCount > 1 || !local.hasOwnEntry {
       return .refused(containsOtherClusters)
     }
     let renews = [.certificates, .authorities].contains(cluster.rotation?.subject)
@@ -71,15 +71,15 @@ struct ClusterKubeconfig: Resource {
     case .running: clusterState.runningServers.first?.host
     case .stopped: clusterState.serversWithData.first?.host
     case .new: cluster.servers.first?.host
-    case .unseen, .unclear: nil
+    case .undetermined, .inconsistent: nil
     }
   }
 
   private func requireInstalled(_ clusterState: ClusterState) throws(Diagnostic) {
     switch clusterState.status {
     case .running, .stopped: return
-    case .unclear(let diagnostic): throw diagnostic
-    case .unseen(let diagnostic):
+    case .inconsistent(let diagnostic): throw diagnostic
+    case .undetermined(let diagnostic):
       throw clusterState.unreachableServers.min { $0.key < $1.key }?.value ?? diagnostic
     case .new:
       throw Diagnostic(
@@ -94,7 +94,7 @@ struct ClusterKubeconfig: Resource {
   ) -> KubeconfigRewrite {
     let running = clusterState.runningServers
     guard let server = running.first, running.count < cluster.servers.count,
-      !clusterState.endpointServes
+      !clusterState.isEndpointServing
     else { return rewrite }
     return KubeconfigRewrite(server: cluster.url(server), name: rewrite.name)
   }
@@ -105,7 +105,7 @@ struct ClusterKubeconfig: Resource {
   ) throws(Diagnostic) -> Bool {
     guard local.mode == "600" else { return false }
     for server in clusterState.runningServers {
-      let served = try facts.read(KubeconfigContent.served(rewrite), on: server.host)
+      let served = try facts.read(KubeconfigContent.serverFact(rewrite), on: server.host)
       guard let served, !served.values.isEmpty else { continue }
       if merges(into: local)
         ? served.values.isSubset(of: local.values) : served.values == local.values
@@ -130,7 +130,7 @@ struct ClusterKubeconfig: Resource {
   ) throws(Diagnostic) -> Bool {
     guard local.hasOwnEntry, local.entryServer != rewrite.server else { return false }
     guard let ca = local.entryCA else { return true }
-    return try facts.read(KubeconfigContent.served(rewrite), on: source)?.values.contains(ca)
+    return try facts.read(KubeconfigContent.serverFact(rewrite), on: source)?.values.contains(ca)
       != true
   }
 
@@ -142,7 +142,7 @@ struct ClusterKubeconfig: Resource {
         .run(
           script: """
             # back up \(path)
-            \(KubeconfigContent.locating(path))
+            \(KubeconfigContent.resolvePathScript(path))
             helix_copy=$helix_path.backup-$(date -u +%Y%m%dT%H%M%SZ)
             (umask 077; set -C; cat <"$helix_path" >"$helix_copy")
             printf '\(Command.notePrefix)copied to %s\\n' "$helix_copy"

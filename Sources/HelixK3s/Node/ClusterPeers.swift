@@ -8,7 +8,7 @@ import HelixSpec
 /// grow quadratically with the number of hosts.
 struct ClusterPeers: Sendable {
   var byMachineID: [String: [HostName]] = [:]
-  var medianClock: Int?
+  var medianClockOffset: Int?
 
   static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
@@ -30,6 +30,6 @@ struct ClusterPeers: Sendable {
         clocks.append(clock)
       }
     }
-    medianClock = ClockReading.medianOffset(of: clocks)
+    medianClockOffset = ClockReading.medianOffset(of: clocks)
   }
 }

@@ -12,7 +12,7 @@ struct ConfigAccess: CustomStringConvertible {
   /// The group of the kubeconfig, if only that group may read it.
   private var group: String?
   /// The installed mode and owner, if they are preserved.
-  private var kept: InstalledConfigAccess?
+  private var preserved: InstalledConfigAccess?
   private(set) var warning: Diagnostic?
 
   /// Chooses the mode and owner for a config.yaml with the `wanted` settings.
@@ -23,12 +23,12 @@ struct ConfigAccess: CustomStringConvertible {
       // Any other mode was set by another tool or by the user.
       let derived = ["600", Self(like: effective.all).mode]
       if installed.hasAdoptedLine || !effective.usesTokenFile || !derived.contains(installed.mode) {
-        (mode, group, kept) = (installed.mode, nil, installed)
+        (mode, group, preserved) = (installed.mode, nil, installed)
       }
     }
     let keys = isPrivate ? [] : wanted.hidingCredentials.keysWithSecrets
     guard !keys.isEmpty else { return }
-    (mode, group, kept) = ("600", nil, nil)
+    (mode, group, preserved) = ("600", nil, nil)
     warning = Diagnostic(
       "only root can read \(K3sPaths.config), because it has a credential in \(keys.joined(separator: ", "))",
       reason:
@@ -54,10 +54,12 @@ struct ConfigAccess: CustomStringConvertible {
 
   var isPrivate: Bool { description == "600 root" }
 
-  var description: String { kept?.description ?? "\(mode) root\(group.map { ":\($0)" } ?? "")" }
+  var description: String {
+    preserved?.description ?? "\(mode) root\(group.map { ":\($0)" } ?? "")"
+  }
 
   func matches(_ installed: InstalledConfigAccess) -> Bool {
-    guard kept == nil else { return true }
+    guard preserved == nil else { return true }
     // If k3s could not give the kubeconfig its group, the group does not exist.
     let lacksGroup = group.map {
       !installed.group.contains($0) && installed.kubeconfigGroup.contains($0)
@@ -66,12 +68,12 @@ struct ConfigAccess: CustomStringConvertible {
   }
 
   func file(_ settings: K3sSettings) -> StartupFile {
-    let header = TemplateText(kept == nil ? "" : "\(InstalledConfigAccess.adoptedLine)\n")
+    let header = TemplateText(preserved == nil ? "" : "\(InstalledConfigAccess.adoptedLine)\n")
     return .text(
       FileWrite(
         path: K3sPaths.config, content: header.followed(by: settings.rendered),
         mode: mode.zeroPadded(to: 4),
-        owner: kept?.ownerID ?? "root", group: kept?.group.first ?? "root"))
+        owner: preserved?.ownerID ?? "root", group: preserved?.group.first ?? "root"))
   }
 
   /// Returns the instructions that write the file; as for k3s, a group that does not exist is no error.

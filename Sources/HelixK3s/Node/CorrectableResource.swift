@@ -17,7 +17,7 @@ extension CorrectableResource {
   package func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
     let corrected = try outcome(.written, &facts)
     if case .unchanged = corrected.comparison { return corrected }
-    guard try K3sService(node: node).keepsItsFiles(&facts) else { return corrected }
+    guard try K3sService(node: node).postponesCorrections(&facts) else { return corrected }
     return try outcome(.postponed, &facts)
   }
 }
@@ -26,7 +26,7 @@ extension K3sService {
   /// Whether the node is a member that has no reason to restart other than corrections.
   ///
   /// A stopped member is corrected before it starts, unless it is adopted: only a restart can roll a migration back.
-  fileprivate func keepsItsFiles(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
+  fileprivate func postponesCorrections(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
     let clusterState = try ClusterState.read(node.cluster, &facts)
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
@@ -41,7 +41,7 @@ extension K3sService {
         return false
       }
     }
-    let changing = try maintenance(&facts)
+    let changing = try otherRestartReasons(&facts)
     return RestartDecision.reasons(node, state, clusterState, changing: changing).isEmpty
   }
 }

@@ -115,7 +115,7 @@ package struct JoinScript {
 
   /// The complete script: functions with the files and commands of the k3s role, followed by `program`.
   package var script: TemplateText {
-    let setup = K3sUnit(node: node).setupOfNewHost
+    let setup = K3sUnit(node: node).newHostSetup
     let registries = cluster.registries.map {
       FileWrite(path: K3sPaths.registries, content: $0.content, mode: "0600")
     }
@@ -125,7 +125,9 @@ package struct JoinScript {
       [registries].compactMap(\.self)
       + (unitFiles + group.files).map { file in
         var file = file
-        if file.mode == "0755" { file.content = TemplateText(Self.compact(file.content.shown)) }
+        if file.mode == "0755" {
+          file.content = TemplateText(Self.compact(file.content.displayText))
+        }
         return file
       }
     let start =
@@ -135,11 +137,11 @@ package struct JoinScript {
       #!/bin/sh
       # Makes this machine a node of \(cluster.name); written by helix-infra
       put_config() {
-      \(put(K3sPaths.token, "0600", token.followed(by: "\n")))
-      \(put(K3sPaths.config, "0600", settings.rendered))
+      \(writeCommand(K3sPaths.token, "0600", token.followed(by: "\n")))
+      \(writeCommand(K3sPaths.config, "0600", settings.rendered))
       }
       put_files() {
-      \(joined(files.map { put($0.path, $0.mode, $0.content) }))}
+      \(joined(files.map { writeCommand($0.path, $0.mode, $0.content) }))}
       start_agent() {
       \(start.joined(separator: "\n"))
       }
@@ -172,7 +174,8 @@ package struct JoinScript {
     return ([mirror] + segments).joined(separator: "/")
   }
 
-  private func put(_ path: String, _ mode: String, _ content: TemplateText) -> TemplateText {
+  private func writeCommand(_ path: String, _ mode: String, _ content: TemplateText) -> TemplateText
+  {
     "put \(mode) \(path) <<'end_of_file'\n\(content)end_of_file"
   }
 

@@ -8,21 +8,21 @@ struct K3sArtifact: ServicePart {
   let node: K3sNode
 
   var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
-  private var release: ReleaseObstacles { ReleaseObstacles(node: node) }
+  private var versionChecks: ReleaseObstacles { ReleaseObstacles(node: node) }
 
   var ownFacts: [FactQuery] {
     [FactQuery(MachineFacts.fact, on: node.host), FactQuery(InstalledBinary.fact, on: node.host)]
   }
 
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
-    guard let machine = try? facts.read(MachineFacts.fact, on: node.host).machine,
+    guard let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
       let round = try? UpgradeRound.read(node.cluster, &facts)
     else { return [] }
     return [ArtifactReference.k3s(round.target, machine: machine)].compactMap(\.self)
   }
 
   func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
-    if let outcome = try release.byController(&facts) { return PartOutcome(outcome) }
+    if let outcome = try versionChecks.controllerOutcome(&facts) { return PartOutcome(outcome) }
     guard let artifact = artifacts(&facts).first else {
       // `K3sPreflight` reports the unsupported architecture.
       return PartOutcome(.deferred(Diagnostic("the architecture of \(node.host) is not supported")))
@@ -36,11 +36,13 @@ struct K3sArtifact: ServicePart {
       return PartOutcome(.unchanged(reason: "already \(round.target)"))
     }
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
-      if let refusal = self.release.refusal(installed?.version, context) {
+      if let refusal = self.versionChecks.refusal(installed?.version, context) {
         return PartOutcome(.refused(refusal))
       }
-      if let outcome = self.release.whileStopped(installed, context) { return PartOutcome(outcome) }
-      if context.membership.isMember, let obstacle = try self.obstacle(&facts) {
+      if let outcome = self.versionChecks.stoppedClusterOutcome(installed, context) {
+        return PartOutcome(outcome)
+      }
+      if context.membership.isMember, let obstacle = try self.diskSpaceOutcome(&facts) {
         return PartOutcome(obstacle)
       }
       let install = ArtifactInstall(artifact: artifact, sha256: sha256, path: K3sPaths.binary)
@@ -72,7 +74,8 @@ struct K3sArtifact: ServicePart {
         changesVersion || installed == nil
           ? FieldChange("version", before: before, after: wanted.description)
           : FieldChange(
-            "sha256", before: installed.map { short($0.sha256) }, after: short(sha256),
+            "sha256", before: installed.map { abbreviatedHash($0.sha256) },
+            after: abbreviatedHash(sha256),
             note: "changes to that of \(wanted)")
       ],
       reason: reason(installed, round),
@@ -95,9 +98,10 @@ struct K3sArtifact: ServicePart {
   }
 
   /// Returns the outcome if the disk cannot hold another version; an agent does not block the other nodes.
-  private func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
+  private func diskSpaceOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome?
+  {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
-    return node.obstacle(to: .upgrade, on: machine).map {
+    return node.diskError(to: .upgrade, on: machine).map {
       node.role == .server ? .refused($0) : .deferred($0)
     }
   }

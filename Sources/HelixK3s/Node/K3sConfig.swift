@@ -10,7 +10,7 @@ struct K3sConfig: CorrectableResource {
   var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
 
   var ownFacts: [FactQuery] {
-    let arguments = ComponentArguments(node).unknown.map { FactQuery($0, on: node.host) }
+    let arguments = ComponentArguments(node).unknownFlagsFact.map { FactQuery($0, on: node.host) }
     let certificate = CertificateName(node).map { FactQuery($0.validity, on: node.host) }
     let agentToken = ImmutableKeys.agentTokenFile(of: node).map { FactQuery($0, on: node.host) }
     return NodeSettings.facts(of: node) + [arguments, certificate, agentToken].compactMap(\.self)
@@ -48,8 +48,8 @@ struct K3sConfig: CorrectableResource {
     case settings
     /// Only `cluster-init` and `server`, which a running member ignores.
     case joinConfig
-    /// Only the keys of `readOnce`, which a running member also ignores.
-    case readOnceKeys
+    /// Only the keys of `startupOnlyKeys`, which a running member also ignores.
+    case startupOnly
     /// Only the comment that marks a secret.
     case secretMark
     case mode
@@ -107,7 +107,7 @@ struct K3sConfig: CorrectableResource {
   {
     if inputs.context.membership.isMember {
       guard let effective = inputs.effective else {
-        return inputs.installed.unreadable(on: node.host, at: node.place)
+        return inputs.installed.parseError(on: node.host, at: node.place)
       }
       // Flags that cluster.yaml lacks stay in effect until the migration.
       let kept = inputs.corrections == .postponed ? effective.command.flags : K3sSettings()
@@ -116,13 +116,14 @@ struct K3sConfig: CorrectableResource {
       let immutable = try ImmutableKeys(
         node, inputs.context.state, inputs.context.clusterState, &facts
       )
-      .changed(
+      .changeRefusal(
         from: effective.all.without(ignored), to: after.without(ignored), inputs.fingerprints)
       let current = try inputs.fingerprints.resolve(effective.replaceable, against: inputs.wanted)
-      let staged = try ComponentArguments(node).needsStages(from: current, inputs.fingerprints)
+      let staged = try ComponentArguments(node).stagedChangeRefusal(
+        from: current, inputs.fingerprints)
       if let refusal = immutable ?? staged { return refusal }
     }
-    return try inputs.effective?.overriddenChange(
+    return try inputs.effective?.dropInOverrideRefusal(
       to: inputs.declared.without(inputs.misimported.keys), on: node, inputs.fingerprints)
   }
 
@@ -179,21 +180,22 @@ struct K3sConfig: CorrectableResource {
     guard let current = inputs.installed.settings, let access = inputs.installed.access else {
       return .settings
     }
-    if try comparison.agree(current, wanted) {
+    if try comparison.areEquivalent(current, wanted) {
       if comparison.mayReinitialize(current, wanted) { return .joinConfig }
       if try comparison.hasUnmarkedSecret(inputs.installed, wanted) { return .secretMark }
       return inputs.access.matches(access) ? nil : .mode
     }
     guard inputs.context.membership.isMember,
       !inputs.context.state.newerFiles.contains(K3sPaths.config),
-      try comparison.agree(current.without(readOnce), wanted.without(readOnce))
+      try comparison.areEquivalent(
+        current.without(startupOnlyKeys), wanted.without(startupOnlyKeys))
     else { return .settings }
-    return .readOnceKeys
+    return .startupOnly
   }
 
   /// The keys that a running node does not need: labels and taints, which `K3sLabelsAndTaints` updates through the API,
   /// and an agent's join address, since a running agent knows all servers.
-  private var readOnce: Set<String> {
+  private var startupOnlyKeys: Set<String> {
     let keys: Set<String> = ["node-label", "node-taint"]
     return node.role == .agent ? keys.union(["server"]) : keys
   }
@@ -209,8 +211,9 @@ struct K3sConfig: CorrectableResource {
         "the node's settings move into the config file; "
         + (keys.isEmpty ? "no value changes" : "changed: \(keys)")
     }
-    guard !installed.overlays.isEmpty else { return text }
-    return "\(text); overridden by config.yaml.d: \(installed.overlays.joined(separator: ", "))"
+    guard !installed.dropInSummaries.isEmpty else { return text }
+    return
+      "\(text); overridden by config.yaml.d: \(installed.dropInSummaries.joined(separator: ", "))"
   }
 
   private func reason(_ installed: InstalledConfig, _ difference: Difference) -> String {
@@ -219,7 +222,7 @@ struct K3sConfig: CorrectableResource {
     case .joinConfig where installed.settings?["cluster-init"] == nil: MissingJoinAddress.reason
     case .joinConfig:
       "cluster-init would make this server start a second cluster if it lost its data"
-    case .readOnceKeys: "only labels, taints or the join address differ, so no restart is needed"
+    case .startupOnly: "only labels, taints or the join address differ, so no restart is needed"
     case .secretMark: "a value is now a secret, and is marked as one; no restart is needed"
     case .mode: "file mode differs"
     }
@@ -229,12 +232,12 @@ struct K3sConfig: CorrectableResource {
     -> [FieldChange]
   {
     var fields: [FieldChange] = []
-    var old = inputs.installed.shown[K3sPaths.config]
+    var old = inputs.installed.redactedFiles[K3sPaths.config]
     if let current = inputs.installed.settings {
       old = RedactedText(try inputs.fingerprints.resolve(current, against: inputs.wanted))
     }
     let new = RedactedText(inputs.wanted)
-    if !onlyRestricts(inputs, difference), old != new {
+    if !onlyRestrictsAccess(inputs, difference), old != new {
       fields.append(FieldChange(K3sPaths.config, from: old, to: new))
     }
     let access = inputs.installed.access
@@ -242,7 +245,7 @@ struct K3sConfig: CorrectableResource {
       fields.append(
         FieldChange("mode", before: access?.description, after: inputs.access.description))
     }
-    if !onlyRestricts(inputs, difference),
+    if !onlyRestrictsAccess(inputs, difference),
       inputs.comparison.updatesJoinAddress(inputs.installed.settings, inputs.wanted)
     {
       fields.append(
@@ -260,7 +263,7 @@ struct K3sConfig: CorrectableResource {
     let arguments = ComponentArguments(node)
     var warnings = [inputs.access.warning]
     // The installed binary does not have the flags of another version.
-    if inputs.context.release == nil, let fact = arguments.unknown {
+    if inputs.context.release == nil, let fact = arguments.unknownFlagsFact {
       warnings.append(arguments.warning(try facts.read(fact, on: node.host)))
     }
     if inputs.context.membership.isMember, let current = inputs.effective?.replaceable {
@@ -273,7 +276,7 @@ struct K3sConfig: CorrectableResource {
   /// Returns whether the change only restricts the file to root.
   ///
   /// A file that becomes more readable is rewritten instead, because its comments may contain a credential.
-  private func onlyRestricts(_ inputs: Inputs, _ difference: Difference) -> Bool {
+  private func onlyRestrictsAccess(_ inputs: Inputs, _ difference: Difference) -> Bool {
     difference == .mode && inputs.access.isPrivate
   }
 
@@ -282,7 +285,7 @@ struct K3sConfig: CorrectableResource {
   )
     -> [Instruction]
   {
-    if onlyRestricts(inputs, difference) { return [restrictToRoot(K3sPaths.config)] }
+    if onlyRestrictsAccess(inputs, difference) { return [restrictToRoot(K3sPaths.config)] }
     // A file that awaits a restart must stay newer than the process.
     let awaitsRestart =
       difference == .settings || inputs.context.state.newerFiles.contains(K3sPaths.config)

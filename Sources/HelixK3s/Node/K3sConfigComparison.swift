@@ -9,7 +9,7 @@ struct K3sConfigComparison {
 
   /// Returns whether the settings are equivalent; k3s ignores `cluster-init` and `server` on a server with data, so
   /// they are not compared there until the file is written for another reason.
-  func agree(_ installed: K3sSettings, _ wanted: K3sSettings) throws(Diagnostic) -> Bool {
+  func areEquivalent(_ installed: K3sSettings, _ wanted: K3sSettings) throws(Diagnostic) -> Bool {
     var installed = installed
     var wanted = wanted
     if node.role == .server, context.membership.isMember {
@@ -72,7 +72,7 @@ struct K3sConfigComparison {
     let needsRunningServer = !context.membership.isMember && !state.runningServers.isEmpty
     let servers = (needsRunningServer ? state.runningServers : cluster.servers)
       .filter { $0.host != node.host }.map(cluster.url)
-    return url == cluster.endpointURL && (!needsRunningServer || state.endpointServes)
+    return url == cluster.endpointURL && (!needsRunningServer || state.isEndpointServing)
       || servers.contains(url)
   }
 }

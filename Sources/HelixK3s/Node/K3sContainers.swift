@@ -9,7 +9,7 @@ struct K3sContainers: Resource {
   static let kind = K3sResourceType.containers
   private let node: K3sNode
   /// The time of the restore for which a restart is pending; nil if there is none.
-  private let pending: Int?
+  private let pendingRestoreTime: Int?
   /// The server with SQLite that this run upgrades, and whose rollback may restore a snapshot.
   private let upgradedServer: HostName?
 
@@ -39,7 +39,7 @@ struct K3sContainers: Resource {
       if isUpgraded || isResumed { upgradedServer = server }
     }
     guard pending != nil || upgradedServer != nil else { return nil }
-    return Self(node: node, pending: pending, upgradedServer: upgradedServer)
+    return Self(node: node, pendingRestoreTime: pending, upgradedServer: upgradedServer)
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -53,8 +53,8 @@ struct K3sContainers: Resource {
       .update, fields: [FieldChange("containers", before: "running", after: "restarted\(suffix)")],
       reason: "a snapshot has replaced the datastore; \(ContainerRestart.reason)",
       disruption: "restarts \(restarted) on \(node.host)\(suffix)",
-      dependencies: try order(&facts), steps: steps)
-    if pending == nil, let upgradedServer {
+      dependencies: try orderingDependencies(&facts), steps: steps)
+    if pendingRestoreTime == nil, let upgradedServer {
       change.reason = "a rollback on \(upgradedServer) may restore the SQLite datastore"
       change.dependencies += Dependency.on([ClusterState.service(upgradedServer)], .planned)
     } else if let warning = try ClusterState.read(node.cluster, &facts).manualContainerRestart {
@@ -63,14 +63,18 @@ struct K3sContainers: Resource {
     return .change(change)
   }
 
-  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { pending == nil }
+  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+    pendingRestoreTime == nil
+  }
 
-  private var suffix: String { pending == nil ? " only if a rollback restores the datastore" : "" }
+  private var suffix: String {
+    pendingRestoreTime == nil ? " only if a rollback restores the datastore" : ""
+  }
 
   private var steps: [Step] {
     let id = StepID(address, "restart-containers")
     guard let upgradedServer else {
-      return [ContainerRestart(on: node, restoredAt: pending).step(id)]
+      return [ContainerRestart(on: node, restoredAt: pendingRestoreTime).step(id)]
     }
     let read = ContainerRestart.readRecord(StepID(address, "read-restore"), on: upgradedServer)
     var restart = ContainerRestart(on: node).step(id)
@@ -82,15 +86,15 @@ struct K3sContainers: Resource {
   /// Returns the dependencies that restart one node at a time, after the rollout.
   ///
   /// A running node does not require the rollout to succeed, because its failure may have caused the restore.
-  private func order(_ facts: inout FactReader) throws(Diagnostic) -> [Dependency] {
+  private func orderingDependencies(_ facts: inout FactReader) throws(Diagnostic) -> [Dependency] {
     let cluster = node.cluster
     let clusterState = try ClusterState.read(cluster, &facts)
     let state = try facts.read(K3sHostState.fact, on: node.host)
     let isRunning =
       !clusterState.isStopped && state.unit(node.role).isActive
       && clusterState.isMember(node.role, state)
-    var earlier = cluster.servers.flatMap { cluster.rolloutEnd(of: $0.host, .server) }
-    earlier += cluster.rolloutEnd(of: node.host, node.role)
+    var earlier = cluster.servers.flatMap { cluster.lastRolloutResources(of: $0.host, .server) }
+    earlier += cluster.lastRolloutResources(of: node.host, node.role)
     // Each earlier node is listed, because a skipped one does not wait for its predecessors.
     earlier += cluster.members.map { ResourceAddress(host: $0.host, kind: Self.kind) }
     let changing = earlier.uniqued().filter { facts.changing($0) != nil }

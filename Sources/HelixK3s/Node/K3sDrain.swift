@@ -26,7 +26,7 @@ struct K3sDrain: K3sResource {
     guard round.changes[node.host] != nil else {
       return .unchanged(reason: "k3s version is unchanged")
     }
-    if let obstacle = try obstacle(&facts) { return obstacle }
+    if let obstacle = try blockingOutcome(&facts) { return obstacle }
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       guard let kubectlHost = self.kubectlHost(context.clusterState) else {
         return .unchanged(reason: "no server is available to cordon the node")
@@ -37,7 +37,7 @@ struct K3sDrain: K3sResource {
   }
 
   /// Returns the outcome that defers or refuses the upgrade, in which case the node is not drained.
-  private func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
+  private func blockingOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let service = K3sService(node: node)
     for part in service.parts as [any K3sResource] + [service] {
       let outcome = try part.compare(&facts)
@@ -91,12 +91,12 @@ struct K3sUncordon: K3sResource {
     if case .change = try K3sDrain(node: node).compare(&facts) { drains = true }
     return try node.compareInCluster(&facts) { [drains] (facts, context) throws(Diagnostic) in
       let live = context.clusterState.nodes[self.node.name]
-      guard drains || live?.cordonedFor != nil,
+      guard drains || live?.cordonReason != nil,
         let kubectlHost = self.kubectlHost(context.clusterState)
       else {
         return .unchanged(reason: "not cordoned by helix-infra")
       }
-      guard live?.isCordonedByOthers != true else {
+      guard live?.isCordonedExternally != true else {
         return .unchanged(reason: "cordoned outside helix-infra, so it stays cordoned")
       }
       var change = self.change(kubectlHost, drains: drains)

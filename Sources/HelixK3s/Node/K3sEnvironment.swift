@@ -85,7 +85,7 @@ struct K3sEnvironment: ServicePart {
       return [FieldChange(file.path, after: "reads \(K3sPaths.declaredEnvironment)")]
     }
     return wanted.variables.sorted { $0.key < $1.key }.map {
-      FieldChange($0.key, after: $0.value.shown)
+      FieldChange($0.key, after: $0.value.displayText)
     }
   }
 }
@@ -123,7 +123,9 @@ struct InstalledEnvironment: Sendable, Hashable {
   }
 
   private var summary: String {
-    let files = fingerprints.sorted { $0.key < $1.key }.map { "\($0.key) \(short($0.value))" }
+    let files = fingerprints.sorted { $0.key < $1.key }.map {
+      "\($0.key) \(abbreviatedHash($0.value))"
+    }
     return (files + [mode ?? "absent"]).joined(separator: ", ")
   }
 }

@@ -22,7 +22,7 @@ struct K3sImages: ServicePart {
 
   func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
     guard let more = node.cluster.images,
-      let machine = try? facts.read(MachineFacts.fact, on: node.host).machine,
+      let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
       let round = try? UpgradeRound.read(node.cluster, &facts)
     else { return [] }
     return ArtifactReference.images(round.target, machine: machine, more: more)
@@ -35,7 +35,7 @@ struct K3sImages: ServicePart {
       guard let sha256 = facts.observation.checksums[artifact] else {
         return PartOutcome(.refused(node.unknownChecksum(artifact)))
       }
-      guard installed.sums[artifact.file] != sha256 else { continue }
+      guard installed.checksums[artifact.file] != sha256 else { continue }
       installs.append(
         ArtifactInstall(
           artifact: artifact, sha256: sha256, path: "\(node.dataDirectory.images)/\(artifact.file)",
@@ -54,8 +54,9 @@ struct K3sImages: ServicePart {
   ) -> ResourceChange {
     let fields = installs.map { install in
       FieldChange(
-        install.artifact.file, before: installed.sums[install.artifact.file].map(short),
-        after: short(install.sha256)
+        install.artifact.file,
+        before: installed.checksums[install.artifact.file].map(abbreviatedHash),
+        after: abbreviatedHash(install.sha256)
       ).generated
     }
     return ResourceChange(
@@ -73,7 +74,7 @@ struct K3sImages: ServicePart {
 
 /// The checksums of the image archives on a host, by file name.
 struct InstalledImages: Sendable, Hashable {
-  var sums: [String: String]
+  var checksums: [String: String]
 
   /// Returns the fact for the archives of k3s and those in `more`; others are skipped because they may be large.
   static func fact(in data: K3sDataDirectory, more: [String]) -> Fact<InstalledImages> {
@@ -89,7 +90,8 @@ struct InstalledImages: Sendable, Hashable {
         """,
       parse: parse,
       summary: {
-        $0.sums.sorted { $0.key < $1.key }.map { "\($0) \(short($1))" }.joined(separator: ", ")
+        $0.checksums.sorted { $0.key < $1.key }.map { "\($0) \(abbreviatedHash($1))" }.joined(
+          separator: ", ")
       })
   }
 
@@ -104,6 +106,6 @@ struct InstalledImages: Sendable, Hashable {
       let cells = line.split(separator: " ", maxSplits: 1).map(String.init)
       if cells.count == 2 { sums[cells[1]] = cells[0] }
     }
-    return InstalledImages(sums: sums)
+    return InstalledImages(checksums: sums)
   }
 }

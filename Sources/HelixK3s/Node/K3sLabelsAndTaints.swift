@@ -17,7 +17,7 @@ struct K3sLabelsAndTaints: Resource {
   var location: SourceLocation? { node.location }
   var dependencies: [Dependency] {
     Dependency.on([node.address(K3sPreflight.kind)])
-      + Dependency.on([service] + (node.role == .server ? [] : api.waits), .selected)
+      + Dependency.on([service] + (node.role == .server ? [] : api.serverServices), .selected)
   }
 
   private var service: ResourceAddress { node.address(K3sResourceType.service) }
@@ -40,7 +40,7 @@ struct K3sLabelsAndTaints: Resource {
   }
 
   /// The live labels and taints of all nodes, read once per plan.
-  private struct View: Sendable {
+  private struct LiveNodes: Sendable {
     var nodes: [String: LiveLabelsAndTaints]
   }
 
@@ -52,14 +52,14 @@ struct K3sLabelsAndTaints: Resource {
     case .starting(let host):
       guard !wanted.isEmpty else { return unconfigured }
       let isNew = try ClusterState.read(node.cluster, &facts).isNew
-      return isNew ? .change(registration(on: host)) : .deferred(comparedLater)
+      return isNew ? .change(registration(on: host)) : .deferred(stoppedClusterDeferral)
     case .available(let host):
       guard let update = try Self.update(of: node, &facts) else {
         return wanted.isEmpty ? unconfigured : .change(registration(on: host))
       }
       if !update.fields.isEmpty { return .change(change(update, on: host)) }
       guard !wanted.isEmpty else { return unconfigured }
-      let lost = update.lost.map { "; \($0) is not restored" }.joined()
+      let lost = update.lostTaints.map { "; \($0) is not restored" }.joined()
       return .unchanged(
         reason: "labels and taints are up to date\(lost)", warning: warning(update, host))
     }
@@ -71,11 +71,11 @@ struct K3sLabelsAndTaints: Resource {
   ) throws(Diagnostic) -> LabelsAndTaintsUpdate? {
     let clusterState = try ClusterState.read(node.cluster, &facts)
     guard let server = clusterState.runningServers.first else { return nil }
-    let view = try facts.shared(View.self) { (facts) throws(Diagnostic) in
+    let view = try facts.shared(LiveNodes.self) { (facts) throws(Diagnostic) in
       guard let nodes = try facts.read(fact(of: node.cluster), on: server.host) else {
         throw Diagnostic("the Kubernetes API did not return the node list")
       }
-      return View(nodes: nodes)
+      return LiveNodes(nodes: nodes)
     }
     guard let live = view.nodes[node.name] else { return nil }
     let state = try facts.read(K3sHostState.fact, on: node.host)
@@ -145,7 +145,9 @@ extension K3sLabelsAndTaints {
       return change
     }
     let index = node.cluster.nodes(at: node.location).prefix { $0.host != node.host }.count
-    change.steps = [markStep(update, on: server, wait: update.evicts ? Self.replacementTimeout : 0)]
+    change.steps = [
+      updateStep(update, on: server, wait: update.evicts ? Self.replacementTimeout : 0)
+    ]
     change.dependencies =
       Dependency.on([service], .planned)
       + Dependency.on([BeforeAllHook.address], .succeededIfChanged)
@@ -160,12 +162,12 @@ extension K3sLabelsAndTaints {
     _ update: LabelsAndTaintsUpdate, on server: HostName, in change: inout ResourceChange
   ) {
     let host = node.role == .server ? node.host : server
-    change.steps = [markStep(update, on: host, wait: 0)]
+    change.steps = [updateStep(update, on: host, wait: 0)]
     change.dependencies = Dependency.on(
-      ([service] + api.waits.filter { $0.host == host }).uniqued())
+      ([service] + api.serverServices.filter { $0.host == host }).uniqued())
   }
 
-  private func markStep(_ update: LabelsAndTaintsUpdate, on host: HostName, wait: Int) -> Step {
+  private func updateStep(_ update: LabelsAndTaintsUpdate, on host: HostName, wait: Int) -> Step {
     let title = "label and taint \(node.name)"
     let script = update.script(for: node.name, wait: wait)
     return step("mark", title, on: host, [.run(titled: title, script)], timeout: 120 + wait)
@@ -175,7 +177,7 @@ extension K3sLabelsAndTaints {
 // MARK: - Diagnostics
 
 extension K3sLabelsAndTaints {
-  private var comparedLater: Diagnostic {
+  private var stoppedClusterDeferral: Diagnostic {
     Diagnostic(
       "cannot compare the labels and taints of \(node.name) until cluster \(node.cluster.name) is running",
       reason: "the current values must be read from the Kubernetes API",
@@ -184,7 +186,7 @@ extension K3sLabelsAndTaints {
   }
 
   private func warning(_ update: LabelsAndTaintsUpdate, _ server: HostName) -> Diagnostic? {
-    let taints = update.unexplained.map(wanted.flag).joined(separator: " ")
+    let taints = update.unexplainedLostTaints.map(wanted.flag).joined(separator: " ")
     guard !taints.isEmpty else { return nil }
     return Diagnostic(
       "node \(node.name) lacks the taint \(taints), which is not restored",

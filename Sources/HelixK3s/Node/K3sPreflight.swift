@@ -13,7 +13,7 @@ package struct K3sPreflight: NodeResource {
     self.node = node
   }
 
-  private var ports: Fact<[TakenPort]>? { node.cluster.facts.ports[node.role] }
+  private var ports: Fact<[PortInUse]>? { node.cluster.facts.ports[node.role] }
   private var directory: Fact<DeclaredDirectory>? { DeclaredDirectory.fact(node.dataDirectory) }
 
   package var ownFacts: [FactQuery] {
@@ -30,7 +30,7 @@ package struct K3sPreflight: NodeResource {
     if let first = try results(&facts).first { return first.outcome }
     let machine = try facts.read(MachineFacts.fact, on: node.host)
     return .unchanged(
-      reason: "\(machine.machine), \(machine.system), clock in sync, ports available")
+      reason: "\(machine.architecture), \(machine.system), clock in sync, ports available")
   }
 
   /// Returns the node's additional problems and leftover resources, and on the first server the undeclared nodes.
@@ -66,10 +66,11 @@ package struct K3sPreflight: NodeResource {
         of: node.member, node.role, declared: node.dataDirectory, found)
       if let conflict { return refused(conflict) }
     }
-    if case .unclear(let diagnostic) = clusterState.status { return refused(diagnostic) }
+    if case .inconsistent(let diagnostic) = clusterState.status { return refused(diagnostic) }
     let refusals = [
       membershipConflict(state, clusterState), unsupportedMachine(machine),
-      clones(machine, try ClusterPeers.read(node.cluster, &facts)), try skew(&facts),
+      duplicateMachineID(machine, try ClusterPeers.read(node.cluster, &facts)),
+      try clockSkew(&facts),
       try portConflict(&facts),
     ]
     if let refusal = refusals.compactMap(\.self).first { return refused(refusal) }
@@ -104,10 +105,10 @@ package protocol LeftoverResource: Resource {
 
 extension K3sPreflight {
   private func unsupportedMachine(_ machine: MachineFacts) -> Diagnostic? {
-    if ArtifactReference.k3s(node.cluster.version.value, machine: machine.machine) == nil {
+    if ArtifactReference.k3s(node.cluster.version.value, machine: machine.architecture) == nil {
       return refusal(
         "the architecture of \(node.host) is not supported",
-        "k3s has no build for \(machine.machine)",
+        "k3s has no build for \(machine.architecture)",
         "use a host with x86_64, aarch64, or 32-bit ARM (ARMv7 or later)")
     }
     if !machine.hasSystemd {
@@ -118,7 +119,7 @@ extension K3sPreflight {
     return nil
   }
 
-  private func clones(_ machine: MachineFacts, _ peers: ClusterPeers) -> Diagnostic? {
+  private func duplicateMachineID(_ machine: MachineFacts, _ peers: ClusterPeers) -> Diagnostic? {
     let duplicates = (peers.byMachineID[machine.machineID] ?? []).filter { $0 != node.host }
     guard !duplicates.isEmpty else { return nil }
     let all = ([node.host] + duplicates).sorted().map(\.rawValue).joined(separator: ", ")
@@ -130,9 +131,11 @@ extension K3sPreflight {
     )
   }
 
-  private func skew(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+  private func clockSkew(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clock = try facts.read(ClockReading.fact, on: node.host)
-    guard let median = try ClusterPeers.read(node.cluster, &facts).medianClock else { return nil }
+    guard let median = try ClusterPeers.read(node.cluster, &facts).medianClockOffset else {
+      return nil
+    }
     let offset = clock.offset(closestTo: median) - median
     guard abs(offset) > ClockReading.tolerance else { return nil }
     return refusal(
@@ -162,7 +165,7 @@ extension K3sPreflight {
     if other.isActive || other.isStarting || other.isEnabled {
       let own = state.unit(node.role)
       if own.isActive || !other.isActive && (own.isStarting || own.isEnabled) {
-        return secondUnit(other, as: otherRole, nextTo: own)
+        return conflictingUnitRefusal(other, as: otherRole, nextTo: own)
       }
       return refusal(
         "\(node.host) runs k3s as \(otherRole.rawValue), not as \(node.role.rawValue)",
@@ -170,20 +173,22 @@ extension K3sPreflight {
         "drain and delete the node, then \(otherRole.uninstallAdvice)")
     }
     guard node.role == .agent, let own = state.agentCA else { return nil }
-    guard !clusterState.isOurs(own) else { return nil }
+    guard !clusterState.isClusterCA(own) else { return nil }
     switch clusterState.status {
-    case .unseen: return nil
+    case .undetermined: return nil
     case .running(let ca), .stopped(let ca):
-      return foreign(
-        "its CA hash is \(short(own)), but cluster \(node.cluster.name) has \(short(ca))")
-    case .new, .unclear:
-      return foreign(
-        "its CA hash is \(short(own)), and cluster \(node.cluster.name) does not exist yet")
+      return foreignClusterRefusal(
+        "its CA hash is \(abbreviatedHash(own)), but cluster \(node.cluster.name) has \(abbreviatedHash(ca))"
+      )
+    case .new, .inconsistent:
+      return foreignClusterRefusal(
+        "its CA hash is \(abbreviatedHash(own)), and cluster \(node.cluster.name) does not exist yet"
+      )
     }
   }
 
   /// Returns the refusal for a leftover unit of the other role (k3s-ansible issue 476).
-  private func secondUnit(
+  private func conflictingUnitRefusal(
     _ other: K3sHostState.Unit, as role: K3sNodeRole, nextTo own: K3sHostState.Unit
   ) -> Diagnostic {
     let unit = "\(other.name).service"
@@ -195,7 +200,7 @@ extension K3sPreflight {
       "disable it: \(FixCommand.asRoot(script, on: node.host))")
   }
 
-  private func foreign(_ reason: String) -> Diagnostic {
+  private func foreignClusterRefusal(_ reason: String) -> Diagnostic {
     refusal(
       "\(node.host) belongs to another cluster", reason,
       "check the inventory; to remove the host from the other cluster, \(K3sNodeRole.agent.uninstallAdvice)"

@@ -51,7 +51,8 @@ struct K3sRegistries: ServicePart {
     if !isSame {
       fields.append(
         FieldChange(
-          K3sPaths.registries, from: installed?.shown, to: RedactedText(wanted.content.shown)))
+          K3sPaths.registries, from: installed?.redactedText,
+          to: RedactedText(wanted.content.displayText)))
     }
     if let installed, installed.mode != "600 root" {
       fields.append(FieldChange("mode", before: installed.mode, after: "600 root"))

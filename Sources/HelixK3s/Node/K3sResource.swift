@@ -15,7 +15,7 @@ extension K3sResource {
       let outcome = try self.decide(&facts)
       guard case .change(var change) = outcome else { return outcome }
       change.dependencies += K3sLabelsAndTaints.earlyUpdates(before: self.node, &facts)
-      let checks = try ComponentCheck.awaited(by: change, of: self.node, &facts)
+      let checks = try ComponentCheck.checksAwaited(by: change, of: self.node, &facts)
       change.dependencies += checks
       return .change(change)
     }
@@ -40,7 +40,7 @@ struct NodeContext {
   let membership: NodeMembership
   let round: UpgradeRound
   /// The version change of the running k3s in this plan; nil if there is none.
-  let release: ReleaseChange?
+  let release: VersionChange?
 }
 
 extension K3sNode {
@@ -58,10 +58,10 @@ extension K3sNode {
       return Outcome(.refused(layout))
     }
     if clusterState.hasLostQuorum {
-      return Outcome(.deferred(K3sCluster.waitsForQuorum(name)))
+      return Outcome(.deferred(K3sCluster.quorumDeferral(name)))
     }
     let membership: NodeMembership
-    do throws(Obstacle) {
+    do throws(MembershipError) {
       membership = try clusterState.membership(of: self, state)
     } catch {
       return Outcome(error.outcome)
@@ -69,19 +69,19 @@ extension K3sNode {
     let round = try UpgradeRound.read(cluster, &facts)
     let context = NodeContext(
       clusterState: clusterState, state: state, membership: membership, round: round,
-      release: round.changes[host].map { ReleaseChange(from: $0, to: round.target) })
+      release: round.changes[host].map { VersionChange(from: $0, to: round.target) })
     let outcome = try difference(&facts, context)
     guard case .change = outcome.comparison else { return outcome }
     // Stopped servers are exempt, because the rotation may need all servers running to continue.
     if cluster.rotation?.subject != .authorities, !clusterState.isStopped(host),
-      let unfinished = clusterState.unfinishedRotation
+      let unfinished = clusterState.unfinishedCARotation
     {
       return Outcome(.refused(unfinished))
     }
-    if waitsForUpgrade, let diagnostic = try ReleaseObstacles(node: self).waitsForUpgrade(&facts) {
+    if waitsForUpgrade, let diagnostic = try ReleaseObstacles(node: self).upgradeDeferral(&facts) {
       return Outcome(.deferred(diagnostic))
     }
-    return clusterState.objection(to: role).map { Outcome(.refused($0)) } ?? outcome
+    return clusterState.changeRefusal(to: role).map { Outcome(.refused($0)) } ?? outcome
   }
 }
 

@@ -31,7 +31,7 @@ package struct K3sService: K3sResource {
   }
 
   package var ownFacts: [FactQuery] {
-    parts.flatMap(\.ownFacts) + [FactQuery(CertificateExpiries.renewed, on: node.host)]
+    parts.flatMap(\.ownFacts) + [FactQuery(CertificateExpiries.sampleFact, on: node.host)]
       + (firstServer.map(NodeSettings.facts) ?? [])
       + (node.cluster.rotation?.requiredFacts(of: node) ?? [])
   }
@@ -49,7 +49,7 @@ package struct K3sService: K3sResource {
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let changes = try changes(&facts)
-    let changing = changes.map(\.reason) + (try maintenance(&facts))
+    let changing = changes.map(\.reason) + (try otherRestartReasons(&facts))
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
       guard let decision = RestartDecision(self.node, context, changing: changing) else {
         return .unchanged(
@@ -62,10 +62,11 @@ package struct K3sService: K3sResource {
       }
       let removed = self.obsoleteFiles(context.state).map(StagedFile.removal)
       var steps = ServiceSteps(
-        service: self, need: decision, context: context, files: changes.flatMap(\.files) + removed)
+        service: self, decision: decision, context: context,
+        files: changes.flatMap(\.files) + removed)
       if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
         let url = self.node.cluster.url(self.node.member)
-        steps.firstConfig = try NodeSettings(server, .joins(url: url), &facts).settings(.written)
+        steps.firstConfig = try NodeSettings(server, .server(url: url), &facts).settings(.written)
       }
       let token = K3sToken(node: self.node)
       if self.node.role == .agent {
@@ -76,10 +77,12 @@ package struct K3sService: K3sResource {
   }
 
   /// The reasons for a restart that changes none of the parts.
-  func maintenance(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
-    var reasons = try renewal(&facts) + [node.rotationRestartReason(&facts)].compactMap(\.self)
+  func otherRestartReasons(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    var reasons =
+      try certificateRenewalReasons(&facts)
+      + [node.rotationRestartReason(&facts)].compactMap(\.self)
     reasons += try unappliedFiles(&facts).map { "\($0) was modified after k3s started" }
-    reasons += try filesOfTasks(&facts).map { "an earlier task changes \($0)" }
+    reasons += try filesChangedByTasks(&facts).map { "an earlier task changes \($0)" }
     if !obsoleteFiles(try facts.read(K3sHostState.fact, on: node.host)).isEmpty {
       reasons.append("k3s.environment was removed")
     }
@@ -93,7 +96,7 @@ package struct K3sService: K3sResource {
   /// Returns the environment files and drop-ins that this run changes before it reaches the node.
   ///
   /// They may change the flags that a migration has read, so a node that is not migrated waits for the next plan.
-  private func filesOfTasks(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+  private func filesChangedByTasks(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
     let files = try ServiceFiles.changing(on: node.host, &facts)
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted
     else { return files }
@@ -143,15 +146,16 @@ package struct K3sService: K3sResource {
 
   /// Returns a reason to restart an unchanged k3s whose certificates expire within 30 days; at startup it renews those
   /// that expire within 90 days (k3s pkg/daemons/control/deps; docs.k3s.io/cli/certificate).
-  private func renewal(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+  private func certificateRenewalReasons(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
     let day = 86_400
-    let certificates = try facts.read(CertificateExpiries.renewed, on: node.host)
-    guard let first = certificates.first, let now = certificates.now, first.ends - now < 30 * day,
-      let started = try facts.read(K3sHostState.fact, on: node.host).started,
+    let certificates = try facts.read(CertificateExpiries.sampleFact, on: node.host)
+    guard let first = certificates.earliest, let now = certificates.now,
+      first.expiresAt - now < 30 * day,
+      let started = try facts.read(K3sHostState.fact, on: node.host).startTime,
       // A k3s that started within those 90 days did not renew them, and another restart would not either.
-      started < first.ends - 90 * day
+      started < first.expiresAt - 90 * day
     else { return [] }
-    return ["certificates expire on \(first.day), and k3s renews them at startup"]
+    return ["certificates expire on \(first.expiryDate), and k3s renews them at startup"]
   }
 
   /// Defers the restart with a version that an interrupted run installed, while no server responds.
@@ -199,7 +203,7 @@ package struct K3sService: K3sResource {
 
   private func change(_ steps: ServiceSteps) -> ResourceChange {
     var steps = steps
-    let (decision, context, files) = (steps.need, steps.context, steps.files)
+    let (decision, context, files) = (steps.decision, steps.context, steps.files)
     let removals = files.filter(\.isRemoval).map { FieldChange($0.path, before: "present") }
     var change = ResourceChange(
       decision.action, fields: [decision.field] + removals, reason: decision.reason,
@@ -208,7 +212,7 @@ package struct K3sService: K3sResource {
       warnings: [crashLoopWarning(context), irreversibleUpgradeWarning(context)].compactMap(\.self),
       steps: steps.all)
     if decision.isRestart {
-      steps.watch = node.cluster.rollout.watch
+      steps.watchSeconds = node.cluster.rollout.watch
       change.canarySteps = steps.all
       change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
       change.confirmationReason = context.state.rolledBack?.confirmationReason(for: files, on: node)
@@ -218,7 +222,7 @@ package struct K3sService: K3sResource {
     }
     // A stopped agent waits for no other node.
     if node.role == .server || decision.kind != .resume {
-      change.wait(for: context.clusterState.waitsForService(of: node, context.membership))
+      change.wait(for: context.clusterState.serviceDependencies(of: node, context.membership))
     }
     if decision.kind == .start, let position = context.clusterState.firstJoinPosition(of: node) {
       change.rollout = position
@@ -242,7 +246,7 @@ extension K3sNode {
   func rotationRestartReason(_ facts: inout FactReader) throws(Diagnostic) -> String? {
     let clusterState = try ClusterState.read(cluster, &facts)
     let state = try facts.read(K3sHostState.fact, on: host)
-    if clusterState.isFormer(role == .server ? state.serverCA : state.agentCA) {
+    if clusterState.isFormerCA(role == .server ? state.serverCA : state.agentCA) {
       return "the node still uses the previous certificate authorities"
     }
     return try cluster.rotation?.restartReason(of: self, &facts)

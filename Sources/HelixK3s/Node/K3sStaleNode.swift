@@ -21,21 +21,21 @@ struct K3sStaleNode: K3sResource {
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
     return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
-      if context.membership.isMember { return self.asMember(context, machine) }
+      if context.membership.isMember { return self.compareMember(context, machine) }
       guard let stale = context.clusterState.nodes[self.node.name] else {
-        guard context.clusterState.orphans.contains(self.node.name),
+        guard context.clusterState.orphanedMembers.contains(self.node.name),
           let apiServer = context.clusterState.apiServer(for: self.node)
         else { return .unchanged(reason: "the cluster has no node with this name") }
-        return .change(self.removalOfMember(apiServer, context))
+        return .change(self.orphanedMemberRemoval(apiServer, context))
       }
       if stale.isReporting, !stale.machineID.isEmpty, stale.machineID != machine.machineID {
-        return .refused(self.nameIsTaken(stale))
+        return .refused(self.nameConflict(stale))
       }
       let unit = context.state.unit(self.node.role)
       let isThisHost = stale.machineID.isEmpty || stale.machineID == machine.machineID
       // A k3s that lost its data and cannot rejoin stays "activating", and sends no heartbeat.
       if isThisHost, unit.isActive || unit.isStarting && stale.isReporting {
-        return .refused(self.runsWithoutData)
+        return .refused(self.missingDataRefusal)
       }
       guard let apiServer = context.clusterState.apiServer(for: self.node) else {
         return .deferred(Diagnostic("no server of \(self.node.cluster.name) is responding"))
@@ -48,7 +48,7 @@ struct K3sStaleNode: K3sResource {
   }
 
   /// Compares a member, which is unchanged unless the cluster still has the node password of an earlier machine.
-  private func asMember(_ context: NodeContext, _ machine: MachineFacts) -> ComparisonOutcome {
+  private func compareMember(_ context: NodeContext, _ machine: MachineFacts) -> ComparisonOutcome {
     // The rejection that k3s logged at startup may have been resolved since.
     let live = context.clusterState.nodes[node.name]
     let isKnown = live?.isReady == true && live?.machineID == machine.machineID
@@ -66,7 +66,8 @@ struct K3sStaleNode: K3sResource {
         ],
         reason: "the node password of \(node.name) in the cluster differs from the one on the host",
         dependencies: Dependency.on(
-          context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged),
+          context.clusterState.restartDependencies(of: apiServer, before: node), .succeededIfChanged
+        ),
         steps: [
           step(
             "forget", title, on: apiServer.host, run: NodeDeletion(name: node.name).deletePassword)
@@ -77,7 +78,7 @@ struct K3sStaleNode: K3sResource {
     _ stale: LiveNode, _ apiServer: K3sCluster.Member, _ context: NodeContext
   ) -> ResourceChange {
     let isVoter = stale.isVoter != nil
-    let votes = context.clusterState.votes(around: node)
+    let votes = context.clusterState.voterCounts(around: node)
     let voterSummary =
       isVoter
       ? "; voting members after its removal: \(votes.voters - 1) (\(votes.wellOthers) healthy)" : ""
@@ -86,13 +87,14 @@ struct K3sStaleNode: K3sResource {
       .replace,
       fields: [
         FieldChange(
-          "node", before: "registered by machine \(short(stale.machineID))", after: "rejoins"),
+          "node", before: "registered by machine \(abbreviatedHash(stale.machineID))",
+          after: "rejoins"),
         FieldChange("\(node.name).node-password.k3s", before: "password of the old machine"),
       ],
       reason: "\(node.host) has no cluster data, but node \(node.name) is still registered"
         + voterSummary,
       disruption: isVoter ? "removes the stale etcd member of \(node.name)" : nil,
-      dependencies: joinOrder(apiServer, context),
+      dependencies: joinDependencies(apiServer, context),
       steps: [
         step(
           "forget", title, on: apiServer.host,
@@ -107,7 +109,7 @@ struct K3sStaleNode: K3sResource {
   ) -> ResourceChange {
     let hasMember = context.clusterState.tracker.votes.members?.contains(node.name) == true
     let removal: [Instruction] =
-      hasMember ? [.run(script: EtcdAPI.removal(ofMember: node.name))] : []
+      hasMember ? [.run(script: EtcdAPI.removalScript(ofMember: node.name))] : []
     return ResourceChange(
       .replace,
       fields: [
@@ -117,7 +119,7 @@ struct K3sStaleNode: K3sResource {
       ],
       reason: "\(node.host) has no etcd data; it keeps its Node and its pods",
       disruption: hasMember ? "removes the stale etcd member of \(node.name)" : nil,
-      dependencies: joinOrder(apiServer, context),
+      dependencies: joinDependencies(apiServer, context),
       steps: [
         step(
           "forget", "prepare \(node.name) to rejoin etcd using \(apiServer.host)",
@@ -127,14 +129,16 @@ struct K3sStaleNode: K3sResource {
       ])
   }
 
-  private func joinOrder(_ apiServer: K3sCluster.Member, _ context: NodeContext) -> [Dependency] {
-    context.clusterState.waitsForService(of: node, context.membership).dependencies
+  private func joinDependencies(_ apiServer: K3sCluster.Member, _ context: NodeContext)
+    -> [Dependency]
+  {
+    context.clusterState.serviceDependencies(of: node, context.membership).dependencies
       + Dependency.on(
-        context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged)
+        context.clusterState.restartDependencies(of: apiServer, before: node), .succeededIfChanged)
   }
 
   /// Returns the removal of an orphaned etcd member, which blocks a server of the same name from joining.
-  private func removalOfMember(
+  private func orphanedMemberRemoval(
     _ apiServer: K3sCluster.Member, _ context: NodeContext
   ) -> ResourceChange {
     ResourceChange(
@@ -143,17 +147,18 @@ struct K3sStaleNode: K3sResource {
       reason: "\(node.name) is still an etcd member, but its node no longer exists",
       disruption: "removes the stale etcd member of \(node.name)",
       dependencies: Dependency.on(
-        context.clusterState.waitsForRestart(of: apiServer, before: node), .succeededIfChanged),
+        context.clusterState.restartDependencies(of: apiServer, before: node), .succeededIfChanged),
       steps: [
         step(
           "forget",
           "remove the stale etcd member of \(node.name) using the etcd API on \(apiServer.host)",
-          on: apiServer.host, [.run(script: EtcdAPI.removal(ofMember: node.name))], spends: .removal
+          on: apiServer.host, [.run(script: EtcdAPI.removalScript(ofMember: node.name))],
+          spends: .removal
         )
       ])
   }
 
-  private var runsWithoutData: Diagnostic {
+  private var missingDataRefusal: Diagnostic {
     let data = node.role == .server ? node.dataDirectory.database : K3sPaths.nodePassword
     return Diagnostic(
       "k3s is running on \(node.host) as node \(node.name), but its data was not found",
@@ -166,12 +171,12 @@ struct K3sStaleNode: K3sResource {
       at: node.place)
   }
 
-  private func nameIsTaken(_ stale: LiveNode) -> Diagnostic {
+  private func nameConflict(_ stale: LiveNode) -> Diagnostic {
     Diagnostic(
       "node name \"\(node.name)\" is in use by another machine",
       reason:
         "node names must be unique, and \(node.name) is still reporting status from machine-id"
-        + " \(short(stale.machineID))",
+        + " \(abbreviatedHash(stale.machineID))",
       remedy:
         "rename one of the hosts; if this host was reinstalled, wait a minute until the old node is marked unreachable",
       at: node.place)

@@ -13,10 +13,11 @@ package struct K3sToken: CorrectableResource {
 
   package var dependencies: [Dependency] {
     dependencies(
-      on: changesToken ? [node.cluster.rotation?.address].compactMap(\.self) : node.prerequisites)
+      on: isRotatingToken ? [node.cluster.rotation?.address].compactMap(\.self) : node.prerequisites
+    )
   }
   package var ownFacts: [FactQuery] { [FactQuery(TokenFile.fact, on: node.host)] }
-  private var changesToken: Bool { node.cluster.rotation?.subject == .token }
+  private var isRotatingToken: Bool { node.cluster.rotation?.subject == .token }
 
   /// An agent authenticates as `node`, whose only password is `agent-token` if that is set (k3s
   /// pkg/agent/run.go; pkg/daemons/control/deps/deps.go, `getNodePass`).
@@ -40,20 +41,20 @@ package struct K3sToken: CorrectableResource {
     // A member that was given the servers' token authenticates with its client certificate.
     let keepsPassword =
       corrections == .postponed && agentToken != nil && installed?.isAgentToken == false
-    let isUnused = try hasAnotherSource(&facts) && corrections == .postponed
+    let isUnused = try usesOtherTokenSource(&facts) && corrections == .postponed
     return try node.compareInCluster(&facts) {
       [nodeCredentials] (facts, context) throws(Diagnostic) in
-      if !self.changesToken,
+      if !self.isRotatingToken,
         let other = context.clusterState.holder(ofAnotherTokenThan: server.fingerprint)
       {
-        return PartOutcome(.refused(self.anotherToken(other)))
+        return PartOutcome(.refused(self.tokenMismatch(other)))
       }
-      if !self.changesToken, context.state.tokenIsProved, self.node.role == .server,
+      if !self.isRotatingToken, context.state.isTokenVerified, self.node.role == .server,
         let installed, installed.password != server.fingerprint
       {
         return PartOutcome(.refused(self.unfinishedRotation))
       }
-      if let obstacle = self.agentCannotJoin(with: nodeCredentials, context) {
+      if let obstacle = self.agentTokenRefusal(with: nodeCredentials, context) {
         return PartOutcome(.refused(obstacle))
       }
       guard !isUnused else {
@@ -64,7 +65,7 @@ package struct K3sToken: CorrectableResource {
         installed.map {
           self.fields($0, keepsPassword ? nil : nodeCredentials, context, isNewCA: isNewCA)
         }
-        ?? [FieldChange("token", after: content.shown.trimmingBlanks)]
+        ?? [FieldChange("token", after: content.displayText.trimmingWhitespace)]
       guard !fields.isEmpty else {
         let reason =
           keepsPassword
@@ -77,7 +78,7 @@ package struct K3sToken: CorrectableResource {
   }
 
   /// Returns whether k3s on an adopted node takes its token from somewhere else.
-  private func hasAnotherSource(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
+  private func usesOtherTokenSource(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
     guard try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted else {
       return false
     }
@@ -96,7 +97,7 @@ package struct K3sToken: CorrectableResource {
       let clusterState = try ClusterState.read(node.cluster, &facts)
       guard clusterState.isNew, node.cluster.rotation == nil, !node.cluster.startsFromSnapshot
       else {
-        throw missing(error, user: user, clusterState.serversWithData.first)
+        throw missingSecretError(error, user: user, clusterState.serversWithData.first)
       }
       var new = error
       new.remedy =
@@ -116,13 +117,14 @@ package struct K3sToken: CorrectableResource {
     if let wanted, installed.password != wanted.fingerprint {
       fields.append(
         FieldChange(
-          "token", before: "‹another value›", after: "‹secret \(wanted.secret.bare.rawValue)›"))
+          "token", before: "‹another value›",
+          after: "‹secret \(wanted.secret.withoutCodings.rawValue)›"))
     }
     let wantedHash = isNewCA ? "known after apply" : caHash(context)
-    if !accepts(installed.caHash, context) || isNewCA && installed.caHash != nil {
+    if !acceptsCAHash(installed.caHash, context) || isNewCA && installed.caHash != nil {
       fields.append(
         FieldChange(
-          "cluster", before: installed.caHash.map(short), after: wantedHash,
+          "cluster", before: installed.caHash.map(abbreviatedHash), after: wantedHash,
           note: "the token's CA hash is \(wantedHash == nil ? "removed" : "updated")"))
     }
     if installed.mode != "600 root" {
@@ -132,7 +134,7 @@ package struct K3sToken: CorrectableResource {
   }
 
   /// Returns whether the CA hash is acceptable; a member needs none, because it already has the CA.
-  private func accepts(_ caHash: String?, _ context: NodeContext) -> Bool {
+  private func acceptsCAHash(_ caHash: String?, _ context: NodeContext) -> Bool {
     switch context.membership {
     case .initialise: caHash == nil
     case .member: caHash == nil || caHash == context.clusterState.ca
@@ -143,10 +145,10 @@ package struct K3sToken: CorrectableResource {
   private func caHash(_ context: NodeContext) -> String? {
     switch context.membership {
     case .initialise: nil
-    case .member: context.clusterState.ca.map(short)
+    case .member: context.clusterState.ca.map(abbreviatedHash)
     case .join(let point):
       switch point.identity {
-      case .known(let hash): short(hash)
+      case .known(let hash): abbreviatedHash(hash)
       case .learned: "known after apply"
       }
     }
@@ -179,7 +181,7 @@ package struct K3sToken: CorrectableResource {
         dependencies: Dependency.on(after ?? []), needsRestart: !isSame,
         steps: [step("write", "write the token on \(node.host)", on: node.host, [instruction])])
     }
-    guard changesToken, node.role == .server else {
+    guard isRotatingToken, node.role == .server else {
       return isSame
         ? PartOutcome(.change(change(.inPlace))) : replace([file], context, change: change)
     }
@@ -194,7 +196,9 @@ package struct K3sToken: CorrectableResource {
 
 extension K3sToken {
   /// Returns the error for a missing secret of an existing cluster, whose token a generated value would not match.
-  private func missing(_ diagnostic: Diagnostic, user: String, _ holder: K3sCluster.Member?)
+  private func missingSecretError(
+    _ diagnostic: Diagnostic, user: String, _ holder: K3sCluster.Member?
+  )
     -> Diagnostic
   {
     let exists =
@@ -205,10 +209,10 @@ extension K3sToken {
     return Diagnostic(
       diagnostic.summary,
       reason: [diagnostic.reason, exists].compactMap(\.self).joined(separator: "; "),
-      remedy: "\(valueOfCluster(user: user)) on \(server)", at: holder?.place)
+      remedy: "\(copyTokenRemedy(user: user)) on \(server)", at: holder?.place)
   }
 
-  private func valueOfCluster(user: String) -> String {
+  private func copyTokenRemedy(user: String) -> String {
     let server = node.cluster.servers.first?.host ?? node.host
     let data = node.cluster.dataDirectory(of: server, .server)
     let file = user == "server" ? data.serverToken : data.agentToken
@@ -216,7 +220,7 @@ extension K3sToken {
   }
 
   /// The refusal for a new agent that the servers would reject.
-  private func agentCannotJoin(with nodeCredentials: Credentials, _ context: NodeContext)
+  private func agentTokenRefusal(with nodeCredentials: Credentials, _ context: NodeContext)
     -> Diagnostic?
   {
     guard node.role == .agent, !context.membership.isMember else { return nil }
@@ -237,7 +241,7 @@ extension K3sToken {
         "\(holder.host) requires an agent token that is not set in cluster.yaml",
         reason: "new agents cannot join with the cluster's token",
         remedy: "add agent-token: { secret: agent-token } to k3s.server-config, and "
-          + valueOfCluster(user: "node"), at: holder.place)
+          + copyTokenRemedy(user: "node"), at: holder.place)
     }
   }
 
@@ -250,13 +254,13 @@ extension K3sToken {
       at: node.place)
   }
 
-  private func anotherToken(_ holder: K3sCluster.Member) -> Diagnostic {
+  private func tokenMismatch(_ holder: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
       "the token of cluster \(node.cluster.name) does not match the secret \"\(node.cluster.token.rawValue)\"",
       reason:
         "\(holder.host) has a different token; the token encrypts the cluster's keys, so"
         + " replacing only the token file would lock servers out",
-      remedy: valueOfCluster(user: "server")
+      remedy: copyTokenRemedy(user: "server")
         + "; or rotate the cluster to the new token: helix-infra token rotate",
       at: holder.place)
   }
@@ -269,7 +273,7 @@ extension ClusterState {
   package func holder(ofAnotherTokenThan password: String?) -> K3sCluster.Member? {
     guard let password else { return nil }
     let candidates = serversWithData.filter { states[$0.host]?.tokenPassword != nil }
-    let verified = candidates.filter { states[$0.host]?.tokenIsProved == true }
+    let verified = candidates.filter { states[$0.host]?.isTokenVerified == true }
     return (verified.isEmpty ? candidates : verified).first {
       states[$0.host]?.tokenPassword != password
     }

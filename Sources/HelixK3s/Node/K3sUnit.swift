@@ -34,44 +34,48 @@ package struct K3sUnit: CorrectableResource {
       {
         return PartOutcome(.refused(diagnostic))
       }
-      var startup = self.isReplaced(installed, settings) ? self.unitPiece(installed) : nil
+      var startup =
+        self.needsReplacement(installed, settings) ? self.unitDifference(installed) : nil
       if migration.isNeeded {
         let wanted = try NodeSettings(self.node, context.membership.joinConfig, &facts)
           .settings(.written)
         if corrections == .postponed, startup == nil {
-          return PartOutcome(self.postponed(migration, wanted))
+          return PartOutcome(self.postponedOutcome(migration, wanted))
         }
         let running = context.clusterState.nodes[self.node.name]?.arguments
-        let isCurrent = context.state.started != nil && context.state.newerFiles.isEmpty
-        if let obstacle = migration.obstacle(to: wanted, running: isCurrent ? running : nil) {
+        let isCurrent = context.state.startTime != nil && context.state.newerFiles.isEmpty
+        if let obstacle = migration.migrationRefusal(to: wanted, running: isCurrent ? running : nil)
+        {
           return PartOutcome(.refused(obstacle))
         }
-        startup = startup ?? Piece(field: migration.field, fix: .write(migration.file))
+        startup = startup ?? Difference(field: migration.field, fix: .write(migration.file))
       } else if corrections == .postponed, installed.isAdopted, !settings.isMigrated {
-        return PartOutcome(.unchanged(reason: Self.keptReason))
+        return PartOutcome(.unchanged(reason: Self.adoptedUnitReason))
       }
-      var others = self.supportPieces(installed, digest)
+      var others = self.supportFileDifferences(installed, digest)
       let unlinked = try facts.read(MachineFacts.fact, on: self.node.host).unlinkedDropIns
       // A restart links the drop-in that it has activated.
       let writesInPlace = migration.isNeeded && !context.state.unit(self.node.role).isRunning
       if writesInPlace || installed.isAdopted && unlinked.contains(migration.file.path) {
-        others.append(self.dropInLinkPiece(migration))
+        others.append(self.dropInLinkDifference(migration))
       }
       return self.outcome(startup, others, installed, context)
     }
   }
 
-  private static let keptReason = "an equivalent unit from another tool is installed"
+  private static let adoptedUnitReason = "an equivalent unit from another tool is installed"
 
   /// Returns whether the unit file is missing, is ours and outdated, or starts the other role.
-  private func isReplaced(_ installed: InstalledUnit, _ settings: EffectiveSettings) -> Bool {
+  private func needsReplacement(_ installed: InstalledUnit, _ settings: EffectiveSettings) -> Bool {
     installed.isAdopted
       ? settings.command.role.map { $0 != node.role } ?? false
       : installed.text != NodeScripts.unit(node.role)
   }
 
-  private func postponed(_ migration: UnitMigration, _ wanted: K3sSettings) -> ComparisonOutcome {
-    var warning = migration.obstacle(to: wanted, running: nil)
+  private func postponedOutcome(_ migration: UnitMigration, _ wanted: K3sSettings)
+    -> ComparisonOutcome
+  {
+    var warning = migration.migrationRefusal(to: wanted, running: nil)
     warning?.severity = .warning
     return .unchanged(
       reason: "its flags will move to config.yaml at the next restart", warning: warning)
@@ -92,12 +96,13 @@ package struct K3sUnit: CorrectableResource {
 
   /// Returns the outcome for a set of fixes, of which only `startup` requires a restart.
   private func outcome(
-    _ startup: Piece?, _ others: [Piece], _ installed: InstalledUnit, _ context: NodeContext
+    _ startup: Difference?, _ others: [Difference], _ installed: InstalledUnit,
+    _ context: NodeContext
   ) -> PartOutcome {
     let differences = [startup].compactMap(\.self) + others
     guard !differences.isEmpty else {
       return PartOutcome(
-        .unchanged(reason: installed.isOurs ? "unit is up to date" : Self.keptReason))
+        .unchanged(reason: installed.isManaged ? "unit is up to date" : Self.adoptedUnitReason))
     }
     let isNew = installed.text == nil && !installed.isAdopted
     func change(_ placement: StartupFile.Placement) -> ResourceChange {
@@ -126,15 +131,15 @@ package struct K3sUnit: CorrectableResource {
 
 extension K3sUnit {
   /// The files and scripts that install the unit on a host without k3s.
-  package var setupOfNewHost: (files: [FileWrite], scripts: [String]) {
+  package var newHostSetup: (files: [FileWrite], scripts: [String]) {
     let links = Dictionary(InstalledUnit.commands.map { ($0, InstalledUnit.Link.none) }) { $1 }
     let emptyUnit = InstalledUnit(variables: [], scripts: [:], links: links)
-    let differences = [unitPiece(emptyUnit)] + supportPieces(emptyUnit) { $0 }
+    let differences = [unitDifference(emptyUnit)] + supportFileDifferences(emptyUnit) { $0 }
     return (differences.compactMap(\.file), differences.compactMap(\.script))
   }
 
   /// One difference and its fix.
-  private struct Piece {
+  private struct Difference {
     enum Fix {
       case write(FileWrite)
       case run(script: String)
@@ -154,25 +159,28 @@ extension K3sUnit {
     }
   }
 
-  private func supportPieces(_ installed: InstalledUnit, _ digest: (String) -> String) -> [Piece] {
+  private func supportFileDifferences(_ installed: InstalledUnit, _ digest: (String) -> String)
+    -> [Difference]
+  {
     // The environment file and the scripts refer to the unit by its default name.
     guard installed.service ?? node.role.service == node.role.service else {
-      return linkPieces(installed)
+      return linkDifferences(installed)
     }
-    return [environmentPiece(installed)].compactMap(\.self) + scriptPieces(installed, digest)
-      + linkPieces(installed)
+    return [environmentDifference(installed)].compactMap(\.self)
+      + scriptDifferences(installed, digest)
+      + linkDifferences(installed)
   }
 
-  private func unitPiece(_ installed: InstalledUnit) -> Piece {
+  private func unitDifference(_ installed: InstalledUnit) -> Difference {
     let path = K3sPaths.unit(node.role)
     let text = NodeScripts.unit(node.role)
-    return Piece(
+    return Difference(
       field: FieldChange(path, diff: unifiedDiff(from: installed.text ?? "", to: text)).generated,
       fix: .write(FileWrite(path: path, content: TemplateText(text))))
   }
 
-  private func dropInLinkPiece(_ migration: UnitMigration) -> Piece {
-    Piece(
+  private func dropInLinkDifference(_ migration: UnitMigration) -> Difference {
+    Difference(
       field: FieldChange(
         migration.file.path,
         note: "becomes a link into /etc/rancher/k3s, so that it is uninstalled with k3s"),
@@ -180,22 +188,22 @@ extension K3sUnit {
   }
 
   /// Returns the fix for the environment file; helix-infra manages its mode, and the user its content.
-  private func environmentPiece(_ installed: InstalledUnit) -> Piece? {
+  private func environmentDifference(_ installed: InstalledUnit) -> Difference? {
     guard installed.environmentMode != "600 root" else { return nil }
     // Another tool's unit may not read this file.
     if installed.isAdopted, installed.environmentMode == nil { return nil }
     let path = K3sPaths.environment(node.role)
     let field = FieldChange(path, before: installed.environmentMode, after: "600 root")
-    return Piece(
+    return Difference(
       field: field.before == nil ? field.generated : field,
       fix: .run(
         script: "umask 077; [ -e \(path) ] || : >\(path); chown root: \(path) && chmod 600 \(path)")
     )
   }
 
-  private func scriptPieces(
+  private func scriptDifferences(
     _ installed: InstalledUnit, _ digest: (String) -> String
-  ) -> [Piece] {
+  ) -> [Difference] {
     let scripts = [
       (K3sPaths.killScript, NodeScripts.kill(on: node)),
       (
@@ -208,18 +216,18 @@ extension K3sUnit {
       guard installedDigest != "other", installedDigest != digest(text) else { return nil }
       // The facts have only a digest of the installed script.
       let field = FieldChange(
-        path, before: installedDigest.map(short), after: short(digest(text)),
+        path, before: installedDigest.map(abbreviatedHash), after: abbreviatedHash(digest(text)),
         diff: unifiedDiff(from: "", to: text))
-      return Piece(
+      return Difference(
         field: field.generated,
         fix: .write(FileWrite(path: path, content: TemplateText(text), mode: "0755")))
     }
   }
 
-  private func linkPieces(_ installed: InstalledUnit) -> [Piece] {
+  private func linkDifferences(_ installed: InstalledUnit) -> [Difference] {
     InstalledUnit.commands.filter { installed.links[$0] == InstalledUnit.Link.none }.map { name in
       let path = "/usr/local/bin/\(name)"
-      return Piece(
+      return Difference(
         field: FieldChange(path, after: "k3s").generated,
         fix: .run(script: "[ -e \(path) ] || ln -sfn k3s \(path)"))
     }

@@ -8,7 +8,7 @@ struct KubeconfigContent: Sendable, Hashable {
   var values: Set<String>
   var mode: String
   /// The number of clusters in the file, and whether an entry has this cluster's name.
-  var clusters: Int
+  var clusterCount: Int
   var hasOwnEntry: Bool
   /// The address and the CA's fingerprint in the cluster entry with our name; nil if unknown.
   var entryServer: String?
@@ -16,7 +16,7 @@ struct KubeconfigContent: Sendable, Hashable {
   var hasNamespace: Bool
 
   /// Returns the fact for a server's rewritten kubeconfig, whose value is nil if there is none yet.
-  static func served(_ rewrite: KubeconfigRewrite) -> Fact<KubeconfigContent?> {
+  static func serverFact(_ rewrite: KubeconfigRewrite) -> Fact<KubeconfigContent?> {
     Fact<KubeconfigContent?>(
       "k3s-kubeconfig",
       command: """
@@ -31,12 +31,12 @@ struct KubeconfigContent: Sendable, Hashable {
   }
 
   /// Returns the fact for the local file, whose value is nil if there is none.
-  static func kept(at path: String, name: String) -> Fact<KubeconfigContent?> {
+  static func localFact(at path: String, name: String) -> Fact<KubeconfigContent?> {
     Fact<KubeconfigContent?>(
       "kubeconfig:\(path)",
       command: """
         \(summaryLibrary)
-        \(locating(path))
+        \(resolvePathScript(path))
         if [ -f "$helix_path" ]; then
           printf 'mode %s\\n' "$(stat -c %a "$helix_path" 2>/dev/null || stat -f %Lp "$helix_path")"
           helix_kubeconfig \(shellQuoted(name)) <"$helix_path"
@@ -47,7 +47,7 @@ struct KubeconfigContent: Sendable, Hashable {
   }
 
   /// Returns a script that sets `$helix_path`; `~` is `$HOME`, as in the instruction that writes the file.
-  static func locating(_ path: String) -> String {
+  static func resolvePathScript(_ path: String) -> String {
     """
     helix_path=\(shellQuoted(path))
     case $helix_path in '~/'*) helix_path=$HOME/${helix_path#'~/'} ;; esac
@@ -68,7 +68,7 @@ struct KubeconfigContent: Sendable, Hashable {
     }
     return KubeconfigContent(
       values: Set(lines.all("value")), mode: lines["mode"] ?? "",
-      clusters: lines.number("clusters") ?? 0, hasOwnEntry: lines.has("ours"),
+      clusterCount: lines.number("clusters") ?? 0, hasOwnEntry: lines.has("ours"),
       entryServer: lines["entry-server"], entryCA: lines["entry-ca"],
       hasNamespace: lines.has("namespace"))
   }
@@ -76,7 +76,7 @@ struct KubeconfigContent: Sendable, Hashable {
   @Sendable
   private static func summary(_ content: KubeconfigContent?) -> String {
     guard let content else { return "absent" }
-    let values = content.values.sorted().map(short).joined(separator: " ")
+    let values = content.values.sorted().map(abbreviatedHash).joined(separator: " ")
     return content.mode.isEmpty ? values : "\(values) (\(content.mode))"
   }
 }

@@ -13,9 +13,9 @@ package struct KubeconfigMerger: KubeconfigMerging {
   package func merge(
     _ incoming: String, into existing: String?
   ) throws(Diagnostic) -> String {
-    let new = try config(incoming, called: "the cluster's kubeconfig")
+    let new = try parseConfig(incoming, called: "the cluster's kubeconfig")
     guard let existing, existing.contains(where: { !$0.isWhitespace }) else { return incoming }
-    var merged = try config(existing, called: "the existing kubeconfig")
+    var merged = try parseConfig(existing, called: "the existing kubeconfig")
     for list in ["clusters", "contexts", "users"] {
       let added = (new[list]?.list ?? []).map { keepingNamespace($0, of: merged[list]?.list ?? []) }
       let names = Set(added.compactMap { $0.mapping?["name"]?.scalarText })
@@ -47,7 +47,7 @@ package struct KubeconfigMerger: KubeconfigMerging {
     return Mapping.Entry(key: key, keyLocation: noLocation, value: YAMLNode(value, at: noLocation))
   }
 
-  private func config(_ text: String, called name: String) throws(Diagnostic) -> Mapping {
+  private func parseConfig(_ text: String, called name: String) throws(Diagnostic) -> Mapping {
     guard
       let mapping = (try? YAMLReader.read(text, file: name, keepingTimes: true))?.first?.mapping,
       mapping["kind"]?.text == "Config"

@@ -12,7 +12,7 @@ struct LabelsAndTaintsUpdate {
   /// The names that the node's annotation lists after the update.
   private var names: Set<String>
   /// The declared taints that the node lacks and that are not restored.
-  private(set) var lost: [TaintKey] = []
+  private(set) var lostTaints: [TaintKey] = []
 
   /// Creates the update for a registered node; `configured` has the labels and taints in the host's k3s settings.
   init(from live: LiveLabelsAndTaints, to declared: LabelsAndTaints, configured: LabelsAndTaints) {
@@ -20,12 +20,12 @@ struct LabelsAndTaintsUpdate {
     wanted = declared
     names = declared.names
     for taint in declared.taints.keys.sorted() where !taint.isRestorable {
-      let isRecorded = live.remembered.contains(taint.name)
-      if let value = live.marks.taints[taint] {
+      let isRecorded = live.recordedNames.contains(taint.name)
+      if let value = live.managed.taints[taint] {
         // Keep a startup taint's live value: a new value would re-add the taint if its controller removes it first.
         if taint.isStartup { wanted.taints[taint] = value }
       } else if isRecorded || configured.taints[taint] != nil {
-        lost.append(taint)
+        lostTaints.append(taint)
         wanted.taints[taint] = nil
         if !isRecorded { names.remove(taint.name) }
       }
@@ -34,7 +34,7 @@ struct LabelsAndTaintsUpdate {
 
   /// Creates the update for a node that registers during the run.
   init(registering declared: LabelsAndTaints) {
-    live = LiveLabelsAndTaints(marks: LabelsAndTaints(), remembered: [])
+    live = LiveLabelsAndTaints(managed: LabelsAndTaints(), recordedNames: [])
     wanted = declared
     names = declared.names
     // The kubelet sets NoExecute and startup taints at registration, and a controller may since have removed them.
@@ -45,7 +45,7 @@ struct LabelsAndTaintsUpdate {
   ///
   /// An unchanged one is not set again, because the node may have lost it since the plan.
   private var changedTaints: [TaintKey] {
-    wanted.taints.filter { live.marks.taints[$0.key] != $0.value }.keys.sorted()
+    wanted.taints.filter { live.managed.taints[$0.key] != $0.value }.keys.sorted()
   }
 
   var evicts: Bool { changedTaints.contains(where: \.evicts) }
@@ -54,26 +54,28 @@ struct LabelsAndTaintsUpdate {
   var precedesConfig: Bool { changedTaints.contains { !$0.isRestorable } }
 
   /// The lost taints that the node may never have had.
-  var unexplained: [TaintKey] { lost.filter { !$0.isStartup && !names.contains($0.name) } }
+  var unexplainedLostTaints: [TaintKey] {
+    lostTaints.filter { !$0.isStartup && !names.contains($0.name) }
+  }
 }
 
 // MARK: - Fields
 
 extension LabelsAndTaintsUpdate {
   var reason: String {
-    live.marks == wanted
+    live.managed == wanted
       ? "only the annotation \(LiveLabelsAndTaints.annotation), which lists the managed labels and"
         + " taints, changes"
       : "labels or taints differ"
   }
 
   var fields: [FieldChange] {
-    guard live.marks == wanted, live.remembered != names else {
-      return Self.fields(from: live.marks, to: wanted)
+    guard live.managed == wanted, live.recordedNames != names else {
+      return Self.fields(from: live.managed, to: wanted)
     }
     return [
       FieldChange(
-        "remembered", before: Self.commaSeparated(live.remembered),
+        "remembered", before: Self.commaSeparated(live.recordedNames),
         after: Self.commaSeparated(names))
     ]
   }
@@ -103,10 +105,10 @@ extension LabelsAndTaintsUpdate {
   /// Returns the script that updates the node, and then waits up to `wait` seconds until evicted pods are replaced.
   func script(for node: String, wait: Int) -> String {
     let labels = wanted.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
-    let removedLabels = live.marks.labels.keys.filter { wanted.labels[$0] == nil }.sorted()
-    let removedTaints = live.marks.taints.keys.filter { wanted.taints[$0] == nil }.sorted()
+    let removedLabels = live.managed.labels.keys.filter { wanted.labels[$0] == nil }.sorted()
+    let removedTaints = live.managed.taints.keys.filter { wanted.taints[$0] == nil }.sorted()
     let recordedLast = changedTaints.filter { !$0.isRestorable }.map(\.name)
-    let interim = live.remembered.union(names.subtracting(recordedLast))
+    let interim = live.recordedNames.union(names.subtracting(recordedLast))
     return renderScript(
       PackageResources.label_node_sh,
       [
@@ -114,7 +116,7 @@ extension LabelsAndTaintsUpdate {
         "labels": (labels + removedLabels.map { "\($0)-" }).joined(separator: ","),
         "taints": changedTaints.map(wanted.flag).joined(separator: ","),
         "removed_taints": removedTaints.map(\.description).joined(separator: ","),
-        "annotation_before": interim == live.remembered ? "" : annotation(interim),
+        "annotation_before": interim == live.recordedNames ? "" : annotation(interim),
         "annotation_after": interim == names ? "" : annotation(names),
         "wait": wait,
       ], using: [.kubectl, Self.evictedPods])

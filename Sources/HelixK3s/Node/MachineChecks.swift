@@ -40,7 +40,7 @@ extension MachineChecks {
 
   private var cgroupVersion: HostProblem? {
     let version = node.cluster.version.value
-    guard machine.hasOldCgroups, version.minor >= 35,
+    guard machine.usesCgroupV1, version.minor >= 35,
       settings["kubelet-arg"]?.texts.contains("fail-cgroupv1=false") != true
     else { return nil }
     return node.problem(
@@ -58,7 +58,7 @@ extension MachineChecks {
   private static let mountFiles = ["fstab", ".mount"]
 
   private var diskSpace: HostProblem? {
-    node.obstacle(to: isNewNode ? .install : .run, on: machine).map {
+    node.diskError(to: isNewNode ? .install : .run, on: machine).map {
       HostProblem(
         name: "disk", diagnostic: $0, host: node.host, fixedBy: Self.mountFiles + ["kubelet"])
     }

@@ -30,7 +30,7 @@ struct MissingJoinAddress {
 
   func outcome(of config: K3sConfig, _ installed: InstalledConfig) -> ComparisonOutcome {
     guard installed.isAppendable else {
-      let lines = entries.shown.split(separator: "\n").map { "\"\($0)\"" }.joined(
+      let lines = entries.displayText.split(separator: "\n").map { "\"\($0)\"" }.joined(
         separator: " and ")
       return .unchanged(
         reason: "k3s already has these settings",
@@ -40,7 +40,7 @@ struct MissingJoinAddress {
           severity: .warning))
     }
     let script = renderScript(
-      PackageResources.append_config_sh, ["entries": entries.shown], using: [.selinuxLabel])
+      PackageResources.append_config_sh, ["entries": entries.displayText], using: [.selinuxLabel])
     return .change(
       ResourceChange(
         installed.exists ? .update : .create,

@@ -48,7 +48,7 @@ struct RestartDecision {
         return nil
       }
     } else {
-      let field = FieldChange("state", before: unit.activity, after: "active")
+      let field = FieldChange("state", before: unit.activeState, after: "active")
       self.init(
         context.membership.isMember ? .resume : .start, Self.startReason(unit, node, context), field
       )
@@ -72,7 +72,7 @@ struct RestartDecision {
     case .initialise: "no cluster exists yet, so this server initializes it"
     case .join(let point): "joins the cluster through \(point.server)"
     case .member:
-      "the node is a cluster member, but \(unit.name) is \(unit.activity)"
+      "the node is a cluster member, but \(unit.name) is \(unit.activeState)"
         + (unit.crashLoop == nil ? "" : " after a crash loop")
         + (context.clusterState.runningServers.isEmpty
           ? "; no server is responding, so existing members are only started" : "")

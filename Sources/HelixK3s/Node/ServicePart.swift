@@ -60,7 +60,7 @@ enum StartupFile: Sendable {
     /// Written next to the current file, and activated by the restart.
     case staged
 
-    func path(_ path: String) -> String { self == .staged ? K3sPaths.next(path) : path }
+    func path(_ path: String) -> String { self == .staged ? K3sPaths.stagedPath(path) : path }
   }
 
   /// Returns the instruction that writes the file.
@@ -81,7 +81,7 @@ enum StartupFile: Sendable {
     case .text(let file):
       StagedFile(
         path: file.path,
-        fingerprint: try fingerprints.fingerprint(of: file.content) ?? file.content.shown)
+        fingerprint: try fingerprints.fingerprint(of: file.content) ?? file.content.displayText)
     case .artifact(let install): StagedFile(path: install.path, fingerprint: install.sha256)
     }
   }

@@ -5,7 +5,7 @@ import HelixSpec
 /// The steps that start or restart k3s on a node.
 package struct ServiceSteps {
   let service: K3sService
-  let need: RestartDecision
+  let decision: RestartDecision
   let context: NodeContext
   /// The files that the restart activates.
   let files: [StagedFile]
@@ -14,7 +14,7 @@ package struct ServiceSteps {
   /// Whether the old token file still works, because its change is only a correction.
   var oldTokenSuffices = false
   /// Seconds for which a canary must stay healthy after its restart.
-  var watch = 0
+  var watchSeconds = 0
 
   private var node: K3sNode { service.node }
   private var role: K3sNodeRole { node.role }
@@ -34,7 +34,7 @@ package struct ServiceSteps {
   }
 
   private var verb: String {
-    switch need.kind {
+    switch decision.kind {
     case .start, .resume: "start"
     case .restart: "restart"
     case .wait: "wait"
@@ -43,12 +43,14 @@ package struct ServiceSteps {
 
   /// The instructions that start k3s and wait until it runs, or on a server until it is healthy.
   private var start: [Instruction] {
-    if need.isRestart { return [restart.instruction] }
+    if decision.isRestart { return [restart.instruction] }
     // The start does not block, because a k3s that cannot join would block forever. An agent may exit after it has
     // become active, which only a wait on its own host can diagnose; but it must not wait for servers that start later.
     let startsBeforeServers =
-      role == .agent && need.kind == .resume && context.clusterState.runningServers.isEmpty
-    var waits = startsBeforeServers && !context.state.hasUnverifiedFiles ? [gate.runs] : gate.onNode
+      role == .agent && decision.kind == .resume && context.clusterState.runningServers.isEmpty
+    var waits =
+      startsBeforeServers && !context.state.hasUnverifiedFiles
+      ? [gate.serviceRunning] : gate.localChecks
     if context.state.unit(role).crashLoop != nil {
       waits.append(CrashLoop.recovery(of: unitName, on: node.host))
     }
@@ -59,7 +61,7 @@ package struct ServiceSteps {
     if context.state.hasUnverifiedFiles {
       instructions.append(K3sRestart.resume(on: node, service: unitName))
     }
-    if need.kind != .wait {
+    if decision.kind != .wait {
       instructions.append(
         .run(titled: "record the files of \(unit)", ServiceFiles.recordScript(unit)))
     }
@@ -69,7 +71,7 @@ package struct ServiceSteps {
   private var restart: K3sRestart {
     K3sRestart(
       node: node, service: unitName, release: context.release?.to, files: files,
-      canRollBack: !context.isPointOfNoReturn(for: node) && !oldTokenIsInvalid, watch: watch,
+      canRollBack: !context.isPointOfNoReturn(for: node) && !oldTokenIsInvalid, watch: watchSeconds,
       snapshot: sqliteSnapshot, etcdSnapshot: etcdSnapshot)
   }
 
@@ -108,27 +110,30 @@ package struct ServiceSteps {
 extension ServiceSteps {
   private var serverStep: Step {
     var instructions = start
-    if need.isRestart, !usesSQLite {
+    if decision.isRestart, !usesSQLite {
       instructions =
-        [.run(script: EtcdLeadership.handOver)] + instructions
-        + [.wait(EtcdLeadership.settled), .wait(gate.others(context.clusterState))]
+        [.run(script: EtcdLeadership.transferScript)] + instructions
+        + [.wait(EtcdLeadership.electionWait), .wait(gate.otherNodesReady(context.clusterState))]
     }
     if context.membership == .initialise {
-      instructions += [.wait(tokenFileExists), .learn(JoinPoint.Identity.name, script: caHash)]
+      instructions += [
+        .wait(tokenFileExists), .learn(JoinPoint.Identity.name, script: caHashScript),
+      ]
     }
-    if need.kind == .start, !context.clusterState.authorities.isEmpty {
-      let list = context.clusterState.authorities.map { "\($0)\n" }.joined()
+    if decision.kind == .start, !context.clusterState.caHistory.isEmpty {
+      let list = context.clusterState.caHistory.map { "\($0)\n" }.joined()
       instructions.append(
         .write(FileWrite(path: K3sPaths.authorities, content: .init(list), mode: "0600")))
     }
     return service.step(
-      verb, "\(title) and wait until it is healthy", on: node.host, instructions, spends: cost,
+      verb, "\(title) and wait until it is healthy", on: node.host, instructions,
+      spends: quorumCost,
       brings: node.host
-    ).watching(for: watch)
+    ).watching(for: watchSeconds)
   }
 
   private var title: String {
-    switch (need.kind, context.membership) {
+    switch (decision.kind, context.membership) {
     case (.start, .initialise): "initialize the cluster on \(node.host)"
     case (.start, _): "join \(node.host) as a server"
     case (.resume, _): "start k3s on \(node.host)"
@@ -148,8 +153,8 @@ extension ServiceSteps {
       K3sConfig.writeWithoutRestart(firstConfig))
   }
 
-  private var cost: QuorumCost? {
-    switch need.kind {
+  private var quorumCost: QuorumCost? {
+    switch decision.kind {
     case .start: .membership
     case .restart: .voter(node.host)
     case .resume, .wait: nil
@@ -163,7 +168,7 @@ extension ServiceSteps {
       diagnosis: JoinDiagnosis.name)
   }
 
-  private var caHash: String {
+  private var caHashScript: String {
     """
     set -e
     \(ScriptLibrary.caHash)
@@ -178,9 +183,9 @@ extension ServiceSteps {
   private var agentStep: Step {
     service.step(
       verb,
-      "\(need.isRestart ? "restart" : "start") k3s on \(node.host) and wait until it is running",
+      "\(decision.isRestart ? "restart" : "start") k3s on \(node.host) and wait until it is running",
       on: node.host, start
-    ).watching(for: watch)
+    ).watching(for: watchSeconds)
   }
 
   /// The readiness check of an agent, which runs on a server because an agent has no admin kubeconfig.
@@ -188,10 +193,10 @@ extension ServiceSteps {
     guard let server = kubectlHost else { return nil }
     return Step(
       StepID(service.address, "ready"),
-      title: "check on \(server) that \(node.name) is \(gate.readyWord)",
+      title: "check on \(server) that \(node.name) is \(gate.readyDescription)",
       host: server, after: [StepID(service.address, verb)],
       instructions: [.wait(gate.nodeReady)]
-        + (need.isRestart ? [.wait(gate.others(context.clusterState))] : []),
+        + (decision.isRestart ? [.wait(gate.otherNodesReady(context.clusterState))] : []),
       timeout: 780)
   }
 

@@ -67,14 +67,14 @@ extension UndeclaredVirtualIP {
   /// The reason the virtual IP may still be in use, and the remedy.
   private typealias Use = (reason: String, remedy: String)
 
-  private var disabling: String {
+  private var disableRemedy: String {
     let servers = cluster.servers.map(\.host.rawValue).joined(separator: ",")
     return "disable keepalived, and the next apply removes its configuration: "
       + FixCommand.asRoot("systemctl disable --now keepalived", on: HostName(servers))
   }
 
-  private func unknown(_ reason: String) -> Use {
-    (reason, "if nothing needs the address, \(disabling)")
+  private func possibleUse(_ reason: String) -> Use {
+    (reason, "if nothing needs the address, \(disableRemedy)")
   }
 
   /// Considers all servers, because a name may resolve differently on each.
@@ -88,12 +88,12 @@ extension UndeclaredVirtualIP {
       return (
         "the endpoint \(endpoint) uses the address",
         "to keep it, set endpoint: { address: \(yamlScalar(value)) }; to hand it to kube-vip or a load"
-          + " balancer, \(disabling)"
+          + " balancer, \(disableRemedy)"
       )
     }
     guard !isIPAddress(endpoint), let server = results.first(where: { $0.isEndpoint == nil })?.host
     else { return nil }
-    return unknown(
+    return possibleUse(
       "the endpoint \(endpoint) does not resolve on \(server), and may use the address")
   }
 
@@ -104,9 +104,9 @@ extension UndeclaredVirtualIP {
       }
     }
     let nodes = try ClusterState.read(cluster, &facts).nodes
-    guard !nodes.isEmpty else { return unknown("no server lists the nodes of the cluster") }
+    guard !nodes.isEmpty else { return possibleUse("no server lists the nodes of the cluster") }
     return Set(nodes.keys).subtracting(cluster.members.map(\.nodeName)).min().map {
-      unknown("\($0) is not in the inventory, and may use the address")
+      possibleUse("\($0) is not in the inventory, and may use the address")
     }
   }
 
@@ -114,18 +114,18 @@ extension UndeclaredVirtualIP {
     of value: String, by node: HostName, _ role: K3sNodeRole, _ facts: inout FactReader
   ) throws(Diagnostic) -> Use? {
     guard facts.isReachable(node) else {
-      return unknown("\(node) is unreachable, and may use the address")
+      return possibleUse("\(node) is unreachable, and may use the address")
     }
     let config = try facts.read(InstalledConfig.fact, on: node)
     let unit = try facts.read(InstalledUnit.fact(role), on: node)
     guard let settings = EffectiveSettings(config, unit, role) else {
-      return unknown("the config of \(node) cannot be read, and may use the address")
+      return possibleUse("the config of \(node) cannot be read, and may use the address")
     }
     if let name = settings.joinURL.flatMap({ candidate(for: value, in: $0) }) {
       return (
         "\(node) is configured to join through \(name)",
         "apply replaces that address in the config.yaml of an agent; if it remains and nothing needs"
-          + " it, \(disabling)"
+          + " it, \(disableRemedy)"
       )
     }
     guard role == .agent, let url = try facts.read(fact(node, role), on: node).balancerURL,

@@ -36,15 +36,16 @@ struct UnitMigration {
   }
 
   var field: FieldChange {
-    FieldChange(file.path, before: unit.shownCommand.description, after: plainCommand)
+    FieldChange(file.path, before: unit.redactedCommand.description, after: plainCommand)
   }
 
   /// Returns the reason that replacing the command would lose a setting or have no effect; nil if there is none.
   ///
   /// `running` has the arguments that k3s last started with, if no file has changed since.
-  func obstacle(to wanted: K3sSettings, running: String?) -> Diagnostic? {
-    unknownCommand ?? laterDropIn ?? lostFlags(wanted) ?? hiddenFlags(wanted)
-      ?? unexplainedArguments(running)
+  func migrationRefusal(to wanted: K3sSettings, running: String?) -> Diagnostic? {
+    unknownCommandRefusal ?? laterDropInRefusal ?? undeclaredFlagsRefusal(wanted)
+      ?? overriddenFlagRefusal(wanted)
+      ?? argumentMismatchRefusal(running)
   }
 
   private func refusal(_ reason: String, _ remedy: String) -> Diagnostic {
@@ -52,35 +53,35 @@ struct UnitMigration {
       "cannot migrate \(service) on \(node.host)", reason: reason, remedy: remedy, at: node.place)
   }
 
-  private var reload: String {
+  private var reloadRemedy: String {
     "then reload systemd: \(FixCommand.asRoot("systemctl daemon-reload", on: node.host))"
   }
 
-  private var unknownCommand: Diagnostic? {
+  private var unknownCommandRefusal: Diagnostic? {
     if installed.command.role == nil {
       return refusal(
         "its ExecStart runs \(unit.arguments.first ?? "") and not \(plainCommand)",
-        "make ExecStart run k3s directly, \(reload)")
+        "make ExecStart run k3s directly, \(reloadRemedy)")
     }
-    guard !installed.command.strayWords.isEmpty else { return nil }
+    guard !installed.command.positionalArguments.isEmpty else { return nil }
     return refusal(
       "its ExecStart has an argument that belongs to no flag, after which k3s may ignore all flags",
-      "write Boolean flags as --name or --name=false, \(reload)")
+      "write Boolean flags as --name or --name=false, \(reloadRemedy)")
   }
 
-  private var laterDropIn: Diagnostic? {
+  private var laterDropInRefusal: Diagnostic? {
     let later = unit.commandDropIns.first { path in
       Self.dropInName.utf8.lexicographicallyPrecedes((path.split(separator: "/").last ?? "").utf8)
     }
     return later.map { path in
       refusal(
         "\(path) sets ExecStart, and would override the drop-in \(Self.dropInName)",
-        "rename that file so that it sorts before \(Self.dropInName), \(reload)")
+        "rename that file so that it sorts before \(Self.dropInName), \(reloadRemedy)")
     }
   }
 
   /// Returns the refusal for flags that cluster.yaml does not have; they are more likely forgotten than removed.
-  private func lostFlags(_ wanted: K3sSettings) -> Diagnostic? {
+  private func undeclaredFlagsRefusal(_ wanted: K3sSettings) -> Diagnostic? {
     let flags = installed.command.flags.withoutDefaults.without(
       installed.uncomparedKeys(for: wanted))
     let lost = flags.values.keys.filter { wanted[$0] == nil && !flags.comparable($0).isEmpty }
@@ -93,14 +94,14 @@ struct UnitMigration {
           separator: ", "),
       reason: "helix-infra keeps all settings in \(K3sPaths.config), so these would be lost",
       remedy: unsupported.isEmpty
-        ? "add them to k3s.\(node.role.rawValue)-config; or remove them from \(service), \(reload)"
+        ? "add them to k3s.\(node.role.rawValue)-config; or remove them from \(service), \(reloadRemedy)"
         : "cluster.yaml does not support \(unsupported.joined(separator: ", ")); remove such flags"
-          + " from \(service), \(reload)",
+          + " from \(service), \(reloadRemedy)",
       at: node.location)
   }
 
   /// Returns the refusal for a flag that takes precedence over config.yaml.d, which config.yaml does not.
-  private func hiddenFlags(_ wanted: K3sSettings) -> Diagnostic? {
+  private func overriddenFlagRefusal(_ wanted: K3sSettings) -> Diagnostic? {
     let (before, after) = (installed.all, installed.migrated(to: wanted).all)
     for key in installed.command.flags.without(EffectiveSettings.joinKeys).values.keys.sorted() {
       guard let path = installed.dropIn(replacing: key),
@@ -114,7 +115,7 @@ struct UnitMigration {
     return nil
   }
 
-  private func unexplainedArguments(_ running: String?) -> Diagnostic? {
+  private func argumentMismatchRefusal(_ running: String?) -> Diagnostic? {
     let keys = installed.differences(from: running, fingerprints)
     guard !keys.isEmpty else { return nil }
     return refusal(

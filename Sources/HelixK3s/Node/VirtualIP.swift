@@ -10,13 +10,13 @@ struct VirtualIP: Resource {
   static let kind = "k3s-address"
   let cluster: K3sCluster
   let member: K3sCluster.Member
-  let value: String
+  let ipAddress: String
   let location: SourceLocation
 
   private static let directory = "/etc/keepalived"
   static let config = "\(directory)/keepalived.conf"
   private static let check = "\(directory)/k3s-api"
-  private static let mark = "# Written by helix-infra"
+  private static let configHeader = "# Written by helix-infra"
 
   var address: ResourceAddress { Self.address(on: member.host) }
 
@@ -24,7 +24,7 @@ struct VirtualIP: Resource {
     ResourceAddress(host: host, kind: kind)
   }
 
-  private var fact: Fact<VirtualIPState> { VirtualIPState.fact(value) }
+  private var fact: Fact<VirtualIPState> { VirtualIPState.fact(ipAddress) }
 
   /// Queries all servers, to find which one has the virtual IP and what their own addresses are.
   var requiredFacts: [FactQuery] { cluster.servers.map { FactQuery(fact, on: $0.host) } }
@@ -37,20 +37,21 @@ struct VirtualIP: Resource {
     guard let state = holders[member.host] else {
       return .unchanged(reason: "the host was not queried")
     }
-    if let obstacle = obstacle(state, holders) { return .refused(obstacle) }
+    if let obstacle = preflightRefusal(state, holders) { return .refused(obstacle) }
     if state.isActive, holders.count < cluster.servers.count {
       return .unchanged(
         reason: "a server is unreachable, so the keepalived peer list is not updated")
     }
     let text = text(state, holders)
-    let check = checkText(holders)
+    let check = healthCheckScript(holders)
     guard state.config != text || state.check != check || !state.isActive else {
-      let activeHolders = holders.filter(\.value.holds).keys.sorted()
+      let activeHolders = holders.filter(\.value.hasVirtualIP).keys.sorted()
       return .unchanged(
-        reason: state.holds ? "holds virtual IP \(value)" : "on standby for virtual IP \(value)",
-        warning: activeHolders.count > 1 ? heldTwice(activeHolders) : nil)
+        reason: state.hasVirtualIP
+          ? "holds virtual IP \(ipAddress)" : "on standby for virtual IP \(ipAddress)",
+        warning: activeHolders.count > 1 ? splitBrainWarning(activeHolders) : nil)
     }
-    if state.isUninstallable { return .refused(withoutPackageManager) }
+    if state.cannotInstallPackages { return .refused(noPackageManagerError) }
     let files = [(Self.config, state.config, text), (Self.check, state.check, check)]
     var change = ResourceChange(
       state.isActive ? .update : .create,
@@ -67,59 +68,59 @@ struct VirtualIP: Resource {
   }
 
   private func reason(_ state: VirtualIPState) -> String {
-    guard state.isActive else { return "keepalived is not running for virtual IP \(value)" }
-    return state.hasEarlierCheck
+    guard state.isActive else { return "keepalived is not running for virtual IP \(ipAddress)" }
+    return state.hasLegacyCheck
       ? "this version of helix-infra has a new health check" : "keepalived configuration differs"
   }
 
-  private func obstacle(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState])
+  private func preflightRefusal(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState])
     -> Diagnostic?
   {
     if state.isBehindRouter {
       return refusal(
-        "virtual IP \(value) is not on the same network as \(member.host)",
+        "virtual IP \(ipAddress) is not on the same network as \(member.host)",
         "a virtual IP must be on the servers' layer 2 network",
         "choose an unused address on that network")
     }
-    guard state.config.isEmpty || state.config.hasPrefix(Self.mark) else {
+    guard state.config.isEmpty || state.config.hasPrefix(Self.configHeader) else {
       return refusal(
         "\(member.host) has an unmanaged keepalived configuration",
         "helix-infra did not write \(Self.config), and would overwrite it",
-        "if that keepalived manages the address, set k3s.endpoint to \(value) in cluster.yaml;"
+        "if that keepalived manages the address, set k3s.endpoint to \(ipAddress) in cluster.yaml;"
           + " otherwise move the file aside"
       )
     }
     if let other = holders.sorted(by: { $0.key < $1.key }).first(where: {
-      $0.value.holds && !$0.value.isActive
+      $0.value.hasVirtualIP && !$0.value.isActive
     }) {
       return refusal(
-        "virtual IP \(value) is already assigned to \(other.key)",
+        "virtual IP \(ipAddress) is already assigned to \(other.key)",
         "kube-vip or another program on that host manages the address",
         "remove the address from that host first; to find its interface, run: "
-          + FixCommand.asRoot("ip address show to \(value)", on: other.key))
+          + FixCommand.asRoot("ip address show to \(ipAddress)", on: other.key))
     }
     // An unreachable server may be the one that has the address.
-    guard state.isAnswered, !holders.values.contains(where: \.holds),
+    guard state.isInUseElsewhere, !holders.values.contains(where: \.hasVirtualIP),
       holders.count == cluster.servers.count
     else { return nil }
     return refusal(
-      "virtual IP \(value) is in use by another machine",
+      "virtual IP \(ipAddress) is in use by another machine",
       "another device on the network responds at that address",
-      "choose an unused address, or set k3s.endpoint to \(value) in cluster.yaml if it forwards to the servers"
+      "choose an unused address, or set k3s.endpoint to \(ipAddress) in cluster.yaml if it forwards to the servers"
     )
   }
 
-  private var withoutPackageManager: Diagnostic {
+  private var noPackageManagerError: Diagnostic {
     refusal(
       "cannot install keepalived and curl on \(member.host)",
-      "virtual IP \(value) requires both, and the host has no apt, dnf or zypper that installs packages"
+      "virtual IP \(ipAddress) requires both, and the host has no apt, dnf or zypper that installs packages"
         + " without a reboot",
       "install keepalived and curl on the host, then run apply again")
   }
 
-  private func heldTwice(_ holders: [HostName]) -> Diagnostic {
+  private func splitBrainWarning(_ holders: [HostName]) -> Diagnostic {
     Diagnostic(
-      "\(holders.map(\.rawValue).joined(separator: " and ")) hold virtual IP \(value) at the same time",
+      "\(holders.map(\.rawValue).joined(separator: " and ")) hold virtual IP \(ipAddress) at the same time",
       reason: "a firewall is dropping VRRP (IP protocol 112) between the servers",
       remedy: "allow IP protocol 112 between the servers", at: .source(location), severity: .warning
     )
@@ -134,7 +135,7 @@ struct VirtualIP: Resource {
 extension VirtualIP {
   /// The VRRP router ID, which the servers of a cluster share and which must be unique in the network.
   private var routerID: Int {
-    "\(cluster.name) \(value)".utf8.reduce(7) { ($0 * 31 + Int($1)) % 255 } + 1
+    "\(cluster.name) \(ipAddress)".utf8.reduce(7) { ($0 * 31 + Int($1)) % 255 } + 1
   }
 
   /// Returns the addresses of the other servers in the network of the virtual IP.
@@ -151,7 +152,7 @@ extension VirtualIP {
     let peers = peers(holders).map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
     return """
-      \(Self.mark): the servers of \(cluster.name) hold \(value) together.
+      \(Self.configHeader): the servers of \(cluster.name) hold \(ipAddress) together.
       global_defs {
         enable_script_security
         script_user root
@@ -174,7 +175,7 @@ extension VirtualIP {
         unicast_peer {
       \(peers)  }
         virtual_ipaddress {
-          \(value) dev \(state.interface)
+          \(ipAddress) dev \(state.interface)
         }
         track_script {
           k3s
@@ -184,28 +185,29 @@ extension VirtualIP {
       """
   }
 
-  private func checkText(_ holders: [HostName: VirtualIPState]) -> String {
+  private func healthCheckScript(_ holders: [HostName: VirtualIPState]) -> String {
     renderScript(
       PackageResources.vip_check_sh,
       ["port": cluster.apiPort, "tls": cluster.dataDirectory(of: member.host, .server).tls],
-      arguments: peers(holders).map(cluster.authority)) + "\n"
+      arguments: peers(holders).map(cluster.hostAndPort)) + "\n"
   }
 
   /// The policy lets keepalived neither read k3s's keys nor connect to the API's port, except through a script of this
   /// type (selinux-policy policy/modules/contrib/keepalived.te).
-  private static let labelCheck = """
+  private static let selinuxLabelScript = """
     if selinuxenabled 2>/dev/null; then chcon -t keepalived_unconfined_script_exec_t \(check) || true; fi
     """
 
   private func step(config: String, check: String) -> Step {
     step(
-      "keepalived", "set up keepalived for virtual IP \(value) on \(member.host)", on: member.host,
+      "keepalived", "set up keepalived for virtual IP \(ipAddress) on \(member.host)",
+      on: member.host,
       [
         .run(
           titled: "install keepalived and curl if they are missing",
           renderScript(PackageResources.install_keepalived_sh, using: [.packageChange])),
         .write(FileWrite(path: Self.check, content: TemplateText(check), mode: "0755")),
-        .run(titled: "label the health check for SELinux", Self.labelCheck),
+        .run(titled: "label the health check for SELinux", Self.selinuxLabelScript),
         .write(FileWrite(path: Self.config, content: TemplateText(config))),
         .run(script: "systemctl enable --quiet keepalived\nsystemctl reload-or-restart keepalived"),
       ], timeout: 600 + PackageManager.lockTimeout)
@@ -219,19 +221,19 @@ struct VirtualIPState: Sendable, Hashable {
   var interface = ""
   /// Whether the virtual IP is behind a router.
   var isBehindRouter = false
-  var holds = false
+  var hasVirtualIP = false
   /// Whether another machine responds for the virtual IP.
-  var isAnswered = false
+  var isInUseElsewhere = false
   /// Whether keepalived is running.
   var isActive = false
   var config = ""
   var check = ""
   /// Whether keepalived or curl is missing, and no package manager can install it.
-  var isUninstallable = false
+  var cannotInstallPackages = false
   var missingPackages: [String] = []
 
   /// Whether the health check is that of an earlier version, which accepted any response.
-  var hasEarlierCheck: Bool {
+  var hasLegacyCheck: Bool {
     check.replacing(" --noproxy '*'", with: "") == """
       #!/bin/sh
       exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
@@ -252,9 +254,10 @@ struct VirtualIPState: Sendable, Hashable {
         }
         return VirtualIPState(
           source: lines["source"] ?? "", interface: lines["interface"] ?? "",
-          isBehindRouter: lines.has("elsewhere"), holds: lines.has("holds"),
-          isAnswered: lines.has("answered"), isActive: lines.has("active"),
-          config: text("config"), check: text("check"), isUninstallable: lines.has("uninstallable"),
+          isBehindRouter: lines.has("elsewhere"), hasVirtualIP: lines.has("holds"),
+          isInUseElsewhere: lines.has("answered"), isActive: lines.has("active"),
+          config: text("config"), check: text("check"),
+          cannotInstallPackages: lines.has("uninstallable"),
           missingPackages: lines.all("missing"))
       },
       // The current holder is omitted, because it can change at any time and does not affect a plan.

@@ -19,12 +19,12 @@ package struct OSUpdate: K3sResource {
     return Dependency.on(required)
       + Dependency.on(
         node.cluster.managedServers.prefix { $0.host != node.host }.flatMap {
-          rolloutEnd(of: $0.host)
+          lastRolloutResources(of: $0.host)
         }, .selected)
   }
 
   /// Returns the last resources in the rollout of a host.
-  private func rolloutEnd(of host: HostName) -> [ResourceAddress] {
+  private func lastRolloutResources(of host: HostName) -> [ResourceAddress] {
     [ResourceAddress(host: host, kind: Self.kind)]
       + (node.cluster.rollout.hasCommands ? [HookPurpose.update.afterHook(on: host)] : [])
   }
@@ -40,23 +40,23 @@ package struct OSUpdate: K3sResource {
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
-      return .refused(withoutApt)
+      return .refused(aptMissingError)
     }
     if let trouble = packages.trouble { return .refused(aptFailure(trouble)) }
     // Unverified lists can prove that there are updates, but not that there are none.
-    guard packages.lists == .current || packages.need(spec) != nil else {
-      return .deferred(untilRefreshed(packages.lists))
+    guard packages.lists == .current || packages.requiredActions(spec) != nil else {
+      return .deferred(refreshDeferral(packages.lists))
     }
     return try node.compareInCluster(&facts, waitsForUpgrade: false) {
       (facts, context) throws(Diagnostic) in
       let kubectlHost = self.kubectlHost(context.clusterState)
-      guard let actions = packages.need(self.spec) else {
-        return self.leftover(context, kubectlHost, packages)
+      guard let actions = packages.requiredActions(self.spec) else {
+        return self.upToDateOutcome(context, kubectlHost, packages)
       }
       guard let kubectlHost, context.membership.isMember,
         context.state.unit(self.node.role).isActive
       else { return .deferred(self.notRunning) }
-      if let diagnostic = self.missing(context.clusterState)
+      if let diagnostic = self.stoppedServerDeferral(context.clusterState)
         ?? context.clusterState.runningUpgradeJob(on: self.node)
       {
         return .deferred(diagnostic)
@@ -67,13 +67,13 @@ package struct OSUpdate: K3sResource {
   }
 
   /// Returns the outcome for a node without updates, which an interrupted run may have left cordoned.
-  private func leftover(
+  private func upToDateOutcome(
     _ context: NodeContext, _ kubectlHost: HostName?, _ packages: PendingPackages
   ) -> ComparisonOutcome {
     let summary =
-      packages.asksForReboot
+      packages.needsReboot
       ? "up to date; a reboot is required, but reboots are disabled" : "up to date"
-    guard context.clusterState.nodes[node.name]?.cordonedFor == drain.purpose, let kubectlHost
+    guard context.clusterState.nodes[node.name]?.cordonReason == drain.purpose, let kubectlHost
     else { return .unchanged(reason: summary) }
     return .change(
       ResourceChange(
@@ -87,7 +87,7 @@ package struct OSUpdate: K3sResource {
 
 extension OSUpdate {
   private func change(
-    _ actions: PendingPackages.Need, _ packages: PendingPackages, _ drain: NodeDrain,
+    _ actions: PendingPackages.Actions, _ packages: PendingPackages, _ drain: NodeDrain,
     _ kubectlHost: HostName, _ context: NodeContext
   ) -> ResourceChange {
     var change = ResourceChange(
@@ -95,7 +95,7 @@ extension OSUpdate {
       fields: [drain.field(context.clusterState.nodes[node.name])] + fields(packages),
       reason: reason(packages),
       disruption: disruption(actions, context),
-      warnings: drain.warnings + (packages.lists == .unverified ? [mayInstallMore] : []),
+      warnings: drain.warnings + (packages.lists == .unverified ? [unverifiedListsWarning] : []),
       steps: steps(actions, drain, kubectlHost, context))
     change.canarySteps = steps(
       actions, drain, kubectlHost, context, watch: node.cluster.rollout.watch)
@@ -106,12 +106,12 @@ extension OSUpdate {
       ).position
     if node.role == .agent {
       change.dependencies = Dependency.on(
-        context.clusterState.servers(before: node).flatMap(rolloutEnd))
+        context.clusterState.servers(before: node).flatMap(lastRolloutResources))
     }
     return change
   }
 
-  private func disruption(_ actions: PendingPackages.Need, _ context: NodeContext) -> String? {
+  private func disruption(_ actions: PendingPackages.Actions, _ context: NodeContext) -> String? {
     let summary = [drain.disruption, actions.reboots ? "reboots \(node.host)" : nil].compactMap(
       \.self)
     return summary.isEmpty ? nil : summary.joined(separator: ", ")
@@ -134,7 +134,7 @@ extension OSUpdate {
   }
 
   private func steps(
-    _ actions: PendingPackages.Need, _ drain: NodeDrain, _ kubectlHost: HostName,
+    _ actions: PendingPackages.Actions, _ drain: NodeDrain, _ kubectlHost: HostName,
     _ context: NodeContext, watch: Int = 0
   ) -> [Step] {
     var sequence = [
@@ -148,7 +148,7 @@ extension OSUpdate {
     let usesSQLite = context.state.datastore == .sqlite
     let service = context.state.unit(node.role).name
     let health = HealthGate(node: node, service: service, usesSQLite: usesSQLite)
-    var gate: [Instruction] = health.onNode.map { .wait($0) }
+    var gate: [Instruction] = health.localChecks.map { .wait($0) }
     var agentWatch: Instruction?
     if watch > 0 {
       let canary = ChangeVerification(node: node, watch: watch).aroundOSUpdate(service: service)
@@ -164,8 +164,10 @@ extension OSUpdate {
     }
     var before: [Instruction] = []
     if node.role == .server, !usesSQLite {
-      before = [.run(script: EtcdLeadership.handOver)]
-      gate += [.wait(EtcdLeadership.settled), .wait(health.others(context.clusterState))]
+      before = [.run(script: EtcdLeadership.transferScript)]
+      gate += [
+        .wait(EtcdLeadership.electionWait), .wait(health.otherNodesReady(context.clusterState)),
+      ]
     }
     func add(_ name: String, _ title: String, on host: HostName, _ instructions: [Instruction]) {
       let isServer = node.role == .server && host == node.host
@@ -196,7 +198,7 @@ extension OSUpdate {
     if node.role == .agent {
       add(
         "ready", "check on \(kubectlHost) that \(node.name) is ready", on: kubectlHost,
-        [.wait(health.nodeReady), .wait(health.others(context.clusterState))])
+        [.wait(health.nodeReady), .wait(health.otherNodesReady(context.clusterState))])
     }
     return sequence + [uncordon(on: kubectlHost, after: Array(sequence.dropFirst()))]
   }
@@ -234,7 +236,7 @@ extension OSUpdate {
 extension OSUpdate {
   private var place: Diagnostic.Place { .host(node.host, address: node.member.address) }
 
-  private var withoutApt: Diagnostic {
+  private var aptMissingError: Diagnostic {
     Diagnostic(
       "apt is not installed on \(node.host)",
       reason: "\(RolloutUpdateRole.role.name) supports only Debian, Ubuntu and Raspberry Pi OS",
@@ -249,14 +251,14 @@ extension OSUpdate {
   }
 
   /// The warning for unverified package lists, which omits the host name so that a plan shows it only once.
-  private var mayInstallMore: Diagnostic {
+  private var unverifiedListsWarning: Diagnostic {
     Diagnostic(
       "the update may install more packages than the plan shows",
       reason: "the plan uses package lists that may be incomplete, and apply refreshes them first",
       at: node.location, severity: .warning)
   }
 
-  private func untilRefreshed(_ lists: PendingPackages.Lists) -> Diagnostic {
+  private func refreshDeferral(_ lists: PendingPackages.ListStatus) -> Diagnostic {
     Diagnostic(
       "the pending updates on \(node.host) are not known yet",
       reason: lists == .stale
@@ -266,23 +268,23 @@ extension OSUpdate {
   }
 
   /// Returns a reason to defer a server while another one is down, since this role starts no server.
-  private func missing(_ clusterState: ClusterState) -> Diagnostic? {
+  private func stoppedServerDeferral(_ clusterState: ClusterState) -> Diagnostic? {
     let others = node.cluster.servers.filter { $0.host != node.host }
     let missing = others.first { clusterState.states[$0.host]?.unit(.server).isActive != true }
     guard node.role == .server, let missing else { return nil }
     return Diagnostic(
       "cannot update \(node.host) while k3s is not running on \(missing.host)",
       reason: "an etcd member is already down",
-      remedy: Self.clusterFirst, at: place)
+      remedy: Self.applyClusterRemedy, at: place)
   }
 
   private var notRunning: Diagnostic {
     Diagnostic(
       "\(node.host) is not a running member of cluster \(node.cluster.name)",
       reason: "the health check after the update requires a running node",
-      remedy: Self.clusterFirst, at: place)
+      remedy: Self.applyClusterRemedy, at: place)
   }
 
-  private static let clusterFirst =
+  private static let applyClusterRemedy =
     "first apply a playbook with the role \(K3sRole.role.name), such as playbooks/k3s.yaml"
 }

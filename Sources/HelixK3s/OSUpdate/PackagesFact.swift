@@ -13,7 +13,7 @@ struct PendingPackages: Sendable, Hashable {
   }
 
   /// The freshness of the package lists.
-  enum Lists: String, Sendable {
+  enum ListStatus: String, Sendable {
     /// helix-infra refreshed the lists less than a day ago, and no source failed.
     case current
     /// The lists changed less than a day ago, but some may be outdated: apt does not record which sources failed.
@@ -22,7 +22,7 @@ struct PendingPackages: Sendable, Hashable {
     case stale
   }
 
-  var lists: Lists
+  var lists: ListStatus
   var updates: [Package]
   /// The packages that would be removed because they conflict with an update.
   var removals: [String]
@@ -35,17 +35,17 @@ struct PendingPackages: Sendable, Hashable {
   var newerKernel: String?
 
   /// The age in seconds at which package lists are stale.
-  private static let freshness = 86400
+  private static let maximumListAge = 86400
 
   var isUpToDate: Bool { updates.isEmpty && removals.isEmpty && !wasInterrupted }
 
   /// Whether the system requires a reboot, now or after the updates.
-  var asksForReboot: Bool {
-    rebootIsRequired || newerKernel != nil || updates.contains { Self.asksForReboot($0.name) }
+  var needsReboot: Bool {
+    rebootIsRequired || newerKernel != nil || updates.contains { Self.needsReboot($0.name) }
   }
 
   // Matches the packages that request a reboot on Debian and Ubuntu, and libraries that every process has open.
-  private static func asksForReboot(_ package: String) -> Bool {
+  private static func needsReboot(_ package: String) -> Bool {
     let prefixes = ["linux-image-", "linux-firmware", "libssl", "libc6"]
     let names = [
       "systemd", "dbus", "udev", "intel-microcode", "amd64-microcode", "raspi-firmware",
@@ -76,7 +76,7 @@ extension PendingPackages {
     }
     // A future timestamp does not count as recent, except for one minute of tolerance for clock corrections.
     func isRecent(_ word: String) -> Bool {
-      lines.all(word).contains { Int($0).map((-60..<freshness).contains) == true }
+      lines.all(word).contains { Int($0).map((-60..<maximumListAge).contains) == true }
     }
     return PendingPackages(
       lists: isRecent("age") ? .current : isRecent("modified") ? .unverified : .stale,
@@ -99,20 +99,20 @@ extension PendingPackages {
 
 extension PendingPackages {
   /// The actions that a host needs, unless its lists are stale.
-  struct Need: Sendable, Hashable {
+  struct Actions: Sendable, Hashable {
     var updates: Bool
     var reboots: Bool
   }
 
   /// Returns the actions; nil if there are none or they cannot be determined yet.
-  func need(_ spec: OSUpdateSpec) -> Need? {
+  func requiredActions(_ spec: OSUpdateSpec) -> Actions? {
     guard lists != .stale, trouble == nil else { return nil }
     let reboots =
       switch spec.reboot {
-      case .whenRequired: asksForReboot
-      case .always: asksForReboot || !isUpToDate
+      case .whenRequired: needsReboot
+      case .always: needsReboot || !isUpToDate
       case .never: false
       }
-    return isUpToDate && !reboots ? nil : Need(updates: !isUpToDate, reboots: reboots)
+    return isUpToDate && !reboots ? nil : Actions(updates: !isUpToDate, reboots: reboots)
   }
 }

@@ -31,12 +31,12 @@ extension HostRedaction {
       for (written, value) in settings.values where K3sFlags[written]?.secrecy == .sometimes {
         let key = String(written.dropLast { $0 == "+" })
         if value.texts.count < value.words.count { declared.insert(key) }
-        declared.formUnion(value.texts.map { "\(key)=\(ComponentArgument.halves($0).name)" })
+        declared.formUnion(value.texts.map { "\(key)=\(ComponentArgument.parse($0).name)" })
       }
     }
     let secrets = agents.overlaid(by: servers).values
       .filter { K3sFlags[$0.key]?.secrecy == .always && !$0.value.isList && $0.value.texts.isEmpty }
-    self.init(form: "settings", declared: declared, secretLines: K3sSettings(secrets).shown)
+    self.init(form: "settings", declared: declared, secretLines: K3sSettings(secrets).displayText)
   }
 }
 
@@ -48,8 +48,8 @@ extension ScriptLibrary {
       "helix_redact_program": renderScript(PackageResources.redact_awk),
       "helix_secret_keys": keys(.always), "helix_mixed_keys": keys(.sometimes),
       "helix_public_keys": keys(.never),
-      "helix_inspected_arguments": ComponentArgument.inspected.joined(separator: " "),
-      "helix_hidden_mark": CredentialPatterns.hiddenMark,
+      "helix_inspected_arguments": ComponentArgument.inspectedNames.joined(separator: " "),
+      "helix_hidden_mark": CredentialPatterns.fingerprintPrefix,
       "helix_generated_mark": GeneratedFile.mark,
     ])
 

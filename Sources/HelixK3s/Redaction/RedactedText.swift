@@ -15,10 +15,10 @@ struct RedactedText: Sendable, Hashable, CustomStringConvertible {
       .joined(separator: "\n")
   }
 
-  init(_ settings: K3sSettings) { description = settings.hidingCredentials.shown }
+  init(_ settings: K3sSettings) { description = settings.hidingCredentials.displayText }
 
   private static func redacted(_ line: Substring) -> String {
-    if let mark = line.firstRange(of: CredentialPatterns.hiddenMark) {
+    if let mark = line.firstRange(of: CredentialPatterns.fingerprintPrefix) {
       return line[..<mark.lowerBound] + placeholder
     }
     // Plain `key: value` lines are not scanned, because the host has already redacted them by key.

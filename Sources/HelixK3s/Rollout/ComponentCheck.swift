@@ -57,7 +57,8 @@ struct ComponentCheck: K3sResource {
     if case .change(let recording) = try baseline.compare(&facts) {
       // A rollback replaces the components again, so it is checked too.
       var change = self.change(
-        "after the server's upgrade", after: Dependency.on(ends([node.member], .server), .finished))
+        "after the server's upgrade",
+        after: Dependency.on(lastResources([node.member], .server), .finished))
       change.rollout = recording.rollout
       return .change(change)
     }
@@ -68,10 +69,10 @@ struct ComponentCheck: K3sResource {
     guard clusterState.states[node.host]?.hasPendingComponentCheck == true, willRun,
       node.cluster.rotation == nil
     else { return .unchanged(reason: "no upgrade to check") }
-    return .change(try repetition(clusterState, &facts))
+    return .change(try repeatedCheck(clusterState, &facts))
   }
 
-  private func repetition(
+  private func repeatedCheck(
     _ clusterState: ClusterState, _ facts: inout FactReader
   ) throws(Diagnostic) -> ResourceChange {
     let cluster = node.cluster
@@ -79,13 +80,13 @@ struct ComponentCheck: K3sResource {
     let isRepair = try ImageRepair.isPlanned(around: node, &facts)
     let precedesAgents = !isRepair && !upgrades.isEmpty
     let precedesServers = !isRepair && cluster.servers.contains { upgrades[$0.host] != nil }
-    let servers = ends(precedesServers ? [node.member] : cluster.servers, .server)
-    let agents = ends(precedesAgents ? [] : cluster.agents, .agent)
+    let servers = lastResources(precedesServers ? [node.member] : cluster.servers, .server)
+    let agents = lastResources(precedesAgents ? [] : cluster.agents, .agent)
     let order = isRepair ? "; it runs last, because this run changes how nodes get images" : ""
     var change = self.change(
       "the check has not passed since the server's upgrade\(order)",
       after: Dependency.on(servers + agents, .succeededIfChanged))
-    if isRepair, !upgrades.isEmpty { change.warnings.append(upgradesBeforeCheck) }
+    if isRepair, !upgrades.isEmpty { change.warnings.append(lateCheckWarning) }
     if precedesServers {
       change.rollout = clusterState.rolloutDependencies(of: node).position
       // A server that does not restart must not be the canary.
@@ -94,7 +95,7 @@ struct ComponentCheck: K3sResource {
     return change
   }
 
-  private var upgradesBeforeCheck: Diagnostic {
+  private var lateCheckWarning: Diagnostic {
     Diagnostic(
       "the remaining nodes are upgraded before the packaged components are checked again",
       reason: "a node gets new registries, images or environment only with its upgrade; if CoreDNS"
@@ -103,8 +104,10 @@ struct ComponentCheck: K3sResource {
       at: node.place, severity: .warning)
   }
 
-  private func ends(_ members: [K3sCluster.Member], _ role: K3sNodeRole) -> [ResourceAddress] {
-    members.flatMap { node.cluster.rolloutEnd(of: $0.host, role) }
+  private func lastResources(_ members: [K3sCluster.Member], _ role: K3sNodeRole)
+    -> [ResourceAddress]
+  {
+    members.flatMap { node.cluster.lastRolloutResources(of: $0.host, role) }
   }
 
   private func change(_ reason: String, after dependencies: [Dependency]) -> ResourceChange {
@@ -123,7 +126,7 @@ struct ComponentCheck: K3sResource {
   }
 
   /// Returns the checks that a change of an agent waits for; the rollout order makes servers wait.
-  static func awaited(
+  static func checksAwaited(
     by change: ResourceChange, of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Dependency] {
     guard change.rollout?.group == "agents",

@@ -29,15 +29,15 @@ package struct HealthGate: Sendable {
   private var role: K3sNodeRole { node.role }
   private var unit: String { "\(service).service" }
 
-  var runs: Wait {
+  var serviceRunning: Wait {
     wait("\(service) is running on \(node.host)", calling: ["helix_service_is_active", unit])
   }
 
   /// The checks that run on the node itself, in the order in which they pass.
-  package var onNode: [Wait] {
+  package var localChecks: [Wait] {
     switch role {
-    case .server: [runs, apiReady] + (usesSQLite ? [] : [etcdIsHealthy]) + [serverReady]
-    case .agent: [runs, kubeletReady]
+    case .server: [serviceRunning, apiReady] + (usesSQLite ? [] : [etcdIsHealthy]) + [serverReady]
+    case .agent: [serviceRunning, kubeletReady]
     }
   }
 
@@ -67,7 +67,7 @@ extension HealthGate {
   ///
   /// A server checks only the nodes that already have the change. A failure of a node that the rollout has not reached
   /// is no evidence against the change, and the quorum is checked separately.
-  func others(_ clusterState: ClusterState) -> Wait {
+  func otherNodesReady(_ clusterState: ClusterState) -> Wait {
     let earlier = Set(clusterState.servers(before: node).map(node.cluster.nodeName(of:)))
     let watched = clusterState.nodes.filter { name, live in
       live.isReady && !clusterState.unreachableNodes.contains(name)
@@ -100,7 +100,7 @@ extension HealthGate {
 
   var serverReady: Wait {
     wait(
-      "\(node.name) is \(readyWord)\(versionSuffix)"
+      "\(node.name) is \(readyDescription)\(versionSuffix)"
         + (usesSQLite ? "" : " and is a voting etcd member"),
       calling: ["helix_server_is_ready"] + readinessArguments, using: [.dataDir, .kubectl])
   }
@@ -109,7 +109,7 @@ extension HealthGate {
 // MARK: - Readiness
 
 extension HealthGate {
-  var readyWord: String { node.cluster.providesNetwork ? "ready" : "registered" }
+  var readyDescription: String { node.cluster.providesNetwork ? "ready" : "registered" }
 
   private var versionSuffix: String { release.map { " at version \($0)" } ?? "" }
 
@@ -120,7 +120,7 @@ extension HealthGate {
   /// The check on a server that the node is ready; an agent has no admin kubeconfig.
   var nodeReady: Wait {
     var ready = wait(
-      "\(node.name) is \(readyWord)\(versionSuffix)",
+      "\(node.name) is \(readyDescription)\(versionSuffix)",
       calling: ["helix_node_is_ready"] + readinessArguments, using: [.kubectl])
     // The diagnosis would read the journal of the server, not that of the node.
     ready.diagnosis = nil
@@ -130,7 +130,7 @@ extension HealthGate {
   /// The readiness check that runs on an agent, using the kubelet's credentials.
   private var kubeletReady: Wait {
     wait(
-      "\(node.name) is \(readyWord)\(versionSuffix), according to its own kubelet",
+      "\(node.name) is \(readyDescription)\(versionSuffix), according to its own kubelet",
       calling: ["helix_agent_is_ready"] + readinessArguments + [node.dataDirectory.kubeletConfig],
       using: [.kubectl])
   }

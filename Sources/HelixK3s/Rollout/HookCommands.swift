@@ -5,7 +5,7 @@ import HelixSpec
 
 extension HookCommand {
   /// Returns whether the command runs for a host.
-  func isFor(_ host: HostName) -> Bool { hosts?.contains(host) ?? true }
+  func appliesTo(_ host: HostName) -> Bool { hosts?.contains(host) ?? true }
 
   /// The first line of the script.
   fileprivate var title: String {
@@ -14,7 +14,7 @@ extension HookCommand {
   }
 
   /// The shell invocation, which exits at the first line that fails.
-  fileprivate var call: String { "sh -ec \(shellQuoted(script))" }
+  fileprivate var invocation: String { "sh -ec \(shellQuoted(script))" }
 
   /// Describes where the command runs.
   fileprivate func locationText(_ node: K3sNode?) -> String {
@@ -40,7 +40,7 @@ extension [HookCommand] {
       let step: Step
       if command.place == .node, let node {
         // A background script completes even if the connection is lost.
-        let script = (lines + [command.call]).joined(separator: "\n")
+        let script = (lines + [command.invocation]).joined(separator: "\n")
         step = Step(
           id, title: title, on: node.host, after: after,
           [.launch(BackgroundScript(title, script: script, timeout: command.timeout))])
@@ -48,8 +48,8 @@ extension [HookCommand] {
         // Unsetting LC_ALL lets commands print messages in the operator's language.
         lines += ["unset LC_ALL"] + cluster.kubeconfigExport
         step = Step(
-          id, title: title, host: .here, after: after,
-          instructions: [.run(script: (lines + [command.call]).joined(separator: "\n"))],
+          id, title: title, host: .thisMachine, after: after,
+          instructions: [.run(script: (lines + [command.invocation]).joined(separator: "\n"))],
           timeout: command.timeout)
       }
       after = [id]
@@ -82,7 +82,7 @@ extension K3sCluster {
   }
 }
 
-extension HookMark {
+extension HookAnnotation {
   func set(_ value: String, on nodes: [String]) -> Instruction {
     annotate(nodes, "\(rawValue)=\(value)")
   }

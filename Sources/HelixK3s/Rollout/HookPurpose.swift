@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The type of the change that a node's hooks surround, as `HookMark.node` records it.
+/// The type of the change that a node's hooks surround, as `HookAnnotation.node` records it.
 enum HookPurpose: String, Sendable {
   case restart, update
 

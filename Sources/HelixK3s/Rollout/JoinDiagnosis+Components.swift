@@ -13,7 +13,7 @@ extension JoinDiagnosis {
 
   /// The errors of a component's flag parser.
   static let rejectedFlags: [[TimeoutDiagnosis.KnownError]] = components.map { name, key in
-    known(
+    errors(
       "\(name) exited: unknown flag", "\(name) exited: invalid argument",
       cause: "\(name) rejected a flag in \(key)", remedy: "correct \(key); the log names the flag",
       fatal: true)
@@ -23,14 +23,14 @@ extension JoinDiagnosis {
   static let componentExits: [[TimeoutDiagnosis.KnownError]] =
     [
       // A controller manager may start before its permissions exist (k3s issue 7328).
-      known(
+      errors(
         " exited: context ", " exited: timed out", " exited: <nil>",
         " exited: finished without leader elect", " exited: unable to load configmap",
         cause: "a k3s component exited while the API or the datastore was unavailable",
         remedy: "check disk latency, and that the servers are running")
     ]
     + components.map { name, key in
-      known(
+      errors(
         "\(name) exited:", cause: "\(name) failed to start",
         remedy: "check \(key) for the flag or value that the log names", fatal: true)
     }

@@ -14,7 +14,7 @@ extension K3sCluster {
   }
 
   /// Returns the resources that complete the rollout on a host.
-  func rolloutEnd(of host: HostName, _ role: K3sNodeRole) -> [ResourceAddress] {
+  func lastRolloutResources(of host: HostName, _ role: K3sNodeRole) -> [ResourceAddress] {
     [ClusterState.service(host)]
       + (cordons(role) ? [ResourceAddress(host: host, kind: K3sResourceType.uncordon)] : [])
       + (rollout.hasCommands ? [HookPurpose.restart.afterHook(on: host)] : [])

@@ -31,7 +31,7 @@ struct K3sRestart {
   }
 
   /// Seconds for a new version to become healthy, which may have to convert data first.
-  private static let longest = 600
+  private static let healthTimeout = 600
 
   var instruction: Instruction {
     let title =
@@ -50,8 +50,8 @@ struct K3sRestart {
   /// Each of the restarts may wait for quorum. With SQLite, a rollback may restart k3s twice, and the data is copied up to
   /// three times; the containers then get an hour to restart.
   private var timeout: Int {
-    3 * Self.longest + verification.timeout + 840
-      + (snapshot == nil ? 0 : Self.longest + 3 * SQLiteServer.copyTimeout + 3600)
+    3 * Self.healthTimeout + verification.timeout + 840
+      + (snapshot == nil ? 0 : Self.healthTimeout + 3 * SQLiteServer.copyTimeout + 3600)
   }
 
   private func pathPrefix(ofSnapshot name: String?) -> String {
@@ -78,7 +78,7 @@ struct K3sRestart {
         "files": files.map(\.path).joined(separator: " "),
         "removed": files.filter(\.isRemoval).map(\.path).joined(separator: " "),
         "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,
-        "rotation": rotation, "watch": watch, "longest": Self.longest,
+        "rotation": rotation, "watch": watch, "longest": Self.healthTimeout,
         "watch_setting": node.cluster.rollout.watch,
         "known_errors": Self.knownErrors, "fatal_errors": Self.fatalErrors,
         "resumes": resumes, "snapshot_prefix": pathPrefix(ofSnapshot: snapshot?.name),
@@ -148,14 +148,14 @@ extension K3sRestart {
       Failure.unhealthyAfterRollback.rawValue: Diagnostic(
         "\(node.host) failed its health check and is still unhealthy after the rollback",
         reason: "the previous files are restored, and the output shows both failures",
-        remedy: recovery),
+        remedy: recoveryRemedy),
       Failure.kept.rawValue: Diagnostic(
         "\(node.host) failed its health check; the change was not rolled back",
         reason: "a rollback stops its etcd member, and etcd could lose quorum without it",
         remedy: "run apply again once the other servers are healthy, which rolls the change back;"
           + " to check them: helix-infra status"),
       Failure.nothingToRollBack.rawValue: Diagnostic(
-        "\(node.host) failed its health check after the restart", remedy: recovery),
+        "\(node.host) failed its health check after the restart", remedy: recoveryRemedy),
       Failure.unverified.rawValue: Diagnostic(
         "cannot verify the change on \(node.host); the change was not rolled back",
         reason: "k3s is running, but the Kubernetes API stopped responding",
@@ -185,7 +185,7 @@ extension K3sRestart {
   }
 
   /// The remedy for a node that stays unhealthy.
-  private var recovery: String {
+  private var recoveryRemedy: String {
     let logs = "find the cause in the k3s log: \(FixCommand.logs(of: node.host))"
     guard let etcdSnapshot else { return logs }
     return "if the server cannot be repaired, restore the etcd snapshot \(etcdSnapshot)-…, which"

@@ -18,7 +18,7 @@ package struct NodeDeletion {
     ]
   }
 
-  private var machineIDOfNode: String {
+  private var machineIDCommand: String {
     "NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found"
       + #" -o jsonpath='{.status.nodeInfo.machineID}'"#
   }
@@ -28,7 +28,7 @@ package struct NodeDeletion {
   private func delete(_ machineID: String) -> String {
     """
     set -e
-    found=$(\(machineIDOfNode))
+    found=$(\(machineIDCommand))
     case $found in
     \(shellQuoted(machineID)))
       NO_PROXY='*' timeout 100 \(K3sPaths.binary) kubectl delete node \(shellQuoted(name)) --ignore-not-found ;;

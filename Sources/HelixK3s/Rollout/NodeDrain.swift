@@ -110,7 +110,7 @@ extension NodeDrain {
   /// An operator may react to the cordon. CloudNativePG's budget never allows the eviction of a primary, but the
   /// operator then promotes a replica on another node (cloudnative-pg internal/controller/replicas.go).
   package func awaiting(_ budgets: DisruptionBudgets?) -> NodeDrain {
-    guard drain?.respectsBudgets == true, let found = budgets?.obstacles(on: node.name),
+    guard drain?.respectsBudgets == true, let found = budgets?.blockingBudgets(on: node.name),
       !found.isEmpty
     else { return self }
     var copy = self
@@ -161,7 +161,7 @@ extension NodeDrain {
     dryRun.force = true
     dryRun.ignoreDaemonSets = true
     dryRun.deleteEmptyDirData = true
-    let selector = "--pod-selector=\(DisruptionBudgets.withoutLiftedPods)"
+    let selector = "--pod-selector=\(DisruptionBudgets.nonLonghornPodSelector)"
     let status = BackgroundScript.deferredStatus
     return BackgroundScript(
       "wait until the PodDisruptionBudgets allow the drain of \(node.name)",
@@ -179,7 +179,7 @@ extension NodeDrain {
 extension NodeDrain {
   /// Returns the node's current and planned scheduling state.
   func field(_ live: LiveNode?) -> FieldChange {
-    let isExternal = live?.isCordonedByOthers == true
+    let isExternal = live?.isCordonedExternally == true
     let after = drain == nil ? "cordoned" : "cordoned and drained"
     let before = live?.isCordoned == true ? "cordoned" : "schedulable"
     return FieldChange(

@@ -7,9 +7,9 @@ struct NodeHooks: Sendable {
   let purpose: HookPurpose
   let resource: any K3sResource
   /// The resources that precede the before hook.
-  let first: [ResourceAddress]
+  let prerequisites: [ResourceAddress]
   /// The resources that the after hook follows, whether or not they succeed.
-  let ends: [ResourceAddress]
+  let lastResources: [ResourceAddress]
 
   init(
     purpose: HookPurpose, resource: any K3sResource, first: [ResourceAddress],
@@ -17,8 +17,8 @@ struct NodeHooks: Sendable {
   ) {
     self.purpose = purpose
     self.resource = resource
-    self.first = first
-    self.ends = ends
+    self.prerequisites = first
+    self.lastResources = ends
   }
 
   /// Returns the resources of the node between its hooks, if the cluster has any.
@@ -31,7 +31,7 @@ struct NodeHooks: Sendable {
   func isPending(_ clusterState: ClusterState) -> Bool {
     guard let mark = clusterState.nodes[resource.node.name]?.pendingHooks else { return false }
     let other = purpose == .restart ? RoleSpec.rolloutUpdate.name : RoleSpec.k3s.name
-    return mark == purpose.rawValue || !resource.node.cluster.givenRoles.contains(other)
+    return mark == purpose.rawValue || !resource.node.cluster.rolesInRun.contains(other)
   }
 
   /// Returns the disruptive change; nil if there is none, or if it repairs an unhealthy node.
@@ -48,8 +48,10 @@ extension NodeHooks {
   init(restart node: K3sNode) {
     purpose = .restart
     resource = K3sService(node: node)
-    first = Array(node.prerequisites.prefix { $0.kind != BeforeHook.kind })
-    ends = node.cluster.rolloutEnd(of: node.host, node.role).filter { $0.kind != AfterHook.kind }
+    prerequisites = Array(node.prerequisites.prefix { $0.kind != BeforeHook.kind })
+    lastResources = node.cluster.lastRolloutResources(of: node.host, node.role).filter {
+      $0.kind != AfterHook.kind
+    }
   }
 }
 
@@ -64,7 +66,7 @@ package struct BeforeHook: K3sResource {
   package var address: ResourceAddress { hooks.purpose.beforeHook(on: node.host) }
   /// A plan that is narrowed to this hook also includes the hooks that undo it.
   package var dependencies: [Dependency] {
-    Dependency.on(hooks.first + [BeforeAllHook.address])
+    Dependency.on(hooks.prerequisites + [BeforeAllHook.address])
       + Dependency.on(
         hooks.resource.dependencies.targets(.selected) + [
           hooks.purpose.afterHook(on: node.host), AfterAllHook.address,
@@ -72,7 +74,7 @@ package struct BeforeHook: K3sResource {
   }
   package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
 
-  static func mark(_ node: HostName, _ purpose: HookPurpose) -> StepID {
+  static func markStepID(_ node: HostName, _ purpose: HookPurpose) -> StepID {
     HookStep.mark(of: purpose.beforeHook(on: node))
   }
 
@@ -82,13 +84,14 @@ package struct BeforeHook: K3sResource {
       guard case .change(let change) = try hooks.resource.compare(&facts),
         change.rollout?.isHealthy == false, clusterState.nodes[node.name] != nil
       else { return .unchanged(reason: "no disruptive change to the node") }
-      return .unchanged(reason: "skipped while the node is being repaired", warning: notForRepair)
+      return .unchanged(
+        reason: "skipped while the node is being repaired", warning: skippedForRepairWarning)
     }
-    let commands = node.cluster.rollout.before.filter { $0.isFor(node.host) }
+    let commands = node.cluster.rollout.before.filter { $0.appliesTo(node.host) }
     let mark = Step(
-      Self.mark(node.host, hooks.purpose),
+      Self.markStepID(node.host, hooks.purpose),
       title: "mark the after hook of \(node.name) as pending using kubectl on \(server)",
-      on: server, [HookMark.node.set(hooks.purpose.rawValue, on: [node.name])])
+      on: server, [HookAnnotation.node.set(hooks.purpose.rawValue, on: [node.name])])
     var change = ResourceChange(
       .update, fields: commands.fields, reason: nodeChange.reason,
       dependencies: nodeChange.dependencies.filter {
@@ -101,7 +104,7 @@ package struct BeforeHook: K3sResource {
     return .change(change)
   }
 
-  private var notForRepair: Diagnostic {
+  private var skippedForRepairWarning: Diagnostic {
     Diagnostic(
       "rollout hooks are skipped for the repair of \(node.name)",
       reason:
@@ -121,7 +124,7 @@ package struct AfterHook: K3sResource {
   package var address: ResourceAddress { hooks.purpose.afterHook(on: node.host) }
   package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
   package var dependencies: [Dependency] {
-    Dependency.on(hooks.resource.dependencies.targets(.selected) + hooks.ends, .selected)
+    Dependency.on(hooks.resource.dependencies.targets(.selected) + hooks.lastResources, .selected)
   }
 
   package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -131,9 +134,9 @@ package struct AfterHook: K3sResource {
     guard nodeChange != nil || isPending, let server = kubectlHost(clusterState) else {
       return .unchanged(reason: "no disruptive change to the node")
     }
-    let commands = node.cluster.rollout.after.filter { $0.isFor(node.host) }
+    let commands = node.cluster.rollout.after.filter { $0.appliesTo(node.host) }
     // If the before hook did not start, there is nothing to undo.
-    let prerequisiteSteps = isPending ? [] : [BeforeHook.mark(node.host, hooks.purpose)]
+    let prerequisiteSteps = isPending ? [] : [BeforeHook.markStepID(node.host, hooks.purpose)]
     let check = step(
       HookStep.check(of: address).name, "check on \(server) that \(node.name) is back in service",
       on: server, after: prerequisiteSteps,
@@ -142,14 +145,14 @@ package struct AfterHook: K3sResource {
     let done = step(
       "done", "mark the after hook of \(node.name) as complete using kubectl on \(server)",
       on: server,
-      after: steps.suffix(1).map(\.id), [HookMark.node.remove(from: [node.name])])
+      after: steps.suffix(1).map(\.id), [HookAnnotation.node.remove(from: [node.name])])
     var change = ResourceChange(
       .update, fields: commands.fields,
       reason: isPending
         ? "an interrupted run left this hook pending"
         : "hook runs when the node is back in service",
       dependencies: Dependency.on(isPending ? [] : [hooks.resource.address], .planned)
-        + Dependency.on([hooks.purpose.beforeHook(on: node.host)] + hooks.ends, .finished),
+        + Dependency.on([hooks.purpose.beforeHook(on: node.host)] + hooks.lastResources, .finished),
       steps: steps + [done])
     if case .change(let resourceChange) = try hooks.resource.compare(&facts),
       resourceChange.rollout != nil
@@ -169,7 +172,7 @@ package struct AfterHook: K3sResource {
     wait.script = """
       \(wait.script) || exit 1
       helix_cordon=$(helix_kubectl get node \(shellQuoted(node.name)) \\
-        -o jsonpath='{.metadata.annotations.\(CordonMark.path)}') && [ -z "$helix_cordon" ]
+        -o jsonpath='{.metadata.annotations.\(CordonAnnotation.path)}') && [ -z "$helix_cordon" ]
       """
     return wait
   }

@@ -22,7 +22,8 @@ extension NodeResource {
   package func dependencies(on required: [ResourceAddress]) -> [Dependency] {
     let servers = node.cluster.managedServers.prefix { $0.host != node.host }
     return Dependency.on(required)
-      + Dependency.on(servers.flatMap { node.cluster.rolloutEnd(of: $0.host, .server) }, .selected)
+      + Dependency.on(
+        servers.flatMap { node.cluster.lastRolloutResources(of: $0.host, .server) }, .selected)
   }
 
   package var requiredFacts: [FactQuery] {
@@ -42,7 +43,7 @@ extension NodeResource {
     guard !failure.isAccessDenied, let state = try? ClusterState.read(node.cluster, &facts),
       case .running = state.status
     else { return .refused(failure) }
-    return .refused(state.objection(to: .server) ?? failure)
+    return .refused(state.changeRefusal(to: .server) ?? failure)
   }
 }
 

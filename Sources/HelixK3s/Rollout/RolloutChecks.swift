@@ -35,7 +35,7 @@ struct RolloutChecks: Sendable {
 extension RolloutChecks {
   /// Selects the checks of a node; they run only while a canary is watched.
   init(on node: K3sNode, watch: Int) {
-    let commands = node.cluster.rollout.checks.filter { $0.isFor(node.host) }
+    let commands = node.cluster.rollout.checks.filter { $0.appliesTo(node.host) }
     self.init(nodeName: node.name, commands: watch > 0 ? commands : [])
   }
 }

@@ -23,7 +23,9 @@ extension ClusterState {
   func rolloutDependencies(of node: K3sNode, atOnce: Int? = nil) -> RolloutDependencies {
     guard node.role == .agent else {
       let index = servers(before: node).count
-      let isHealthy = [.begun, .fine, .leads].contains(health(node.member)) && isReady(node.member)
+      let isHealthy =
+        [.rolloutUnfinished, .healthy, .leader].contains(health(node.member))
+        && isReady(node.member)
       return RolloutDependencies(
         position: RolloutPosition(
           group: "servers", index: index, concurrency: atOnce ?? 1, isHealthy: isHealthy))
@@ -36,7 +38,7 @@ extension ClusterState {
     return RolloutDependencies(
       dependencies: Dependency.on(
         cluster.managedServers.filter { unreachableServers[$0.host] == nil }
-          .flatMap { cluster.rolloutEnd(of: $0.host, .server) }),
+          .flatMap { cluster.lastRolloutResources(of: $0.host, .server) }),
       position: RolloutPosition(
         group: "agents", index: group * agents.count + index,
         concurrency: atOnce ?? cluster.agentConcurrency(from: nodes[node.name]?.version),
@@ -45,7 +47,7 @@ extension ClusterState {
 
   /// Whether an earlier run started the rollout of the node and did not finish it.
   private func hasUnfinishedRollout(_ member: K3sCluster.Member) -> Bool {
-    nodes[member.nodeName].map { $0.cordonedFor != nil || $0.pendingHooks != nil } ?? false
+    nodes[member.nodeName].map { $0.cordonReason != nil || $0.pendingHooks != nil } ?? false
   }
 
   private func isReady(_ member: K3sCluster.Member) -> Bool {
@@ -53,7 +55,7 @@ extension ClusterState {
   }
 
   /// Returns the dependencies of starting or restarting k3s on a node.
-  func waitsForService(of node: K3sNode, _ membership: NodeMembership) -> RolloutDependencies {
+  func serviceDependencies(of node: K3sNode, _ membership: NodeMembership) -> RolloutDependencies {
     switch (node.role, membership) {
     case (.server, .initialise): return RolloutDependencies()
     case (.agent, .join(let point)) where point.identity == .learned:
@@ -65,7 +67,7 @@ extension ClusterState {
     case (.server, .join):
       // Healthy members may restart before or after the join.
       let waits = servers(before: node).filter { isNew || !isRunning($0) }
-        .flatMap { cluster.rolloutEnd(of: $0, .server) }
+        .flatMap { cluster.lastRolloutResources(of: $0, .server) }
       // While no server responds, a joining server requires the earlier ones to succeed.
       return RolloutDependencies(
         dependencies: Dependency.on(waits, isRunning ? .succeededIfChanged : .succeeded),
@@ -88,8 +90,10 @@ extension ClusterState {
 
   /// Returns the dependencies of a step that runs on a server for a node: that server's restart, if it precedes the
   /// node in the rollout.
-  func waitsForRestart(of server: K3sCluster.Member, before node: K3sNode) -> [ResourceAddress] {
-    servers(before: node).contains(server.host) ? cluster.rolloutEnd(of: server.host, .server) : []
+  func restartDependencies(of server: K3sCluster.Member, before node: K3sNode) -> [ResourceAddress]
+  {
+    servers(before: node).contains(server.host)
+      ? cluster.lastRolloutResources(of: server.host, .server) : []
   }
 
   /// Returns servers in the order of the rollout.
@@ -109,22 +113,22 @@ extension ClusterState {
 
   /// The health of a server in a running cluster, in the order of the rollout.
   private enum Health: CaseIterable {
-    case doesNotVote, onlyVotes, begun, fine, leads
+    case notVoting, unhealthyVoter, rolloutUnfinished, healthy, leader
   }
 
   private func health(_ server: K3sCluster.Member) -> Health {
     let votes = tracker.votes
-    if isStopped(server.host) || votes.learners.contains(server.nodeName) { return .doesNotVote }
-    guard votes.unwell.contains(server.nodeName) else {
+    if isStopped(server.host) || votes.learners.contains(server.nodeName) { return .notVoting }
+    guard votes.unhealthyVoters.contains(server.nodeName) else {
       let state = states[server.host]
       if hasUnfinishedRollout(server) || state?.newerFiles.isEmpty == false
         || state?.hasUnverifiedFiles == true || state?.hasPendingComponentCheck == true
       {
-        return .begun
+        return .rolloutUnfinished
       }
-      return state?.votes.isLeader == true ? .leads : .fine
+      return state?.etcdStatus.isLeader == true ? .leader : .healthy
     }
-    return votes.voting.contains(server.nodeName) ? .onlyVotes : .doesNotVote
+    return votes.voting.contains(server.nodeName) ? .unhealthyVoter : .notVoting
   }
 
   private var isRunning: Bool { if case .running = status { true } else { false } }
@@ -138,13 +142,13 @@ extension ClusterState {
 
 extension ClusterState {
   /// Returns the number of voting members, and how many of them other than this node are healthy.
-  func votes(around node: K3sNode) -> (voters: Int, wellOthers: Int) {
+  func voterCounts(around node: K3sNode) -> (voters: Int, wellOthers: Int) {
     let votes = tracker.votes
-    return (votes.voters.count, votes.well.subtracting([node.name]).count)
+    return (votes.voters.count, votes.healthyVoters.subtracting([node.name]).count)
   }
 
   /// Describes the disruption that a restart causes.
-  func restartDescription(_ node: K3sNode, release: ReleaseChange?) -> String {
+  func restartDescription(_ node: K3sNode, release: VersionChange?) -> String {
     let restartsContainers = release.map { $0.from.restartsContainers(upgradingTo: $0.to) } ?? false
     let summary = "restarts k3s\(restartsContainers ? " and every container" : "") on \(node.host)"
     guard node.role == .server else { return summary }

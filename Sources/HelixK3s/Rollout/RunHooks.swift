@@ -6,7 +6,7 @@ import HelixSpec
 /// The hook before the first node of a run is changed.
 package struct BeforeAllHook: Resource {
   package static let address = ResourceAddress(.cluster, kind: HookStep.Phase.beforeAll.rawValue)
-  fileprivate static let mark = HookStep.mark(of: address)
+  fileprivate static let markStepID = HookStep.mark(of: address)
   let cluster: K3sCluster
 
   package var address: ResourceAddress { Self.address }
@@ -19,8 +19,9 @@ package struct BeforeAllHook: Resource {
       !commands.isEmpty || !cluster.rollout.afterAll.isEmpty
     else { return .unchanged(reason: "no hooks to run") }
     let mark = Step(
-      Self.mark, title: "mark the after-all hook as pending using kubectl on \(server)", on: server,
-      [HookMark.all.set("owed", on: cluster.servers.map(\.nodeName))])
+      Self.markStepID, title: "mark the after-all hook as pending using kubectl on \(server)",
+      on: server,
+      [HookAnnotation.all.set("owed", on: cluster.servers.map(\.nodeName))])
     var change = ResourceChange(
       .update, fields: commands.fields, reason: "hook runs before the rollout",
       steps: [mark] + commands.steps(of: address, in: cluster, after: [mark.id]))
@@ -52,13 +53,14 @@ package struct AfterAllHook: Resource {
     let check = Step(
       HookStep.check(of: address),
       title: "check on \(server) that all changed nodes are back in service", on: server,
-      after: isPending ? [] : [BeforeAllHook.mark], [.wait(Self.allNodesInService)])
+      after: isPending ? [] : [BeforeAllHook.markStepID], [.wait(Self.allNodesInService)])
     let steps = [check] + commands.steps(of: address, in: cluster, after: [check.id])
     let done = Step(
       StepID(address, "done"),
       title: "mark the after-all hook as complete using kubectl on \(server)", on: server,
       after: steps.suffix(1).map(\.id),
-      [HookMark.all.remove(from: Set(cluster.servers.map(\.nodeName)).union(marked).sorted())])
+      [HookAnnotation.all.remove(from: Set(cluster.servers.map(\.nodeName)).union(marked).sorted())]
+    )
     var change = ResourceChange(
       .update, fields: commands.fields,
       reason: isPending
@@ -71,9 +73,9 @@ package struct AfterAllHook: Resource {
   /// Fails while a node between its hooks is not ready or still cordoned.
   static var allNodesInService: Wait {
     let row =
-      #"{range .items[*]}{.metadata.annotations.\#(HookMark.node.path)} "#
+      #"{range .items[*]}{.metadata.annotations.\#(HookAnnotation.node.path)} "#
       + #"{.status.conditions[?(@.type=="Ready")].status} {.metadata.name} "#
-      + #"{.metadata.annotations.\#(CordonMark.path)}{"\n"}{end}"#
+      + #"{.metadata.annotations.\#(CordonAnnotation.path)}{"\n"}{end}"#
     return Wait(
       "all changed nodes are back in service",
       script: """

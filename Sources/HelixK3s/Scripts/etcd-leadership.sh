@@ -2,7 +2,7 @@
 # transfer is only a warning. It requires etcd-members.sh.
 # shellcheck disable=SC2154  # helix_members sets members and own.
 helix_transfer_leadership() (
-  # Remains if the server is still the leader; `EtcdLeadership.settled` reads it.
+  # Remains if the server is still the leader; `EtcdLeadership.electionWait` reads it.
   leader_mark=/run/helix-infra-etcd-leader
   leads() { helix_http 127.0.0.1 2381 /metrics | grep -q '^etcd_server_is_leader 1'; }
   rm -f "$leader_mark"

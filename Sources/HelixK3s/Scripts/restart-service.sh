@@ -1,7 +1,7 @@
 # The part of restart-k3s.sh that restarts k3s and waits until the node is ready. It uses the inputs and libraries of
 # that script.
 #
-# `HealthGate.onNode` waits for the same checks, except the start of the kubelet, in steps that do not roll back.
+# `HealthGate.localChecks` waits for the same checks, except the start of the kubelet, in steps that do not roll back.
 # shellcheck disable=SC2031,SC2034,SC2154
 
 . node-health.sh

@@ -18,7 +18,7 @@ package struct EtcdSnapshot: Sendable, Hashable {
   package var location: String
   package var size: Int
   /// The creation time, in seconds since 1970.
-  package var saved: Int
+  package var savedAt: Int
   package var token: Token
 
   package init(
@@ -28,7 +28,7 @@ package struct EtcdSnapshot: Sendable, Hashable {
     self.server = server
     self.location = location
     self.size = size
-    self.saved = saved
+    self.savedAt = saved
     self.token = token
   }
 
@@ -41,7 +41,7 @@ package struct SnapshotList: Sendable, Hashable {
   /// Whether the list includes the snapshots in S3, which k3s reports only while it runs.
   package var includesS3: Bool
   /// The time of the last change to the server's CA or the Secrets encryption key, in seconds since 1970.
-  package var keysChanged: Int?
+  package var keysChangedAt: Int?
 
   package static func fact(of cluster: K3sCluster, on host: HostName) -> Fact<SnapshotList> {
     Fact<SnapshotList>(
@@ -64,7 +64,9 @@ package struct SnapshotList: Sendable, Hashable {
   }
 
   /// Returns a script that saves a snapshot, and fails if k3s has not written one.
-  package static func saving(_ name: String, of cluster: K3sCluster, on host: HostName) -> String {
+  package static func saveScript(_ name: String, of cluster: K3sCluster, on host: HostName)
+    -> String
+  {
     renderScript(
       PackageResources.save_snapshot_sh,
       [
@@ -78,13 +80,15 @@ package struct SnapshotList: Sendable, Hashable {
     keepsResult: Bool = false
   ) -> Step {
     let script = BackgroundScript(
-      "save an etcd snapshot", script: saving(name, of: cluster, on: host), timeout: 600,
+      "save an etcd snapshot", script: saveScript(name, of: cluster, on: host), timeout: 600,
       keepsResult: keepsResult)
     return Step(id, title: "save an etcd snapshot on \(host)", on: host, [.launch(script)])
   }
 
   /// Returns a script that prints the path of the newest snapshot of a name.
-  package static func newest(_ name: String, of cluster: K3sCluster, on host: HostName) -> String {
+  package static func newestPathScript(_ name: String, of cluster: K3sCluster, on host: HostName)
+    -> String
+  {
     let prefix = pathPrefix(name, of: cluster, on: host)
     return "\(ScriptLibrary.newestSnapshot)\nhelix_newest_snapshot \(shellQuoted(prefix))"
   }
@@ -110,7 +114,7 @@ package struct SnapshotList: Sendable, Hashable {
       return EtcdSnapshot(location: cells[3], size: size, saved: saved, token: token)
     }
     return SnapshotList(
-      snapshots: snapshots, includesS3: lines.has("s3"), keysChanged: lines.number("keys"))
+      snapshots: snapshots, includesS3: lines.has("s3"), keysChangedAt: lines.number("keys"))
   }
 }
 

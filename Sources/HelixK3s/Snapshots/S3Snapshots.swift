@@ -18,7 +18,7 @@ package enum S3Snapshots {
 }
 
 /// The newest snapshot in S3 that the current token decrypts, and the newest failed upload, as k3s records them.
-package struct CopiedSnapshot: Sendable, Hashable {
+package struct SnapshotUploadStatus: Sendable, Hashable {
   package struct Failure: Sendable, Hashable {
     /// The time of the failure, in seconds since 1970.
     package var time: Int
@@ -26,23 +26,23 @@ package struct CopiedSnapshot: Sendable, Hashable {
   }
 
   /// The snapshot's creation time, in seconds since 1970; nil if there is no snapshot.
-  package var saved: Int?
+  package var savedAt: Int?
   package var failure: Failure?
   /// False if the API did not return the list.
   package var isListed = true
 
-  package static let fact = Fact<CopiedSnapshot>(
+  package static let fact = Fact<SnapshotUploadStatus>(
     "k3s-copied-snapshot",
     command: renderScript(
       PackageResources.copied_snapshot_fact_sh, using: [.dataDir, .s3Snapshots, .tokenKey]),
-    parse: parse, summary: { $0.saved.map(String.init) ?? "none" })
+    parse: parse, summary: { $0.savedAt.map(String.init) ?? "none" })
 
   @Sendable
-  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> CopiedSnapshot {
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> SnapshotUploadStatus {
     let lines = FactLines(answer.output)
     let failed = words(of: lines["failed"] ?? "")
-    return CopiedSnapshot(
-      saved: lines.number("saved"),
+    return SnapshotUploadStatus(
+      savedAt: lines.number("saved"),
       failure: failed.first.flatMap { Int($0) }.map {
         Failure(time: $0, message: failed.dropFirst().joined(separator: " "))
       }, isListed: !lines.has("unread"))
@@ -50,7 +50,7 @@ package struct CopiedSnapshot: Sendable, Hashable {
 }
 
 extension K3sCluster {
-  package func copiesSnapshotsToS3(on host: HostName) -> Bool {
+  package func uploadsSnapshotsToS3(on host: HostName) -> Bool {
     settings(of: host, .server)["etcd-s3"]?.texts == ["true"]
   }
 }

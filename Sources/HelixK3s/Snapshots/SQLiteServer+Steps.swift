@@ -24,7 +24,7 @@ extension SQLiteServer {
       ], using: [.dataDir, .sqlite])
     let copy = BackgroundScript("save a SQLite snapshot", script: script, timeout: Self.copyTimeout)
     let gate = HealthGate(node: node, usesSQLite: true)
-    let waits: [Instruction] = isRunning ? [.wait(gate.runs), .wait(gate.apiReady)] : []
+    let waits: [Instruction] = isRunning ? [.wait(gate.serviceRunning), .wait(gate.apiReady)] : []
     return Step(
       id, title: "save a SQLite snapshot on \(node.host)", on: node.host, [.launch(copy)] + waits)
   }

@@ -39,12 +39,12 @@ package struct SnapshotDirectory: Resource {
         steps: [
           step(
             "create", "create the snapshot directory on \(node.host)", on: node.host,
-            run: Self.creation(of: path))
+            run: Self.creationScript(of: path))
         ]))
   }
 
   /// Creates a directory that only root can read; an existing one keeps its mode.
-  package static func creation(of path: String) -> String {
+  package static func creationScript(of path: String) -> String {
     "mkdir -p -m 700 -- \(shellQuoted(path))"
   }
 }

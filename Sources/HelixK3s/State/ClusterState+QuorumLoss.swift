@@ -22,7 +22,7 @@ extension ClusterState {
     return Diagnostic(
       "etcd has lost quorum",
       reason: "it needs \(voters.count / 2 + 1) of \(voters.count) voting members; "
-        + missing.map { "\($0) \(absence(of: $0))" }.joined(separator: ", "),
+        + missing.map { "\($0) \(absenceReason(of: $0))" }.joined(separator: ", "),
       remedy: "\(preparation)start the missing servers; \(LostServers.recovery(from: missing))")
   }
 
@@ -30,16 +30,16 @@ extension ClusterState {
   private var knownVoters: Set<String> {
     var nodes: [String: String] = [:]
     for server in cluster.servers {
-      if let member = states[server.host]?.votes.member { nodes[member] = server.nodeName }
+      if let member = states[server.host]?.etcdStatus.member { nodes[member] = server.nodeName }
     }
-    let peers = states.values.flatMap(\.votes.peers).map { member in
+    let peers = states.values.flatMap(\.etcdStatus.peers).map { member in
       nodes[member] ?? EtcdStatus.nodeName(ofMember: member)
     }
     guard peers.isEmpty else { return Set(peers) }
     return Set(tracker.votes.voters + cluster.lost.servers.map(cluster.nodeName(of:)))
   }
 
-  private func absence(of name: String) -> String {
+  private func absenceReason(of name: String) -> String {
     guard let server = cluster.servers.first(where: { $0.nodeName == name }) else {
       return cluster.lost.names.contains(name) ? "is marked as lost" : "is not in the inventory"
     }

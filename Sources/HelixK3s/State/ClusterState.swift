@@ -12,9 +12,9 @@ package struct ClusterState: Sendable {
     /// One cluster exists on disk, and no server serves it.
     case stopped(ca: String)
     /// A server is unreachable, and the others have no cluster data.
-    case unseen(Diagnostic)
+    case undetermined(Diagnostic)
     /// The facts are not consistent with a single cluster, so nothing may be changed.
-    case unclear(Diagnostic)
+    case inconsistent(Diagnostic)
   }
 
   package private(set) var cluster: K3sCluster
@@ -34,11 +34,11 @@ package struct ClusterState: Sendable {
   package let nodes: [String: LiveNode]
   /// The nodes that belong to an inventory host but do not have the name that it declares.
   package let misnamedNodes: [String: K3sCluster.Member]
-  package let endpointServes: Bool
+  package let isEndpointServing: Bool
   /// Versions installed on the servers.
   package let versions: [HostName: K3sVersion]
   /// The hashes of the cluster's successive CAs, oldest first; empty if the CA was never rotated.
-  package let authorities: [String]
+  package let caHistory: [String]
   /// The custom data directories of the reachable servers.
   let declaredDirectories: [HostName: DeclaredDirectory]
 
@@ -57,27 +57,29 @@ package struct ClusterState: Sendable {
   package var ca: String? {
     switch status {
     case .running(let ca), .stopped(let ca): ca
-    case .new, .unseen, .unclear: nil
+    case .new, .undetermined, .inconsistent: nil
     }
   }
 
   /// Returns whether a CA is the cluster's current CA or another one in its rotation history.
-  package func isOurs(_ ca: String) -> Bool {
-    ca == self.ca || authorities.contains(ca) && self.ca.map(authorities.contains) == true
+  package func isClusterCA(_ ca: String) -> Bool {
+    ca == self.ca || caHistory.contains(ca) && self.ca.map(caHistory.contains) == true
   }
 
   /// Returns whether a CA is in the cluster's rotation history but is not the current one.
-  package func isFormer(_ ca: String?) -> Bool { ca.map { $0 != self.ca && isOurs($0) } ?? false }
+  package func isFormerCA(_ ca: String?) -> Bool {
+    ca.map { $0 != self.ca && isClusterCA($0) } ?? false
+  }
 
   /// The servers that still need a restart with the new CA; all of them, if it has only been generated.
   package var serversWithFormerCA: [HostName] {
     cluster.servers.map(\.host).filter { host in
-      states[host]?.serverCA.map { authorities.contains($0) && $0 != authorities.last } ?? false
+      states[host]?.serverCA.map { caHistory.contains($0) && $0 != caHistory.last } ?? false
     }
   }
 
   /// The refusal for other changes while some servers use the old CA and others use, or will start with, the new one.
-  package var unfinishedRotation: Diagnostic? {
+  package var unfinishedCARotation: Diagnostic? {
     guard !serversWithFormerCA.isEmpty else { return nil }
     let names = serversWithFormerCA.map(\.rawValue).joined(separator: ", ")
     return Diagnostic(
@@ -89,8 +91,9 @@ package struct ClusterState: Sendable {
   /// The error that blocks other rotations while the Secrets encryption key is being rotated.
   ///
   /// Another rotation would make k3s overwrite the stored encryption keys with a single server's copy.
-  package var unfinishedSecretsKey: Diagnostic? {
-    let stages = Set(nodes.values.compactMap { $0.secretsKeys?.split(separator: "-").first })
+  package var unfinishedSecretsKeyRotation: Diagnostic? {
+    let stages = Set(
+      nodes.values.compactMap { $0.encryptionConfigHash?.split(separator: "-").first })
     guard stages.count > 1 || !stages.isSubset(of: ["start", "reencrypt_finished"]) else {
       return nil
     }
@@ -101,7 +104,7 @@ package struct ClusterState: Sendable {
   }
 
   /// The hash of the first CA, which identifies the cluster across rotations.
-  package var identity: String? { ca.map { authorities.contains($0) ? authorities[0] : $0 } }
+  package var identity: String? { ca.map { caHistory.contains($0) ? caHistory[0] : $0 } }
 
   package var isStopped: Bool { if case .stopped = status { true } else { false } }
 
@@ -116,9 +119,10 @@ package struct ClusterState: Sendable {
   /// Deleted nodes whose etcd members still count as voting members.
   ///
   /// k3s removes a member together with its node, unless the node's finalizer was removed or k3s was down.
-  package var orphans: [String] {
+  package var orphanedMembers: [String] {
     guard !nodes.isEmpty, let members = tracker.votes.members else { return [] }
-    let others = tracker.votes.voting.union(tracker.votes.learners).union([EtcdStatus.joining])
+    let others = tracker.votes.voting.union(tracker.votes.learners).union([EtcdStatus.unnamedMember]
+    )
     return members.subtracting(nodes.keys).subtracting(others).sorted()
   }
 }
@@ -138,8 +142,8 @@ extension ClusterState {
   /// Returns whether a node's disk holds data of this cluster.
   func isMember(_ role: K3sNodeRole, _ state: K3sHostState) -> Bool {
     switch role {
-    case .server: state.serverCA.map(isOurs) == true && state.datastore != nil
-    case .agent: state.agentCA.map(isOurs) == true && state.hasNodePassword
+    case .server: state.serverCA.map(isClusterCA) == true && state.datastore != nil
+    case .agent: state.agentCA.map(isClusterCA) == true && state.hasNodePassword
     }
   }
 
@@ -155,38 +159,42 @@ extension ClusterState {
 // MARK: - Membership
 
 /// The reason a node cannot be a member of the cluster now.
-struct Obstacle: Error {
+struct MembershipError: Error {
   var outcome: ComparisonOutcome
 }
 
 extension ClusterState {
   /// Returns whether a node initialises the cluster, joins it or is already a member.
   ///
-  /// - Throws: An `Obstacle` if it can do none of these now.
-  func membership(of node: K3sNode, _ state: K3sHostState) throws(Obstacle) -> NodeMembership {
+  /// - Throws: An `MembershipError` if it can do none of these now.
+  func membership(of node: K3sNode, _ state: K3sHostState) throws(MembershipError) -> NodeMembership
+  {
     if isMember(node.role, state) {
-      if let stray = strayData(of: node, state) { throw Obstacle(outcome: .refused(stray)) }
+      if let stray = staleDataRefusal(of: node, state) {
+        throw MembershipError(outcome: .refused(stray))
+      }
       return .member(joinConfig(of: node, state))
     }
     switch status {
     case .new: return try membershipOfNewCluster(node)
     case .running(let ca): return .join(try joinPoint(for: node, ca: ca))
     case .stopped(let ca): return .join(try joinPointWhileStopped(for: node, ca: ca))
-    case .unclear(let diagnostic): throw Obstacle(outcome: .refused(diagnostic))
-    case .unseen(let diagnostic):
-      throw Obstacle(outcome: node.role == .server ? .refused(diagnostic) : .deferred(diagnostic))
+    case .inconsistent(let diagnostic): throw MembershipError(outcome: .refused(diagnostic))
+    case .undetermined(let diagnostic):
+      throw MembershipError(
+        outcome: node.role == .server ? .refused(diagnostic) : .deferred(diagnostic))
     }
   }
 
   /// Returns the refusal to start a stopped server whose data would form a second cluster.
   ///
   /// This happens if its member was removed from etcd, or the cluster was restored on another server.
-  private func strayData(of node: K3sNode, _ state: K3sHostState) -> Diagnostic? {
+  private func staleDataRefusal(of node: K3sNode, _ state: K3sHostState) -> Diagnostic? {
     let unit = state.unit(.server)
     // A member that has begun to join has no name in the list yet.
     guard node.role == .server, !runningServers.isEmpty, !unit.isActive, !unit.isStarting,
-      let member = state.votes.member, let members = tracker.votes.members,
-      members.isDisjoint(with: [node.name, EtcdStatus.joining])
+      let member = state.etcdStatus.member, let members = tracker.votes.members,
+      members.isDisjoint(with: [node.name, EtcdStatus.unnamedMember])
     else { return nil }
     return Diagnostic(
       "the etcd data on \(node.host) does not belong to the running cluster",
@@ -200,33 +208,41 @@ extension ClusterState {
       at: node.place)
   }
 
-  private func membershipOfNewCluster(_ node: K3sNode) throws(Obstacle) -> NodeMembership {
-    guard let first = cluster.servers.first else { throw Obstacle(outcome: noServerRuns) }
+  private func membershipOfNewCluster(_ node: K3sNode) throws(MembershipError) -> NodeMembership {
+    guard let first = cluster.servers.first else {
+      throw MembershipError(outcome: noRunningServerOutcome)
+    }
     guard node.host != first.host else { return .initialise }
-    guard cluster.managed.contains(first.host) else { throw Obstacle(outcome: noServerRuns) }
+    guard cluster.managed.contains(first.host) else {
+      throw MembershipError(outcome: noRunningServerOutcome)
+    }
     return .join(
       JoinPoint(server: first.host, url: cluster.url(first), identity: .learned))
   }
 
-  private func joinPoint(for node: K3sNode, ca: String) throws(Obstacle) -> JoinPoint {
-    guard let apiServer = apiServer(for: node) else { throw Obstacle(outcome: noServerRuns) }
+  private func joinPoint(for node: K3sNode, ca: String) throws(MembershipError) -> JoinPoint {
+    guard let apiServer = apiServer(for: node) else {
+      throw MembershipError(outcome: noRunningServerOutcome)
+    }
     try refuseSQLiteDatastore(for: node)
     if node.role == .server, let lost = undeclaredUnreachableServer {
-      throw Obstacle(outcome: .refused(blocksJoining(lost, node)))
+      throw MembershipError(outcome: .refused(joinRefusal(lost, node)))
     }
     return JoinPoint(
       server: apiServer.host, url: joinURL(of: apiServer, for: node), identity: .known(ca))
   }
 
-  private func joinPointWhileStopped(for node: K3sNode, ca: String) throws(Obstacle) -> JoinPoint {
+  private func joinPointWhileStopped(for node: K3sNode, ca: String) throws(MembershipError)
+    -> JoinPoint
+  {
     guard let holder = serversWithData.first(where: { $0.host != node.host }) else {
-      throw Obstacle(outcome: noServerRuns)
+      throw MembershipError(outcome: noRunningServerOutcome)
     }
     try refuseSQLiteDatastore(for: node)
     // If only the first server has data, the cluster's initialisation was interrupted. Otherwise this server may have
     // been a member, and removing its old member first needs quorum.
     if node.role == .server, serversWithData.map(\.host) != cluster.servers.prefix(1).map(\.host) {
-      throw Obstacle(outcome: .deferred(joinsLater(node)))
+      throw MembershipError(outcome: .deferred(joinDeferral(node)))
     }
     return JoinPoint(
       server: holder.host, url: joinURL(of: holder, for: node), identity: .known(ca))
@@ -237,7 +253,7 @@ extension ClusterState {
   /// Agents use the registration address if it reaches the cluster. A server must not depend on an address that it may
   /// hold itself later.
   private func joinURL(of server: K3sCluster.Member, for node: K3sNode) -> String {
-    guard node.role == .agent, endpointServes, let url = cluster.endpointURL else {
+    guard node.role == .agent, isEndpointServing, let url = cluster.endpointURL else {
       return cluster.url(server)
     }
     return url
@@ -247,19 +263,19 @@ extension ClusterState {
     switch node.role {
     case .agent:
       let server = apiServer(for: node) ?? serversWithData.first ?? cluster.servers.first
-      return server.map { .joins(url: joinURL(of: $0, for: node)) } ?? .alone
+      return server.map { .server(url: joinURL(of: $0, for: node)) } ?? .standalone
     case .server:
       // With `server`, k3s would leave SQLite and try to join etcd (k3s pkg/cluster/managed.go, `assignManagedDriver`).
-      if state.datastore == .sqlite { return .alone }
+      if state.datastore == .sqlite { return .standalone }
       let peer = apiServer(for: node) ?? cluster.servers.first { $0.host != node.host }
-      if let peer { return .joins(url: cluster.url(peer)) }
-      return state.datastore == .etcd ? .begins : .alone
+      if let peer { return .server(url: cluster.url(peer)) }
+      return state.datastore == .etcd ? .clusterInit : .standalone
     }
   }
 
-  private func refuseSQLiteDatastore(for node: K3sNode) throws(Obstacle) {
+  private func refuseSQLiteDatastore(for node: K3sNode) throws(MembershipError) {
     guard node.role == .server, let server = sqliteServer?.node else { return }
-    throw Obstacle(
+    throw MembershipError(
       outcome: .refused(
         Diagnostic(
           "\(server.host) uses SQLite as its datastore, so no other server can join",
@@ -279,7 +295,7 @@ extension ClusterState {
   }
 
   // Source: mayAddMember in https://github.com/etcd-io/etcd/blob/v3.5.12/server/etcdserver/server.go
-  private func blocksJoining(_ lost: String, _ node: K3sNode) -> Diagnostic {
+  private func joinRefusal(_ lost: String, _ node: K3sNode) -> Diagnostic {
     Diagnostic(
       "\(node.host) cannot join while the server \(lost) is unreachable",
       reason: "etcd does not add a member while another member is down",
@@ -288,14 +304,14 @@ extension ClusterState {
       at: node.place)
   }
 
-  private func joinsLater(_ node: K3sNode) -> Diagnostic {
+  private func joinDeferral(_ node: K3sNode) -> Diagnostic {
     Diagnostic(
       "\(node.host) cannot join until cluster \(cluster.name) is running again",
       reason: "no server is responding, so etcd members cannot be added or removed",
       remedy: "apply this plan, then run apply again", at: node.place)
   }
 
-  private var noServerRuns: ComparisonOutcome {
+  private var noRunningServerOutcome: ComparisonOutcome {
     let first = cluster.servers.first.map(\.host.rawValue) ?? "a server"
     return .deferred(
       Diagnostic(
@@ -309,11 +325,11 @@ extension ClusterState {
 
 extension ClusterState {
   /// Returns the reason a node may not be changed now; with quorum, an unreachable server blocks only servers.
-  package func objection(to role: K3sNodeRole) -> Diagnostic? {
+  package func changeRefusal(to role: K3sNodeRole) -> Diagnostic? {
     if let quorumLoss { return quorumLoss }
     guard role == .server, !unreachableServers.isEmpty else { return nil }
     let hosts = unreachableServers.filter { !$0.value.isAccessDenied }.keys.sorted()
-    guard !hosts.isEmpty else { return deniedAccess }
+    guard !hosts.isEmpty else { return accessDeniedRefusal }
     let names = hosts.map(\.rawValue).joined(separator: ", ")
     return Diagnostic(
       "cannot change servers while a server is unreachable: \(names)",
@@ -325,7 +341,7 @@ extension ClusterState {
   }
 
   /// The refusal while servers respond but reject the login or sudo.
-  private var deniedAccess: Diagnostic? {
+  private var accessDeniedRefusal: Diagnostic? {
     let denied = unreachableServers.filter(\.value.isAccessDenied).sorted { $0.key < $1.key }
     guard let (host, failure) = denied.first else { return nil }
     return Diagnostic(
@@ -339,7 +355,9 @@ extension ClusterState {
   ///
   /// The job restarts k3s at an unknown time, possibly during later steps.
   func runningUpgradeJob(on node: K3sNode) -> Diagnostic? {
-    guard states.values.contains(where: { $0.upgrading.contains(node.name) }) else { return nil }
+    guard states.values.contains(where: { $0.upgradingNodes.contains(node.name) }) else {
+      return nil
+    }
     return Diagnostic(
       "a system-upgrade-controller job is running on \(node.host)",
       reason: "the job can restart k3s on that host at any time",

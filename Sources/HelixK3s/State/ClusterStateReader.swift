@@ -9,11 +9,11 @@ struct ClusterStateReader {
   private var states: [HostName: K3sHostState] = [:]
   private var unreachableServers: [HostName: Diagnostic] = [:]
   private let unreachableNodes: Set<String>
-  private var lists: [HostName: NodeList] = [:]
+  private var nodeLists: [HostName: NodeList] = [:]
   private var versions: [HostName: K3sVersion] = [:]
   private var declaredDirectories: [HostName: DeclaredDirectory] = [:]
   /// The probe result for each `address:port`, merged across all servers.
-  private var served: [String: EndpointProbe] = [:]
+  private var probes: [String: EndpointProbe] = [:]
 
   init(_ cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic) {
     self.cluster = cluster
@@ -32,16 +32,16 @@ struct ClusterStateReader {
 
   private mutating func read(_ host: HostName, _ facts: inout FactReader) throws(Diagnostic) {
     states[host] = try facts.read(K3sHostState.fact, on: host)
-    lists[host] = try facts.read(NodeList.fact, on: host)
+    nodeLists[host] = try facts.read(NodeList.fact, on: host)
     versions[host] = try facts.read(InstalledBinary.fact, on: host)?.version
     if let fact = DeclaredDirectory.fact(cluster.dataDirectory(of: host, .server)) {
       declaredDirectories[host] = try facts.read(fact, on: host)
     }
-    for (target, answer) in try facts.read(cluster.facts.served, on: host) {
+    for (target, answer) in try facts.read(cluster.facts.endpointProbes, on: host) {
       // One successful probe proves that a cluster exists; failed probes prove nothing.
-      switch (served[target], answer) {
-      case (.cluster, .nothing), (.cluster, .unknown), (.nothing, .unknown): break
-      default: served[target] = answer
+      switch (probes[target], answer) {
+      case (.cluster, .noCluster), (.cluster, .unknown), (.noCluster, .unknown): break
+      default: probes[target] = answer
       }
     }
   }
@@ -57,20 +57,20 @@ struct ClusterStateReader {
       runningServers = self.runningServers(ca)
       endpointServes = cluster.endpoint.map { serves($0, ca) } ?? false
     }
-    let nodes = runningServers.first.flatMap { lists[$0.host] }?.nodes ?? [:]
+    let nodes = runningServers.first.flatMap { nodeLists[$0.host] }?.nodes ?? [:]
     return ClusterState(
       cluster: cluster, status: status, states: states, unreachableServers: unreachableServers,
       unreachableNodes: unreachableNodes,
       runningServers: runningServers,
       serversWithData: serversWithData, tracker: tracker,
       nodes: nodes, misnamedNodes: cluster.misnamedNodes(among: nodes, observation),
-      endpointServes: endpointServes, versions: versions, authorities: authorities,
+      isEndpointServing: endpointServes, versions: versions, caHistory: caHistory,
       declaredDirectories: declaredDirectories)
   }
 
   private var tracker: QuorumTracker {
     var tracker = QuorumTracker(seats: cluster.quorumCheck.seats)
-    tracker.take(
+    tracker.record(
       Dictionary(
         cluster.servers.compactMap { server in etcdStatus(of: server).map { (server.host, $0) } },
         uniquingKeysWith: { first, _ in first }), at: .zero)
@@ -79,32 +79,33 @@ struct ClusterStateReader {
 
   /// Returns the status that a server would report to the quorum check before a step.
   private func etcdStatus(of server: K3sCluster.Member) -> EtcdStatus? {
-    guard var votes = states[server.host]?.votes else { return nil }
-    let voters = lists[server.host]?.nodes.filter { $0.value.isVoter == true }
+    guard var votes = states[server.host]?.etcdStatus else { return nil }
+    let voters = nodeLists[server.host]?.nodes.filter { $0.value.isVoter == true }
     votes.voters = voters?.mapValues { $0.isReady && $0.etcd?.answers == true }
     votes.unhealthy = Set(voters?.filter { $0.value.etcd?.answers == false }.keys ?? [:].keys)
     return votes
   }
 
   private func serves(_ address: String, _ ca: String) -> Bool {
-    guard case .cluster(let other) = served[cluster.authority(address)] else { return false }
-    return isSame(other, ca)
+    guard case .cluster(let other) = probes[cluster.hostAndPort(address)] else { return false }
+    return isSameCluster(other, ca)
   }
 
   /// The cluster's successive CAs, oldest first; during a rotation, hosts may have different ones.
-  private var authorities: [String] {
-    states.values.map(\.authorities).max { $0.count < $1.count } ?? []
+  private var caHistory: [String] {
+    states.values.map(\.caHistory).max { $0.count < $1.count } ?? []
   }
 
-  private func isSame(_ ca: String?, _ other: String) -> Bool {
-    ca == other || ca.map { authorities.contains($0) && authorities.contains(other) } ?? false
+  private func isSameCluster(_ ca: String?, _ other: String) -> Bool {
+    ca == other || ca.map { caHistory.contains($0) && caHistory.contains(other) } ?? false
   }
 
   /// Returns the servers of a cluster whose API responds and whose etcd has quorum.
   private func runningServers(_ ca: String) -> [K3sCluster.Member] {
     cluster.servers.filter { server in
-      guard let state = states[server.host], lists[server.host] != nil else { return false }
-      return isSame(state.serverCA, ca) && state.etcdIsHealthy != false && !state.etcdIsLearner
+      guard let state = states[server.host], nodeLists[server.host] != nil else { return false }
+      return isSameCluster(state.serverCA, ca) && state.etcdIsHealthy != false
+        && !state.etcdIsLearner
     }
   }
 }
@@ -114,80 +115,82 @@ struct ClusterStateReader {
 extension ClusterStateReader {
   private func status(_ serversWithData: [K3sCluster.Member]) -> ClusterState.Status {
     if let moved = cluster.servers.first(where: { states[$0.host]?.movedTo != nil }) {
-      return .unclear(hasMoved(moved))
+      return .inconsistent(failedOverError(moved))
     }
-    let claims = claims
-    if claims.count > 1 { return .unclear(manyClusters(claims)) }
-    guard let ca = claims.keys.first else { return statusWithoutClaim(serversWithData) }
-    if let split = mixedDatastores(serversWithData) { return .unclear(split) }
-    if let partitions = tracker.votes.apart { return .unclear(twoClusters(partitions)) }
+    let claims = sourcesByCA
+    if claims.count > 1 { return .inconsistent(multipleClustersError(claims)) }
+    guard let ca = claims.keys.first else { return statusWithoutCA(serversWithData) }
+    if let split = mixedDatastores(serversWithData) { return .inconsistent(split) }
+    if let partitions = tracker.votes.splitBrain {
+      return .inconsistent(splitBrainError(partitions))
+    }
     if !runningServers(ca).isEmpty { return .running(ca: ca) }
     if !serversWithData.isEmpty { return .stopped(ca: ca) }
     if let serverWithoutData = cluster.servers.first(where: {
-      isSame(states[$0.host]?.serverCA, ca)
+      isSameCluster(states[$0.host]?.serverCA, ca)
     }) {
-      if let error = unseen { return .unseen(error) }
-      return .unclear(
-        runs(serverWithoutData.host)
-          ? stillStarting(serverWithoutData) : identityWithoutData(serverWithoutData, ca))
+      if let error = unreachableServerError { return .undetermined(error) }
+      return .inconsistent(
+        isRunningK3s(serverWithoutData.host)
+          ? stillStarting(serverWithoutData) : missingDataError(serverWithoutData, ca))
     }
     // Facts are not read atomically: the first server may have created its CA since its disk was read.
-    if unreachableServers.isEmpty, let first = cluster.servers.first, runs(first.host) {
-      return .unclear(stillStarting(first))
+    if unreachableServers.isEmpty, let first = cluster.servers.first, isRunningK3s(first.host) {
+      return .inconsistent(stillStarting(first))
     }
-    return .unclear(servedElsewhere(ca, by: claims[ca] ?? []))
+    return .inconsistent(foreignClusterError(ca, by: claims[ca] ?? []))
   }
 
   /// Returns the refusal after a failover: an apply here would start stale data alongside the active site.
-  private func hasMoved(_ server: K3sCluster.Member) -> Diagnostic {
+  private func failedOverError(_ server: K3sCluster.Member) -> Diagnostic {
     let site = states[server.host]?.movedTo ?? ""
     return Diagnostic(
       "cluster \(cluster.name) has failed over to site \(site), and k3s on"
         + " \(server.host) was stopped",
       reason: "starting k3s here would run a second cluster with stale data",
       remedy: "to manage the active site, use -i inventory/hosts-\(site).yaml; to start from the"
-        + " stale data anyway, delete \(K3sPaths.moved) on all servers; to fail back, run:"
+        + " stale data anyway, delete \(K3sPaths.movedMarker) on all servers; to fail back, run:"
         + " helix-infra failover back \(shellQuoted(site))", at: server.place)
   }
 
   /// The servers and URLs that indicate a cluster, by the hash of its CA; a CA on disk counts even without data.
-  private var claims: [String: [String]] {
+  private var sourcesByCA: [String: [String]] {
     var claims: [String: [String]] = [:]
     for server in cluster.servers {
       guard let ca = states[server.host]?.serverCA else { continue }
       claims[ca, default: []].append("\(server.host)")
     }
-    for target in cluster.targets {
-      guard case .cluster(let ca) = served[target] else { continue }
+    for target in cluster.probeTargets {
+      guard case .cluster(let ca) = probes[target] else { continue }
       claims[ca, default: []].append("https://\(target)")
     }
     // The newest CA of a rotation history represents all of them.
-    let latest = authorities.last { claims[$0] != nil }
-    for former in authorities where former != latest { claims[former] = nil }
+    let latest = caHistory.last { claims[$0] != nil }
+    for former in caHistory where former != latest { claims[former] = nil }
     return claims
   }
 
   /// The error for an unreachable server, which may hold the cluster's data; nil if all are reachable.
-  private var unseen: Diagnostic? {
+  private var unreachableServerError: Diagnostic? {
     unreachableServers.min { $0.key < $1.key }.map(unreachableServer)
   }
 
-  private func statusWithoutClaim(
+  private func statusWithoutCA(
     _ serversWithData: [K3sCluster.Member]
   ) -> ClusterState.Status {
-    if let holder = serversWithData.first { return .unclear(dataWithoutIdentity(holder)) }
-    if let error = unseen { return .unseen(error) }
-    if let starting = startingElsewhere { return .unclear(stillStarting(starting)) }
-    if let target = unprobedEndpoint { return .unclear(cannotProbe(target)) }
+    if let holder = serversWithData.first { return .inconsistent(missingCAError(holder)) }
+    if let error = unreachableServerError { return .undetermined(error) }
+    if let starting = otherStartingServer { return .inconsistent(stillStarting(starting)) }
+    if let target = unprobedEndpoint { return .inconsistent(cannotProbe(target)) }
     return .new
   }
 
   /// A server, other than the first, that runs k3s but has no data on disk yet.
-  private var startingElsewhere: K3sCluster.Member? {
-    cluster.servers.dropFirst().first { runs($0.host) }
+  private var otherStartingServer: K3sCluster.Member? {
+    cluster.servers.dropFirst().first { isRunningK3s($0.host) }
   }
 
-  private func runs(_ server: HostName) -> Bool {
+  private func isRunningK3s(_ server: HostName) -> Bool {
     guard let unit = states[server]?.unit(.server) else { return false }
     return unit.isActive || unit.isStarting
   }
@@ -199,10 +202,10 @@ extension ClusterStateReader {
     guard let endpoint = cluster.endpoint,
       !cluster.servers.contains(where: { $0.address == endpoint })
     else { return nil }
-    let target = cluster.authority(endpoint)
-    switch served[target] {
+    let target = cluster.hostAndPort(endpoint)
+    switch probes[target] {
     case .unknown, nil: return target
-    case .cluster, .nothing: return nil
+    case .cluster, .noCluster: return nil
     }
   }
 }
@@ -210,32 +213,32 @@ extension ClusterStateReader {
 // MARK: - Diagnostics
 
 extension ClusterStateReader {
-  private func moveAway(on server: K3sCluster.Member) -> String {
+  private func moveDataRemedy(on server: K3sCluster.Member) -> String {
     let data = cluster.dataDirectory(of: server.host, .server)
     return "stop k3s on that host, move \(data.server) aside and run apply again"
   }
 
   /// Returns a path in the data directory of each server, as alternatives if they differ.
-  private func onServers(_ path: (K3sDataDirectory) -> String) -> String {
+  private func serverPaths(_ path: (K3sDataDirectory) -> String) -> String {
     cluster.servers.map { path(cluster.dataDirectory(of: $0.host, .server)) }.uniqued()
       .joined(separator: " or ")
   }
 
-  private func manyClusters(_ claims: [String: [String]]) -> Diagnostic {
+  private func multipleClustersError(_ claims: [String: [String]]) -> Diagnostic {
     let descriptions = claims.sorted { $0.key < $1.key }.map { ca, sources in
-      "\(sources.joined(separator: ", ")): \(short(ca))"
+      "\(sources.joined(separator: ", ")): \(abbreviatedHash(ca))"
     }
     return Diagnostic(
       "found \(claims.count) different clusters where only \(cluster.name) was expected",
       reason: "the CA hashes differ: \(descriptions.joined(separator: "; "))",
       remedy:
         "choose the cluster to keep; on the servers of the others, stop k3s and move"
-        + " \(onServers { $0.server }) aside, then run apply again to join them; their old data is not"
+        + " \(serverPaths { $0.server }) aside, then run apply again to join them; their old data is not"
         + " migrated"
     )
   }
 
-  private func twoClusters(_ partitions: [String]) -> Diagnostic {
+  private func splitBrainError(_ partitions: [String]) -> Diagnostic {
     Diagnostic(
       "cluster \(cluster.name) has split into two etcd clusters:"
         + " \(partitions.joined(separator: " and ")) do not list each other as members",
@@ -243,7 +246,7 @@ extension ClusterStateReader {
         "each has its own quorum; this happens if k3s server --cluster-reset is run"
         + " while other servers are running",
       remedy: "choose the etcd cluster to keep; on the servers of the other, stop k3s and move"
-        + " \(onServers { $0.database }) aside, then run apply again to rejoin them")
+        + " \(serverPaths { $0.database }) aside, then run apply again to rejoin them")
   }
 
   /// Returns the refusal for a server with SQLite next to servers with etcd.
@@ -268,12 +271,12 @@ extension ClusterStateReader {
       at: stray.place)
   }
 
-  private func servedElsewhere(_ ca: String, by targets: [String]) -> Diagnostic {
+  private func foreignClusterError(_ ca: String, by targets: [String]) -> Diagnostic {
     let urls = targets.joined(separator: ", ")
     return Diagnostic(
       "\(urls) already serves a cluster whose servers are not in the inventory",
       reason:
-        "its CA hash is \(short(ca)); continuing would put a second cluster behind the"
+        "its CA hash is \(abbreviatedHash(ca)); continuing would put a second cluster behind the"
         + " same address",
       remedy: unreachableServers.isEmpty
         ? "add its servers to the inventory, or change k3s.endpoint"
@@ -283,24 +286,25 @@ extension ClusterStateReader {
     )
   }
 
-  private func dataWithoutIdentity(_ holder: K3sCluster.Member) -> Diagnostic {
+  private func missingCAError(_ holder: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
       "\(holder.host) has cluster data but no CA certificate",
       reason:
         "\(cluster.dataDirectory(of: holder.host, .server).serverCA) is missing, so helix-infra cannot identify the cluster"
         + " that the data belongs to",
-      remedy: "restore the file from a backup; if the data is not needed, \(moveAway(on: holder))",
+      remedy:
+        "restore the file from a backup; if the data is not needed, \(moveDataRemedy(on: holder))",
       at: holder.place)
   }
 
-  private func identityWithoutData(_ server: K3sCluster.Member, _ ca: String) -> Diagnostic {
+  private func missingDataError(_ server: K3sCluster.Member, _ ca: String) -> Diagnostic {
     Diagnostic(
       "\(server.host) has a cluster CA but no cluster data",
       reason:
-        "a cluster with CA hash \(short(ca)) existed on this host, and a new, empty"
+        "a cluster with CA hash \(abbreviatedHash(ca)) existed on this host, and a new, empty"
         + " cluster must not reuse its identity",
       remedy:
-        "restore the data from a snapshot; if the cluster is no longer needed, \(moveAway(on: server))",
+        "restore the data from a snapshot; if the cluster is no longer needed, \(moveDataRemedy(on: server))",
       at: server.place)
   }
 

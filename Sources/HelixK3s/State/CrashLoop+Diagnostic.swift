@@ -3,7 +3,7 @@ import HelixPlan
 package import HelixSpec
 
 extension CrashLoop {
-  private static let longestLine = 400
+  private static let maximumLineLength = 400
 
   /// Returns the report for plan and status, with the cause if it is a known one.
   package func diagnostic(
@@ -28,6 +28,7 @@ extension CrashLoop {
         "the log line is not shown, because it may quote a secret in \(keys.joined(separator: ", "))"
     }
     let line = RedactedText(plainLines(fatalLine).joined(separator: " ")).description
-    return "last exit: \(line.prefix(Self.longestLine))\(line.count > Self.longestLine ? "…" : "")"
+    return
+      "last exit: \(line.prefix(Self.maximumLineLength))\(line.count > Self.maximumLineLength ? "…" : "")"
   }
 }

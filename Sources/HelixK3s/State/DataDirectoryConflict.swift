@@ -10,11 +10,14 @@ extension K3sHostState {
     _ found: DeclaredDirectory?
   ) -> Diagnostic? {
     if dataDirectory == declared || declared == .standard && dataIsAtDefaultPath { return nil }
-    guard dataDirectory == .standard else { return undeclared(member, role, declared) }
+    guard dataDirectory == .standard else {
+      return undeclaredDirectoryError(member, role, declared)
+    }
     if datastore != nil || serverCA != nil || agentCA != nil {
       return Diagnostic(
         "data-dir cannot be changed from \(dataDirectory.path) to \(declared.path) on \(member.host)",
-        reason: "k3s would start without its data", remedy: declaration(member), at: member.place)
+        reason: "k3s would start without its data", remedy: dataDirectoryRemedy(member),
+        at: member.place)
     }
     guard found?.hasData == true else { return nil }
     let setting = shellQuoted("data-dir: \(declared.path)")
@@ -26,7 +29,7 @@ extension K3sHostState {
         + " run: \(FixCommand.asRoot(script, on: member.host))", at: member.place)
   }
 
-  private func undeclared(
+  private func undeclaredDirectoryError(
     _ member: K3sCluster.Member, _ role: K3sNodeRole, _ declared: K3sDataDirectory
   ) -> Diagnostic {
     let origin = settings[role, K3sDataDirectory.key].map { " in \($0.origin)" } ?? ""
@@ -34,7 +37,8 @@ extension K3sHostState {
     guard let problem = dataDirectory.problem else {
       return Diagnostic(
         "\(summary), but the inventory expects \(declared.path)",
-        reason: "k3s would start without its data", remedy: declaration(member), at: member.place)
+        reason: "k3s would start without its data", remedy: dataDirectoryRemedy(member),
+        at: member.place)
     }
     // Without the entry, k3s would start with an empty directory after a reboot.
     let standard = K3sDataDirectory.standard.path
@@ -46,7 +50,7 @@ extension K3sHostState {
       at: member.place)
   }
 
-  private func declaration(_ member: K3sCluster.Member) -> String {
+  private func dataDirectoryRemedy(_ member: K3sCluster.Member) -> String {
     "set data-dir: \(dataDirectory.path) in k3s.config of cluster.yaml, or in the k3s_config"
       + " variable of \(member.host)"
   }

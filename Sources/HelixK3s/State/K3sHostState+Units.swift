@@ -5,7 +5,7 @@ extension K3sHostState {
   /// Returns the refusal for a host with two k3s services, or a server in a unit with another name.
   func unsupportedUnit(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
     let name = unit(role).name
-    if let second = secondServices.first {
+    if let second = duplicateServices.first {
       return Diagnostic(
         "\(member.host) has more than one k3s service",
         reason: "\(second).service is also running or enabled, and both would use the same ports",

@@ -11,16 +11,16 @@ enum NodeMembership: Sendable, Hashable {
 
   /// The join setting in the config file: `cluster-init` or `server`.
   enum JoinConfig: Sendable, Hashable {
-    case begins
-    case joins(url: String)
+    case clusterInit
+    case server(url: String)
     /// Neither setting, for a server whose datastore has no peers.
-    case alone
+    case standalone
   }
 
   var joinConfig: JoinConfig {
     switch self {
-    case .initialise: .begins
-    case .join(let point): .joins(url: point.url)
+    case .initialise: .clusterInit
+    case .join(let point): .server(url: point.url)
     case .member(let joinConfig): joinConfig
     }
   }
@@ -52,7 +52,7 @@ extension ClusterState {
   /// Its pods are still running. Kubernetes force-deletes the pods of a Node that is missing for 40 s
   /// (pkg/controller/podgc), and allocates a pod network again for a new one. k3s's own restore keeps the Nodes too.
   func keepsNode(of node: K3sNode, _ state: K3sHostState, _ machine: MachineFacts) -> Bool {
-    guard node.role == .server, state.serverCA.map(isOurs) == true, !machine.machineID.isEmpty,
+    guard node.role == .server, state.serverCA.map(isClusterCA) == true, !machine.machineID.isEmpty,
       let live = nodes[node.name], live.machineID == machine.machineID,
       // With an old address on its Node, k3s can exit in its network policy controller (k3s-io/k3s#12844).
       machine.addresses.isEmpty || live.addresses.allSatisfy(machine.addresses.contains),

@@ -43,7 +43,7 @@ extension ClusterState {
   /// The refusal for the first server with an unsupported layout, whose data and etcd vote are unknown.
   package var unsupportedLayout: Diagnostic? {
     for server in cluster.servers {
-      if let state = states[server.host], let refusal = layoutOfHost(server, .server, state) {
+      if let state = states[server.host], let refusal = hostLayoutRefusal(server, .server, state) {
         return refusal
       }
     }
@@ -51,7 +51,7 @@ extension ClusterState {
   }
 
   /// The refusal for a host with an unsupported layout or an unexpected data directory, regardless of the other hosts.
-  package func layoutOfHost(
+  package func hostLayoutRefusal(
     _ member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
   ) -> Diagnostic? {
     state.unsupportedLayout(of: member, role)
@@ -64,6 +64,6 @@ extension ClusterState {
   package func unsupportedLayout(
     for member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
   ) -> Diagnostic? {
-    layoutOfHost(member, role, state) ?? unsupportedLayout
+    hostLayoutRefusal(member, role, state) ?? unsupportedLayout
   }
 }

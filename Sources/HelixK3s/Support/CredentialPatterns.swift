@@ -3,7 +3,7 @@
 /// It scans bytes in one pass, because Swift's regular expressions are too slow for the journals of a cluster.
 package struct CredentialPatterns {
   /// The prefix of a fingerprint that replaces a secret.
-  static let hiddenMark = "helix-hidden:"
+  static let fingerprintPrefix = "helix-hidden:"
 
   private let text: [UInt8]
   private var found: [Range<Int>] = []
@@ -11,10 +11,10 @@ package struct CredentialPatterns {
   private var keyStart: Int?
 
   /// An upper limit for the length of a private key, with a journal's prefix on each line.
-  private static let longestKey = 8192
+  private static let maximumKeyLength = 8192
 
   /// The endings of credentials' names, without separators.
-  private static let nameEndings = [
+  private static let nameSuffixes = [
     "password", "passwd", "passphrase", "secret", "token", "auth", "authorization", "credential",
     "credentials", "signature", "accesskey", "accesskeyid", "secretkey", "apikey", "privatekey",
     "joinkey", "authkey", "keydata", "psk",
@@ -27,7 +27,7 @@ package struct CredentialPatterns {
     var scanner = CredentialPatterns(text: text)
     var start = 0
     while start < text.count {
-      let end = scanner.end(from: start, while: isInWord)
+      let end = scanner.end(from: start, while: isWordByte)
       if end > start { scanner.examine(start..<end) }
       start = end + 1
     }
@@ -41,7 +41,7 @@ package struct CredentialPatterns {
     let letters = lower.filter(isAlphanumeric)
     let lastPart = lower.split { !isAlphanumeric($0) }.last ?? []
     return lastPart.elementsEqual("pass".utf8)
-      || nameEndings.contains { $0.last == letters.last && letters.suffix($0.count) == $0[...] }
+      || nameSuffixes.contains { $0.last == letters.last && letters.suffix($0.count) == $0[...] }
   }
 
   private mutating func examine(_ word: Range<Int>) {
@@ -52,19 +52,19 @@ package struct CredentialPatterns {
       || has("::", at: next) && has("K10", at: word.lowerBound)
     {
       // A k3s token is K10CA-HASH::USER:PASSWORD (k3s pkg/clientaccess/token.go).
-      found.append(bareValue(from: next + 2))
+      found.append(unquotedValue(from: next + 2))
     } else if equals(word, "Running"), has(" ", at: next) {
       found += LoggedArguments.ranges(in: text[next + 1..<end(from: next) { $0 != 0x0A }])
-    } else if isRecognizable(word) {
-      found.append(word.lowerBound..<bareValue(from: next).upperBound)
+    } else if hasCredentialFormat(word) {
+      found.append(word.lowerBound..<unquotedValue(from: next).upperBound)
     } else if has("KEY-----", at: word.lowerBound), has("PRIVATE ", at: word.lowerBound - 8) {
       findPrivateKey(at: word)
     } else if equals(word, "Bearer") || equals(word, "Basic") {
-      let value = bareValue(from: next + 1)
+      let value = unquotedValue(from: next + 1)
       if has(" ", at: next), !isProse(value) { found.append(value) }
     } else if equals(word, "-u") || equals(word, "--user") {
       // curl takes USER:PASSWORD.
-      let value = quotedValue(from: next + 1) ?? bareValue(from: next + 1)
+      let value = quotedValue(from: next + 1) ?? unquotedValue(from: next + 1)
       if text[value].contains(UInt8(ascii: ":")) { found.append(value) }
     } else if equals(word, "name") || equals(word, "Name") {
       findVariable(after: word)
@@ -74,7 +74,7 @@ package struct CredentialPatterns {
   }
 
   /// Whether a word is a JWT, an age identity, an AWS key ID, PEM in base64, or a Kubernetes bootstrap token.
-  private func isRecognizable(_ word: Range<Int>) -> Bool {
+  private func hasCredentialFormat(_ word: Range<Int>) -> Bool {
     guard word.count >= 20 else { return false }
     let start = word.lowerBound
     if ["eyJ", "AGE-SECRET-KEY-", "AKIA", "ASIA", "LS0tLS1CRUdJTi"].contains(where: {
@@ -103,13 +103,13 @@ package struct CredentialPatterns {
       closeKey()
       keyStart = start + "KEY-----".utf8.count
     } else {
-      found.append(min(keyStart ?? max(0, start - Self.longestKey), dashes)..<dashes)
+      found.append(min(keyStart ?? max(0, start - Self.maximumKeyLength), dashes)..<dashes)
       keyStart = nil
     }
   }
 
   private mutating func closeKey() {
-    if let keyStart { found.append(keyStart..<min(text.count, keyStart + Self.longestKey)) }
+    if let keyStart { found.append(keyStart..<min(text.count, keyStart + Self.maximumKeyLength)) }
   }
 
   /// Finds the value in `name=value`, `name: value`, `"name":"value"` and `--name value`.
@@ -123,9 +123,9 @@ package struct CredentialPatterns {
     else { return }
     let start = isAssigned ? separator + 1 : end(from: separator + 1) { $0 == 0x20 }
     let quoted = quotedValue(from: start)
-    let value = quoted ?? bareValue(from: start)
+    let value = quoted ?? unquotedValue(from: start)
     guard !has("‹", at: value.lowerBound),
-      !has(CredentialPatterns.hiddenMark, at: value.lowerBound),
+      !has(CredentialPatterns.fingerprintPrefix, at: value.lowerBound),
       !equals(value, "true"), !equals(value, "false"),
       quoted != nil || isAssigned || !isProse(value)
     else { return }
@@ -154,7 +154,7 @@ package struct CredentialPatterns {
       || bytes.dropFirst().allSatisfy { $0 >= 0x61 && $0 <= 0x7A || ".,:;)".utf8.contains($0) }
   }
 
-  private func bareValue(from start: Int) -> Range<Int> {
+  private func unquotedValue(from start: Int) -> Range<Int> {
     let start = min(start, text.count)
     var end = self.end(from: start) { $0 > 0x20 && !Self.isQuote($0) }
     // The backslash belongs to an escaped quote.
@@ -194,7 +194,7 @@ package struct CredentialPatterns {
     byte >= 0x30 && byte <= 0x39 || byte | 0x20 >= 0x61 && byte | 0x20 <= 0x7A
   }
 
-  private static func isInWord(_ byte: UInt8) -> Bool {
+  private static func isWordByte(_ byte: UInt8) -> Bool {
     isAlphanumeric(byte) || byte == 0x2D || byte == 0x2E || byte == 0x5F
   }
 

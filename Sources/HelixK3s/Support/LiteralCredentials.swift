@@ -16,7 +16,7 @@ package struct LiteralCredentials: Sendable {
 
   /// Adds a credential, and the parts of it that a program may print on their own.
   mutating func add(secret: some StringProtocol) {
-    let secret = secret.trimmingBlanks
+    let secret = secret.trimmingWhitespace
     var parts = [secret, String(secret.prefix { !",;&".unicodeScalars.contains($0) })]
     // The password in USER:PASSWORD and in K10CA-HASH::USER:PASSWORD.
     let pair = secret.firstRange(of: "::").map { secret[$0.upperBound...] } ?? secret[...]

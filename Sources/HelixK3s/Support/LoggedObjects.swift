@@ -47,12 +47,12 @@ package struct LoggedObjects {
   ]
 
   /// Linux limits a variable or an argument to this length.
-  package static let longestValue: Int = 128 * 1024
+  package static let maximumValueLength: Int = 128 * 1024
   /// The minimum length of a list of numbers that is treated as a Go byte slice.
-  private static let shortestByteList = 8
+  private static let minimumByteListLength = 8
 
   /// The first bytes of log records, with 0 for any digit.
-  private static let recordStarts: [String] = [
+  private static let recordPrefixes: [String] = [
     "time=\"0000-", "{\"level\":", "I0000 00:", "W0000 00:", "E0000 00:", "F0000 00:", "panic: ",
     "fatal error: ", "k3s.service: ", "k3s-agent.service: ",
   ]
@@ -84,7 +84,7 @@ package struct LoggedObjects {
   }
 
   /// Returns the byte ranges of the values that begin before an excerpt of a journal, or end after it.
-  package static func cutValues(in excerpt: [UInt8]) -> [Range<Int>] {
+  package static func truncatedValues(in excerpt: [UInt8]) -> [Range<Int>] {
     let lines = excerpt.split(separator: 0x0A)
     let firstRecord = lines.first { startsRecord($0) }?.startIndex ?? excerpt.count
     let lastRecord = lines.last { startsRecord($0) }?.startIndex ?? 0
@@ -109,7 +109,7 @@ package struct LoggedObjects {
     }
     let hasPrefix = line.starts(with: "0000-00-00T".utf8, by: matches)
     let message = line.split(separator: 0x20, maxSplits: hasPrefix ? 2 : 0).last
-    return recordStarts.contains { message?.starts(with: $0.utf8, by: matches) == true }
+    return recordPrefixes.contains { message?.starts(with: $0.utf8, by: matches) == true }
   }
 
   private func starts(of field: Field) -> [Int] {
@@ -128,7 +128,7 @@ package struct LoggedObjects {
     for (start, next) in zip(starts, starts.dropFirst() + [text.count]) {
       while let closing = rest.first, closing < start { orphans.append(rest.removeFirst()) }
       var end = line(at: start).upperBound
-      let limit = min(next, field.isMultiline ? max(end, start + Self.longestValue) : end)
+      let limit = min(next, field.isMultiline ? max(end, start + Self.maximumValueLength) : end)
       if let first = rest.first, first < limit {
         // The last closing counts, because the value may contain one.
         let last = min(next, line(at: first).upperBound)
@@ -159,7 +159,7 @@ package struct LoggedObjects {
         count += 1
         guard end < text.count, text[end] == 0x20 else { break }
       }
-      if count >= Self.shortestByteList
+      if count >= Self.minimumByteListLength
         || count > 1 && ["] [", "]]]"].contains(where: { has(Array($0.utf8), at: position) })
       {
         lists.append(start..<position)

@@ -12,11 +12,11 @@ package enum RedactedNodeConfig {
   package static func text(
     of host: HostName, _ role: K3sNodeRole, in observation: Observation
   ) throws(Diagnostic) -> String {
-    let files = try InstalledConfig.fact.value(in: observation, of: host).shown
+    let files = try InstalledConfig.fact.value(in: observation, of: host).redactedFiles
     let registries = try InstalledRegistries.fact.value(in: observation, of: host)
     let unit = try InstalledUnit.fact(role).value(in: observation, of: host)
     var sections = Set(files.keys).union([K3sPaths.config]).sorted().map { ($0, files[$0]) }
-    sections.append((K3sPaths.registries, registries?.shown))
+    sections.append((K3sPaths.registries, registries?.redactedText))
     sections.append(("\(unit.service ?? role.service).service", description(of: unit)))
     return sections.map { "# \($0.0)\n\($0.1?.description ?? "(absent)\n")" }.joined(
       separator: "\n")
@@ -24,9 +24,9 @@ package enum RedactedNodeConfig {
 
   private static func description(of unit: InstalledUnit) -> RedactedText? {
     guard !unit.arguments.isEmpty else { return nil }
-    let variables = Set(unit.variables).union(unit.exported.keys).sorted().map {
-      "\($0)=\(unit.exported[$0] ?? RedactedText.placeholder)\n"
+    let variables = Set(unit.variables).union(unit.settingVariables.keys).sorted().map {
+      "\($0)=\(unit.settingVariables[$0] ?? RedactedText.placeholder)\n"
     }
-    return RedactedText("ExecStart=\(unit.shownCommand)\n" + variables.joined())
+    return RedactedText("ExecStart=\(unit.redactedCommand)\n" + variables.joined())
   }
 }

@@ -73,14 +73,14 @@ package enum SupportFacts {
   private static func parseMembers(_ answer: FactAnswer) throws(Diagnostic) -> String? {
     if let failure = answer.failure { throw failure }
     guard answer.status == 0 else { throw Diagnostic("etcd did not respond") }
-    return answer.output.isEmpty ? nil : answer.output.trimmingBlanks + "\n"
+    return answer.output.isEmpty ? nil : answer.output.trimmingWhitespace + "\n"
   }
 
   @Sendable
   private static func parseEvents(_ answer: FactAnswer) throws(Diagnostic) -> String {
     if let failure = answer.failure { throw failure }
     guard answer.status == 0 else {
-      let error = answer.output.trimmingBlanks
+      let error = answer.output.trimmingWhitespace
       throw Diagnostic(
         "the API did not list the events", reason: error.isEmpty ? "kubectl timed out" : error)
     }

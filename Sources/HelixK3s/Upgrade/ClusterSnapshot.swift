@@ -17,7 +17,7 @@ package struct ClusterSnapshot: Resource {
 
   package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     let round = try UpgradeRound.read(cluster, &facts)
-    return round.staying.isEmpty ? [] : [StoppedClusterRelease(cluster: cluster)]
+    return round.deferredHosts.isEmpty ? [] : [DeferredUpgrade(cluster: cluster)]
   }
 
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -69,7 +69,7 @@ package struct ClusterSnapshot: Resource {
 /// Defers the upgrade of a cluster in which no server responds; members start with their installed version.
 ///
 /// It is a separate resource, because the dependents of a deferred resource would not be started.
-struct StoppedClusterRelease: Resource {
+struct DeferredUpgrade: Resource {
   let cluster: K3sCluster
 
   var address: ResourceAddress { ResourceAddress(.cluster, kind: "release") }
@@ -82,7 +82,7 @@ struct StoppedClusterRelease: Resource {
       Diagnostic(
         "the upgrade to \(round.target) is deferred until a server of \(cluster.name) is responding",
         reason: "snapshots and drains need a running server, so the k3s version is unchanged on"
-          + " \(shortList(round.staying.map(\.rawValue)))",
+          + " \(shortList(round.deferredHosts.map(\.rawValue)))",
         remedy: "apply this plan to start the cluster, then run apply again",
         at: cluster.version.location))
   }

@@ -7,7 +7,7 @@ package import HelixModel
 ///
 /// The months of v1.33.9 to v1.33.11, v1.33.13+k3s1, v1.35.7 and v1.36.5 are inferred from other minor versions.
 package enum KnownReleases {
-  private static let months = """
+  private static let buildMonthTable = """
     2024-05 v1.29.5+k3s1 v1.30.0+k3s1 v1.30.1+k3s1
     2024-07 v1.27.16+k3s1 v1.29.6+k3s2 v1.29.7+k3s1
     2024-08 v1.29.8+k3s1
@@ -34,7 +34,7 @@ package enum KnownReleases {
     2026-11 v1.34.13+k3s1 v1.35.10+k3s1 v1.36.6+k3s1 v1.37.2+k3s1
     """
 
-  private static let etcds = """
+  private static let etcdVersionTable = """
     v1.0.0+k3s1 3.5.0
     v1.32.11+k3s3 3.5.26
     v1.33.0+k3s1 3.5.0
@@ -45,25 +45,28 @@ package enum KnownReleases {
     """
 
   /// An etcd 3.x version.
-  struct Etcd: Comparable, Sendable, CustomStringConvertible {
+  struct EtcdVersion: Comparable, Sendable, CustomStringConvertible {
     var minor: Int
     var patch: Int
 
     var description: String { "3.\(minor).\(patch)" }
-    static func < (left: Etcd, right: Etcd) -> Bool {
+    static func < (left: EtcdVersion, right: EtcdVersion) -> Bool {
       (left.minor, left.patch) < (right.minor, right.patch)
     }
   }
 
-  private static let built: [(release: K3sVersion, month: Int)] = lines(months).flatMap { words in
-    let date = words[0].split(separator: "-").compactMap { Int($0) }
-    return words.dropFirst().compactMap { K3sVersion($0) }.map { ($0, date[0] * 12 + date[1]) }
-  }
+  private static let buildMonths: [(release: K3sVersion, month: Int)] = lines(buildMonthTable)
+    .flatMap { words in
+      let date = words[0].split(separator: "-").compactMap { Int($0) }
+      return words.dropFirst().compactMap { K3sVersion($0) }.map { ($0, date[0] * 12 + date[1]) }
+    }
 
-  private static let firsts: [(release: K3sVersion, etcd: Etcd)] = lines(etcds).compactMap {
+  private static let etcdVersions: [(release: K3sVersion, etcd: EtcdVersion)] = lines(
+    etcdVersionTable
+  ).compactMap {
     words in
     let numbers = words[1].split(separator: ".").compactMap { Int($0) }
-    return K3sVersion(words[0]).map { ($0, Etcd(minor: numbers[1], patch: numbers[2])) }
+    return K3sVersion(words[0]).map { ($0, EtcdVersion(minor: numbers[1], patch: numbers[2])) }
   }
 
   private static func lines(_ table: String) -> [[String]] {
@@ -73,38 +76,40 @@ package enum KnownReleases {
 
 extension KnownReleases {
   package static func newest(ofMinor minor: Int, major: Int = 1) -> K3sVersion? {
-    built.map(\.release).filter { $0.major == major && $0.minor == minor }.max()
+    buildMonths.map(\.release).filter { $0.major == major && $0.minor == minor }.max()
   }
 
   /// Returns the bundled etcd version; a k3s minor newer than the table is assumed to have the next etcd minor.
-  static func etcd(of release: K3sVersion) -> Etcd {
-    let last = firsts.last { $0.release <= release }?.etcd ?? Etcd(minor: 5, patch: 0)
-    let isKnown = release.minor <= built.map(\.release.minor).max() ?? 0
-    return isKnown ? last : Etcd(minor: last.minor + 1, patch: 0)
+  static func etcd(of release: K3sVersion) -> EtcdVersion {
+    let last = etcdVersions.last { $0.release <= release }?.etcd ?? EtcdVersion(minor: 5, patch: 0)
+    let isKnown = release.minor <= buildMonths.map(\.release.minor).max() ?? 0
+    return isKnown ? last : EtcdVersion(minor: last.minor + 1, patch: 0)
   }
 
   /// Returns the version that every member must run before one starts an etcd minor; otherwise long-removed members
   /// would vote again and quorum would be lost (etcd blog, "zombie members"; etcd upgrade guides).
-  static func etcd(neededBefore minor: Int) -> Etcd {
+  static func etcd(neededBefore minor: Int) -> EtcdVersion {
     switch minor {
-    case 6: Etcd(minor: 5, patch: 26)
-    case 7: Etcd(minor: 6, patch: 11)
-    default: Etcd(minor: minor - 1, patch: 0)
+    case 6: EtcdVersion(minor: 5, patch: 26)
+    case 7: EtcdVersion(minor: 6, patch: 11)
+    default: EtcdVersion(minor: minor - 1, patch: 0)
     }
   }
 
   /// Returns whether the etcd version of `release` can be upgraded directly to that of `next`.
-  static func isReady(_ release: K3sVersion, for next: K3sVersion) -> Bool {
+  static func isEtcdCompatible(_ release: K3sVersion, for next: K3sVersion) -> Bool {
     let (running, etcd) = (etcd(of: release), etcd(of: next))
     return running.minor >= etcd.minor || running >= Self.etcd(neededBefore: etcd.minor)
   }
 
   /// Returns the known intermediate versions of an upgrade.
-  static func stops(from start: K3sVersion, to end: K3sVersion, usesSQLite: Bool = false)
+  static func intermediateVersions(
+    from start: K3sVersion, to end: K3sVersion, usesSQLite: Bool = false
+  )
     -> [K3sVersion]
   {
     let allows = { (release: K3sVersion, next: K3sVersion) in
-      usesSQLite || isReady(release, for: next)
+      usesSQLite || isEtcdCompatible(release, for: next)
     }
     var stops: [K3sVersion] = []
     var release = start
@@ -112,7 +117,7 @@ extension KnownReleases {
       let minor = min(release.minor + 1, end.minor)
       let wanted = minor == end.minor ? end : newest(ofMinor: minor, major: end.major)
       guard let wanted,
-        let next = allows(release, wanted) ? wanted : stop(before: wanted, release),
+        let next = allows(release, wanted) ? wanted : intermediateVersion(before: wanted, release),
         next > release, next < end
       else { break }
       stops.append(next)
@@ -122,10 +127,12 @@ extension KnownReleases {
   }
 
   /// Returns the newest intermediate version that prepares servers for the etcd of `next`.
-  private static func stop(before next: K3sVersion, _ release: K3sVersion) -> K3sVersion? {
-    let ready = built.map(\.release).filter {
+  private static func intermediateVersion(before next: K3sVersion, _ release: K3sVersion)
+    -> K3sVersion?
+  {
+    let ready = buildMonths.map(\.release).filter {
       $0 > release && $0 < next && UpgradePath.isOneHop(from: release, to: $0)
-        && isReady(release, for: $0) && isReady($0, for: next)
+        && isEtcdCompatible(release, for: $0) && isEtcdCompatible($0, for: next)
     }
     return ready.filter { $0.minor == release.minor }.max() ?? ready.max()
   }
@@ -135,7 +142,7 @@ extension KnownReleases {
   /// The patches of all minors are released together each month, and one released early in a month was built in the
   /// previous month.
   package static func wasBuiltEarlier(_ release: K3sVersion, than running: K3sVersion) -> Bool {
-    let month = { (version: K3sVersion) in built.first { $0.release == version }?.month }
+    let month = { (version: K3sVersion) in buildMonths.first { $0.release == version }?.month }
     guard let releaseMonth = month(release), let runningMonth = month(running) else { return false }
     return runningMonth - releaseMonth >= 2
   }

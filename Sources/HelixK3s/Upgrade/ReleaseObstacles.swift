@@ -12,7 +12,7 @@ struct ReleaseObstacles {
       return downgrade(from: installed)
     }
     if let refusal = context.round.refusal { return refusal }
-    return node.role == .agent ? runAhead(context) : nil
+    return node.role == .agent ? versionSkewRefusal(context) : nil
   }
 
   private func downgrade(from installed: K3sVersion) -> Diagnostic {
@@ -27,7 +27,7 @@ struct ReleaseObstacles {
   }
 
   /// Refuses an agent that would be newer than a server outside this plan; servers in the plan are upgraded first.
-  private func runAhead(_ context: NodeContext) -> Diagnostic? {
+  private func versionSkewRefusal(_ context: NodeContext) -> Diagnostic? {
     let clusterState = context.clusterState
     let behind = node.cluster.servers.first { server in
       guard !node.cluster.managed.contains(server.host),
@@ -48,7 +48,7 @@ struct ReleaseObstacles {
 
 extension ReleaseObstacles {
   /// Returns the outcome for a member that system-upgrade-controller upgrades; nil if this role manages the binary.
-  func byController(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
+  func controllerOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let cluster = node.cluster
     guard let upgrade = cluster.upgrade, upgrade.strategy == .controller,
       let installed = try facts.read(InstalledBinary.fact, on: node.host)?.version
@@ -66,20 +66,20 @@ extension ReleaseObstacles {
       return round.target == wanted ? nil : .unchanged(reason: "already \(wanted)")
     }
     if wanted < installed { return .refused(downgrade(from: installed)) }
-    if let diagnostic = waitsForRole(from: installed) { return .deferred(diagnostic) }
+    if let diagnostic = missingRoleDeferral(from: installed) { return .deferred(diagnostic) }
     return .unchanged(
       reason: "running \(installed); system-upgrade-controller upgrades it to \(wanted)")
   }
 
   /// Returns why a member's changes wait for the controller's upgrade: a file would be written for a deferred restart,
   /// and a crash would activate it.
-  func waitsForUpgrade(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
-    guard case .deferred(let diagnostic) = try byController(&facts) else { return nil }
+  func upgradeDeferral(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    guard case .deferred(let diagnostic) = try controllerOutcome(&facts) else { return nil }
     return diagnostic
   }
 
-  private func waitsForRole(from installed: K3sVersion) -> Diagnostic? {
-    guard !node.cluster.givenRoles.contains(RoleSpec.systemUpgrade.name) else { return nil }
+  private func missingRoleDeferral(from installed: K3sVersion) -> Diagnostic? {
+    guard !node.cluster.rolesInRun.contains(RoleSpec.systemUpgrade.name) else { return nil }
     return Diagnostic(
       "\(node.host) runs \(installed), but cluster.yaml specifies \(node.cluster.version.value)",
       reason: "upgrade.strategy is controller, but this run does not include the role"
@@ -92,7 +92,9 @@ extension ReleaseObstacles {
 
   /// Returns the outcome while no server responds; nil if the binary must be installed anyway, because the node has
   /// none that works.
-  func whileStopped(_ installed: InstalledBinary?, _ context: NodeContext) -> ComparisonOutcome? {
+  func stoppedClusterOutcome(_ installed: InstalledBinary?, _ context: NodeContext)
+    -> ComparisonOutcome?
+  {
     guard context.clusterState.isStopped else { return nil }
     let target = context.round.target
     if context.membership.isMember {

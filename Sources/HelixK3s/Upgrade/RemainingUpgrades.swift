@@ -15,8 +15,8 @@ struct RemainingUpgrades: Resource {
       return .unchanged(reason: "no further upgrades are pending")
     }
     let clusterState = try ClusterState.read(cluster, &facts)
-    var diagnostic = hop.later(at: cluster.version.location)
-    let left = left(behind: hop, round, clusterState)
+    var diagnostic = hop.deferral(at: cluster.version.location)
+    let left = nodesLeft(behind: hop, round, clusterState)
     guard !left.isEmpty else { return .deferred(diagnostic) }
     let reasons = left.map { "\($0.name) runs \($0.version) and is not upgraded in this run" }
     diagnostic.reason = reasons.joined(separator: "; ")
@@ -27,7 +27,7 @@ struct RemainingUpgrades: Resource {
   }
 
   /// Returns the nodes that block the next hop and that this run does not upgrade.
-  private func left(
+  private func nodesLeft(
     behind hop: UpgradePath.Hop, _ round: UpgradeRound, _ clusterState: ClusterState
   ) -> [(name: String, version: K3sVersion)] {
     cluster.members.compactMap { member in

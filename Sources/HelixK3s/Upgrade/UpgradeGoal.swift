@@ -7,7 +7,7 @@ extension UpgradePath.Hop {
     let position = isLast ? "" : " (\(description))"
     return Goal(
       resources: resources, reached: "Upgraded to \(to)\(position).",
-      next: then.first.map { "Run apply again to upgrade to \($0)." },
+      next: remainingVersions.first.map { "Run apply again to upgrade to \($0)." },
       incomplete: "The upgrade to \(to)\(position) is incomplete.")
   }
 }

@@ -9,7 +9,7 @@ package enum UpgradePath {
   package static let address = ResourceAddress(.cluster, kind: "upgrade-ladder")
 
   /// A node and the version that its kubelet reports.
-  package struct NodeRelease: Sendable, Hashable {
+  package struct NodeVersion: Sendable, Hashable {
     var node: String
     var version: K3sVersion
 
@@ -25,14 +25,14 @@ package enum UpgradePath {
     var from: K3sVersion
     package var to: K3sVersion
     /// The hops after this one, in order; the last is the desired version.
-    var then: [K3sVersion]
+    var remainingVersions: [K3sVersion]
 
-    package var isLast: Bool { then.isEmpty }
-    package var description: String { "hop 1 of \(then.count + 1)" }
+    package var isLast: Bool { remainingVersions.isEmpty }
+    package var description: String { "hop 1 of \(remainingVersions.count + 1)" }
 
     /// Returns the diagnostic that defers the remaining hops to later runs.
-    package func later(at location: SourceLocation) -> Diagnostic {
-      let rest = then.map(\.description).joined(separator: ", then ")
+    package func deferral(at location: SourceLocation) -> Diagnostic {
+      let rest = remainingVersions.map(\.description).joined(separator: ", then ")
       return Diagnostic(
         "the upgrade to \(rest) is deferred until every node runs \(to)",
         reason:
@@ -44,7 +44,7 @@ package enum UpgradePath {
 
   package enum Next: Sendable, Hashable {
     /// Every node runs the desired version.
-    case arrived
+    case upToDate
     case hop(Hop)
     /// A downgrade, or a path that lacks a required intermediate version.
     case refused(Diagnostic)
@@ -57,31 +57,31 @@ package enum UpgradePath {
     /// A release channel, which has no intermediate versions.
     case channel
 
-    var stops: [K3sVersion] {
+    var intermediateVersions: [K3sVersion] {
       if case .inventory(let through?) = self { through.map(\.value) } else { [] }
     }
   }
 
   /// Returns the next hop for the given live nodes; the caller reports the nodes that are down.
   package static func next(
-    servers: [NodeRelease], agents: [NodeRelease], wanted: Located<K3sVersion>, by source: Source,
+    servers: [NodeVersion], agents: [NodeVersion], wanted: Located<K3sVersion>, by source: Source,
     usesSQLite: Bool = false
   ) -> Next {
     let all = (servers + agents).sorted(by: isLower)
-    guard let lowest = all.first, let highest = all.last else { return .arrived }
+    guard let lowest = all.first, let highest = all.last else { return .upToDate }
     if wanted.value < highest.version { return .refused(downgrade(highest, wanted, by: source)) }
-    let stops = (source.stops.filter { $0 < wanted.value } + [wanted.value])
+    let stops = (source.intermediateVersions.filter { $0 < wanted.value } + [wanted.value])
       .sorted().filter { $0 >= highest.version && $0 > lowest.version }
-    guard let next = stops.first else { return .arrived }
-    if let gap = gap(
+    guard let next = stops.first else { return .upToDate }
+    if let gap = firstVersionGap(
       from: lowest, over: stops, servers: servers, wanted, by: source, usesSQLite: usesSQLite)
     {
       return .refused(gap)
     }
-    if !usesSQLite, let unready = etcdUnready(servers, over: stops, wanted, by: source) {
+    if !usesSQLite, let unready = etcdVersionError(servers, over: stops, wanted, by: source) {
       return .refused(unready)
     }
-    return .hop(Hop(from: lowest.version, to: next, then: Array(stops.dropFirst())))
+    return .hop(Hop(from: lowest.version, to: next, remainingVersions: Array(stops.dropFirst())))
   }
 
   /// Returns whether a node can be upgraded directly from one version to another.
@@ -89,7 +89,7 @@ package enum UpgradePath {
     to >= from && to.major == from.major && to.minor <= from.minor + 1
   }
 
-  private static func isLower(_ left: NodeRelease, _ right: NodeRelease) -> Bool {
+  private static func isLower(_ left: NodeVersion, _ right: NodeVersion) -> Bool {
     (left.version, left.node) < (right.version, right.node)
   }
 }
@@ -98,12 +98,13 @@ package enum UpgradePath {
 
 extension UpgradePath.Source {
   /// The clause that attributes a version to the channel.
-  fileprivate var ending: String {
+  fileprivate var messageSuffix: String {
     if case .channel = self { " (from the release channel)" } else { "" }
   }
 
   /// Returns the edit of cluster.yaml that sets the intermediate versions and changes no other behavior.
-  fileprivate func edit(through versions: [K3sVersion], from: K3sVersion, to: K3sVersion) -> String
+  fileprivate func editRemedy(through versions: [K3sVersion], from: K3sVersion, to: K3sVersion)
+    -> String
   {
     let through = "through: [\(versions.map(\.description).joined(separator: ", "))]"
     guard case .inventory(nil) = self else {
@@ -119,7 +120,7 @@ extension UpgradePath.Source {
 
 extension UpgradePath {
   private static func downgrade(
-    _ node: NodeRelease, _ wanted: Located<K3sVersion>, by source: Source
+    _ node: NodeVersion, _ wanted: Located<K3sVersion>, by source: Source
   ) -> Diagnostic {
     let newer =
       switch source {
@@ -127,15 +128,15 @@ extension UpgradePath {
       case .channel: "choose a channel that resolves to \(node.version) or newer"
       }
     return Diagnostic(
-      "cannot downgrade \(node.node) from \(node.version) to \(wanted.value)\(source.ending)",
+      "cannot downgrade \(node.node) from \(node.version) to \(wanted.value)\(source.messageSuffix)",
       reason: "an older k3s version cannot read data written by a newer one",
       remedy: "\(newer), or restore a snapshot saved by \(wanted.value)",
       at: wanted.location)
   }
 
   /// Returns an error for the first hop that skips a minor version.
-  private static func gap(
-    from lowest: NodeRelease, over stops: [K3sVersion], servers: [NodeRelease],
+  private static func firstVersionGap(
+    from lowest: NodeVersion, over stops: [K3sVersion], servers: [NodeVersion],
     _ wanted: Located<K3sVersion>,
     by source: Source, usesSQLite: Bool
   ) -> Diagnostic? {
@@ -143,9 +144,9 @@ extension UpgradePath {
     for stop in stops {
       guard isOneHop(from: version, to: stop) else {
         if version == lowest.version, isLeftBehind(lowest, by: servers) {
-          return straggler(lowest, stop, wanted)
+          return outdatedAgentError(lowest, stop, wanted)
         }
-        return skip(
+        return skippedMinorError(
           lowest, from: version, to: stop, running: servers.map(\.version).max(), wanted,
           by: source, usesSQLite: usesSQLite)
       }
@@ -155,22 +156,22 @@ extension UpgradePath {
   }
 
   /// Returns whether all servers are already past the node's next minor version.
-  private static func isLeftBehind(_ node: NodeRelease, by servers: [NodeRelease]) -> Bool {
+  private static func isLeftBehind(_ node: NodeVersion, by servers: [NodeVersion]) -> Bool {
     !servers.isEmpty && servers.allSatisfy { !isOneHop(from: node.version, to: $0.version) }
   }
 
   // Suggests the version that a server already runs, if possible, instead of one from the table.
-  private static func skip(
-    _ node: NodeRelease, from version: K3sVersion, to stop: K3sVersion, running: K3sVersion?,
+  private static func skippedMinorError(
+    _ node: NodeVersion, from version: K3sVersion, to stop: K3sVersion, running: K3sVersion?,
     _ wanted: Located<K3sVersion>, by source: Source, usesSQLite: Bool
   ) -> Diagnostic {
     let stops =
       version.major == stop.major
-      ? KnownReleases.stops(from: version, to: stop, usesSQLite: usesSQLite) : []
+      ? KnownReleases.intermediateVersions(from: version, to: stop, usesSQLite: usesSQLite) : []
     let releases = stops.map { release in
       running.flatMap { $0.minor == release.minor && $0 > version ? $0 : nil } ?? release
     }
-    let listed = source.stops.filter { $0 > node.version }
+    let listed = source.intermediateVersions.filter { $0 > node.version }
     let start =
       version == node.version ? "\(node.node) runs" : "the previous version on the upgrade path is"
     let next = "v\(version.major).\(version.minor + 1)"
@@ -179,10 +180,11 @@ extension UpgradePath {
       case .channel: "upgrade with a \(next) channel first"
       case .inventory where releases.isEmpty: "upgrade to a \(next) version first"
       case .inventory:
-        source.edit(through: (listed + releases).sorted(), from: node.version, to: wanted.value)
+        source.editRemedy(
+          through: (listed + releases).sorted(), from: node.version, to: wanted.value)
       }
     return Diagnostic(
-      "\(stop)\(source.ending) is more than one minor version ahead of \(version)",
+      "\(stop)\(source.messageSuffix) is more than one minor version ahead of \(version)",
       reason: "\(start) \(version), and Kubernetes must be upgraded one minor version at a time",
       remedy: remedy,
       at: wanted.location)
@@ -191,8 +193,8 @@ extension UpgradePath {
   /// Returns an error for the first hop whose etcd version requires a newer etcd on the other servers.
   ///
   /// A hop is not checked if a server already runs its etcd version, because a refusal would come too late.
-  private static func etcdUnready(
-    _ servers: [NodeRelease], over stops: [K3sVersion], _ wanted: Located<K3sVersion>,
+  private static func etcdVersionError(
+    _ servers: [NodeVersion], over stops: [K3sVersion], _ wanted: Located<K3sVersion>,
     by source: Source
   ) -> Diagnostic? {
     guard let lowest = servers.min(by: isLower), let highest = servers.max(by: isLower) else {
@@ -201,19 +203,21 @@ extension UpgradePath {
     var version = lowest.version
     for (number, stop) in stops.enumerated() {
       guard
-        KnownReleases.isReady(version, for: stop)
+        KnownReleases.isEtcdCompatible(version, for: stop)
           || KnownReleases.etcd(of: highest.version).minor >= KnownReleases.etcd(of: stop).minor
       else {
         let minor = KnownReleases.etcd(of: stop).minor
-        let path = stops[..<number] + KnownReleases.stops(from: version, to: wanted.value)
+        let path =
+          stops[..<number] + KnownReleases.intermediateVersions(from: version, to: wanted.value)
         let releases = path.map(\.description).joined(separator: ", ")
         let remedy =
           switch source {
           case .channel: "upgrade through \(releases) first"
-          case .inventory: source.edit(through: Array(path), from: lowest.version, to: wanted.value)
+          case .inventory:
+            source.editRemedy(through: Array(path), from: lowest.version, to: wanted.value)
           }
         return Diagnostic(
-          "\(stop)\(source.ending) includes etcd 3.\(minor) and cannot be installed directly over \(version)",
+          "\(stop)\(source.messageSuffix) includes etcd 3.\(minor) and cannot be installed directly over \(version)",
           reason:
             "every server must first run etcd \(KnownReleases.etcd(neededBefore: minor)) or"
             + " later; otherwise removed members can reappear and etcd loses quorum",
@@ -225,8 +229,8 @@ extension UpgradePath {
   }
 
   /// Returns the error for an agent that missed a whole minor version, to which the servers cannot downgrade.
-  private static func straggler(
-    _ node: NodeRelease, _ stop: K3sVersion, _ wanted: Located<K3sVersion>
+  private static func outdatedAgentError(
+    _ node: NodeVersion, _ stop: K3sVersion, _ wanted: Located<K3sVersion>
   ) -> Diagnostic {
     Diagnostic(
       "\(node.node) runs \(node.version), more than one minor version behind the servers",

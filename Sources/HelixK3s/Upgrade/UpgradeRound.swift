@@ -18,7 +18,7 @@ package struct UpgradeRound: Sendable {
   /// The members whose running k3s is upgraded, with their current versions.
   package let changes: [HostName: K3sVersion]
   /// The members that would be upgraded if a server responded, servers first.
-  let staying: [HostName]
+  let deferredHosts: [HostName]
   /// Whether a server has been started with the target, and so may have written to etcd.
   private(set) var hasBegun = false
 
@@ -34,24 +34,25 @@ package struct UpgradeRound: Sendable {
   private init(_ members: Members) {
     let cluster = members.clusterState.cluster
     guard cluster.upgradesOverSSH else {
-      (target, hop, refusal) = (members.releaseOfServers ?? cluster.version.value, nil, nil)
-      (changes, staying) = ([:], [])
+      (target, hop, refusal) = (members.lowestServerVersion ?? cluster.version.value, nil, nil)
+      (changes, deferredHosts) = ([:], [])
       return
     }
     let next = UpgradePath.next(
-      servers: members.releases(.server), agents: members.releases(.agent), wanted: cluster.version,
+      servers: members.nodeVersions(.server), agents: members.nodeVersions(.agent),
+      wanted: cluster.version,
       by: .inventory(through: cluster.upgrade?.through),
       usesSQLite: members.clusterState.usesSQLite)
     switch next {
-    case .arrived: (target, hop, refusal) = (cluster.version.value, nil, nil)
+    case .upToDate: (target, hop, refusal) = (cluster.version.value, nil, nil)
     case .hop(let hop): (target, self.hop, refusal) = (hop.to, hop, nil)
     case .refused(let diagnostic): (target, hop, refusal) = (cluster.version.value, nil, diagnostic)
     }
     guard refusal == nil else {
-      (changes, staying) = ([:], [])
+      (changes, deferredHosts) = ([:], [])
       return
     }
-    staying = members.staying(without: target)
+    deferredHosts = members.deferredHosts(without: target)
     changes = members.changes(to: target)
     hasBegun = members.hasServer(with: target)
   }
@@ -65,9 +66,9 @@ private struct Members {
   private var cluster: K3sCluster { clusterState.cluster }
 
   /// The lowest version among the running servers; a joining node must not be newer.
-  var releaseOfServers: K3sVersion? {
+  var lowestServerVersion: K3sVersion? {
     clusterState.runningServers.compactMap {
-      clusterState.nodes[$0.nodeName]?.version ?? installed($0)
+      clusterState.nodes[$0.nodeName]?.version ?? installedVersion($0)
     }.min()
   }
 
@@ -75,17 +76,17 @@ private struct Members {
   func hasServer(with release: K3sVersion) -> Bool {
     cluster.servers.contains { server in
       clusterState.nodes[server.nodeName]?.version == release
-        || isMember(server, .server) && installed(server) == release
+        || isMember(server, .server) && installedVersion(server) == release
     }
   }
 
   /// Returns each node's version as the cluster reports it, or that of its installed binary if that is older.
-  func releases(_ role: K3sNodeRole) -> [UpgradePath.NodeRelease] {
+  func nodeVersions(_ role: K3sNodeRole) -> [UpgradePath.NodeVersion] {
     cluster.members(role).compactMap { member in
       let running = clusterState.nodes[member.nodeName]?.version
-      let installed = isMember(member, role) ? installed(member) : nil
+      let installed = isMember(member, role) ? installedVersion(member) : nil
       return [running, installed].compactMap(\.self).min().map {
-        UpgradePath.NodeRelease(member.nodeName, $0)
+        UpgradePath.NodeVersion(member.nodeName, $0)
       }
     }
   }
@@ -95,7 +96,7 @@ private struct Members {
     var changes: [HostName: K3sVersion] = [:]
     for role in K3sNodeRole.allCases {
       for member in cluster.members(role) where isMember(member, role) {
-        changes[member.host] = release(of: member, role, unlike: target)
+        changes[member.host] = runningVersion(of: member, role, unlike: target)
       }
     }
     return changes
@@ -103,20 +104,22 @@ private struct Members {
 
   /// Returns the members with another version while no server responds, when neither a snapshot nor a drain is
   /// possible.
-  func staying(without target: K3sVersion) -> [HostName] {
+  func deferredHosts(without target: K3sVersion) -> [HostName] {
     guard clusterState.isStopped else { return [] }
     return K3sNodeRole.allCases.flatMap { role in
-      cluster.members(role).filter { isMember($0, role) && (installed($0) ?? target) != target }
-        .map(\.host)
+      cluster.members(role).filter {
+        isMember($0, role) && (installedVersion($0) ?? target) != target
+      }
+      .map(\.host)
     }
   }
 
   /// Returns the version that a member runs until it restarts; nil if that is already the target.
-  private func release(
+  private func runningVersion(
     of member: K3sCluster.Member, _ role: K3sNodeRole, unlike target: K3sVersion
   ) -> K3sVersion? {
     guard let state = observation.value(of: K3sHostState.fact, on: member.host),
-      let installed = installed(member),
+      let installed = installedVersion(member),
       state.unit(role).isActive || state.unit(role).isStarting
     else { return nil }
     let running = clusterState.nodes[member.nodeName]?.version ?? installed
@@ -132,13 +135,13 @@ private struct Members {
     } ?? false
   }
 
-  private func installed(_ member: K3sCluster.Member) -> K3sVersion? {
+  private func installedVersion(_ member: K3sCluster.Member) -> K3sVersion? {
     observation.value(of: InstalledBinary.fact, on: member.host)?.flatMap(\.version)
   }
 }
 
 /// A version change of a running member.
-struct ReleaseChange: Sendable, Hashable {
+struct VersionChange: Sendable, Hashable {
   var from: K3sVersion
   var to: K3sVersion
 }

@@ -48,7 +48,7 @@ package struct UpgradeWarnings {
   }
 
   private var removedAPIs: Diagnostic? {
-    let missing = Set(reports.flatMap { $0.missing(in: to) })
+    let missing = Set(reports.flatMap { $0.removedAPIs(in: to) })
     guard from.minor != to.minor, !missing.isEmpty else { return nil }
     let descriptions = missing.map { "\($0.name) (removed in \($0.removedIn))" }.sorted()
     return warning(

@@ -23,7 +23,8 @@ struct K3sServerURL: Resource {
     if let effective = EffectiveSettings(config, unit, node.role)?.joinURL, effective != url,
       let removed = leavingServer(at: effective)
     {
-      return .unchanged(reason: "its join address is not in the config", warning: stale(removed))
+      return .unchanged(
+        reason: "its join address is not in the config", warning: staleAddressWarning(removed))
     }
     guard let url, let removed = leavingServer(at: url) else {
       return .unchanged(reason: "config does not point to a server that is being removed")
@@ -55,7 +56,7 @@ struct K3sServerURL: Resource {
   /// Returns the warning for a join address that is set outside config.yaml.
   ///
   /// A refusal would prevent the removal of a lost server, because the migration requires all servers to run.
-  private func stale(_ removed: K3sCluster.Member) -> Diagnostic {
+  private func staleAddressWarning(_ removed: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
       "\(node.host) keeps the join address of \(removed.host), which is being removed",
       reason:

@@ -26,14 +26,14 @@ extension NodeRemoval {
         + " apply --lost \(name)", at: place)
   }
 
-  var noServerStays: Diagnostic {
+  var noRemainingServer: Diagnostic {
     Diagnostic(
       "none of the remaining servers of cluster \(cluster.name) is responding",
       reason: "deleting a node requires the Kubernetes API and etcd quorum",
       remedy: "bring the other servers back online first", at: place)
   }
 
-  var alreadyGone: Diagnostic {
+  var alreadyDeleted: Diagnostic {
     Diagnostic(
       "node \"\(name)\" does not exist in cluster \(cluster.name)",
       reason: "it was already deleted, or the name is misspelt",
@@ -41,9 +41,9 @@ extension NodeRemoval {
   }
 
   /// Returns the error for a host name that is also the name of another node in the cluster.
-  func ambiguity(_ clusterState: ClusterState) -> Diagnostic? {
+  func ambiguousNameError(_ clusterState: ClusterState) -> Diagnostic? {
     guard let other = leaving.hostArgument?.lowercased(),
-      clusterState.nodes[other] != nil || clusterState.orphans.contains(other)
+      clusterState.nodes[other] != nil || clusterState.orphanedMembers.contains(other)
     else { return nil }
     return Diagnostic(
       "\"\(other)\" is ambiguous",
@@ -52,7 +52,7 @@ extension NodeRemoval {
         + " rename the host in the inventory", at: place)
   }
 
-  func unknown(_ clusterState: ClusterState) -> Diagnostic {
+  func unknownNode(_ clusterState: ClusterState) -> Diagnostic {
     let known = cluster.members.map(\.nodeName) + clusterState.nodes.keys.sorted()
     return Diagnostic(
       "node \"\(name)\" does not exist in cluster \(cluster.name)",

@@ -19,7 +19,8 @@ extension NodeRemoval {
     guard found.installed != nil else { return [] }
     let save = BackgroundScript(
       "save an etcd snapshot",
-      script: SnapshotList.saving("before-removal", of: cluster, on: found.server), timeout: 600)
+      script: SnapshotList.saveScript("before-removal", of: cluster, on: found.server), timeout: 600
+    )
     return phase(
       "save", "save an etcd snapshot on \(found.server)", on: found.server, [.launch(save)])
   }
@@ -37,7 +38,7 @@ extension NodeRemoval {
       """
     return phase(
       "end", "disable automatic restarts of k3s on \(node.host)", on: node.host,
-      [.run(script: EtcdLeadership.handOver), .run(script: script)])
+      [.run(script: EtcdLeadership.transferScript), .run(script: script)])
   }
 
   /// Disables and stops k3s and its containers.
@@ -56,7 +57,7 @@ extension NodeRemoval {
       """
     return phase(
       "stop", "stop and disable k3s on \(node.host)", on: node.host,
-      (isStillMember ? [.run(script: EtcdLeadership.handOver)] : []) + [.run(script: script)],
+      (isStillMember ? [.run(script: EtcdLeadership.transferScript)] : []) + [.run(script: script)],
       spends: isStillMember ? .voter(node.host) : nil)
   }
 
@@ -75,7 +76,7 @@ extension NodeRemoval {
     guard found.isEtcdMember else { return [] }
     return phase(
       "delete", "remove member \(name) from etcd on \(server)", on: server,
-      [.run(script: EtcdAPI.removal(ofMember: name))], spends: .removal)
+      [.run(script: EtcdAPI.removalScript(ofMember: name))], spends: .removal)
   }
 
   func uninstallK3s(_ found: Findings) -> [Step] {

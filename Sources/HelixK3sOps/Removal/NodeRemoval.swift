@@ -106,18 +106,21 @@ struct NodeRemoval: Resource {
     if let layout = clusterState.layoutRefusal(forRemovalOf: leaving, state) {
       return .refused(layout)
     }
-    if case .unclear(let diagnostic) = clusterState.status { return .refused(diagnostic) }
-    if let nameError = clusterState.nameMismatch(name) ?? ambiguity(clusterState) {
+    if case .inconsistent(let diagnostic) = clusterState.status { return .refused(diagnostic) }
+    if let nameError = clusterState.nameMismatch(name) ?? ambiguousNameError(clusterState) {
       return .refused(nameError)
     }
     guard
       let server = clusterState.runningServers.first(where: { !allRemoved.contains($0.nodeName) })
-    else { return isLost ? .deferred(K3sCluster.waitsForQuorum(name)) : .refused(noServerStays) }
+    else {
+      return isLost ? .deferred(K3sCluster.quorumDeferral(name)) : .refused(noRemainingServer)
+    }
     let live = clusterState.nodes[name]
-    if live == nil, state.map({ !$0.hasK3s }) ?? true, !clusterState.orphans.contains(name) {
+    if live == nil, state.map({ !$0.hasK3s }) ?? true, !clusterState.orphanedMembers.contains(name)
+    {
       guard leaving.declared != nil || isLostHost else {
         // An earlier run may have deleted it already.
-        return isLost ? .deferred(alreadyGone) : .refused(unknown(clusterState))
+        return isLost ? .deferred(alreadyDeleted) : .refused(unknownNode(clusterState))
       }
       return .unchanged(reason: "node is not in the cluster")
     }
@@ -149,7 +152,9 @@ struct NodeRemoval: Resource {
       return foreign
     }
     if state == nil, live?.isReporting == true, !isLost { return stillRunning(failure) }
-    if isOneOfTwoVoters(clusterState), !clusterState.tracker.votes.unwell.isEmpty || state == nil {
+    if isOneOfTwoVoters(clusterState),
+      !clusterState.tracker.votes.unhealthyVoters.isEmpty || state == nil
+    {
       return noQuorum
     }
     return nil

@@ -13,11 +13,13 @@ extension K3sHostState {
 extension ClusterState {
   /// Returns the refusal to delete anything on a host that belongs to another cluster.
   func foreignCluster(of host: HostName, _ state: K3sHostState) -> Diagnostic? {
-    guard ca != nil, let other = state.serverCA ?? state.agentCA, !isOurs(other) else { return nil }
+    guard ca != nil, let other = state.serverCA ?? state.agentCA, !isClusterCA(other) else {
+      return nil
+    }
     return Diagnostic(
       "\(host) belongs to a different cluster",
       reason:
-        "its CA hash is \(short(other)); continuing would delete that cluster's data on the host",
+        "its CA hash is \(abbreviatedHash(other)); continuing would delete that cluster's data on the host",
       remedy: "check the host's address in the inventory",
       at: .host(host, address: address(of: host)))
   }
@@ -25,10 +27,10 @@ extension ClusterState {
   /// Returns the refusal to remove a node from an unsupported layout; the servers' layout does not affect an agent.
   func layoutRefusal(forRemovalOf leaving: LeavingNode, _ state: K3sHostState?) -> Diagnostic? {
     guard let node = leaving.declared else {
-      let isInEtcd = nodes[leaving.name]?.etcd != nil || orphans.contains(leaving.name)
+      let isInEtcd = nodes[leaving.name]?.etcd != nil || orphanedMembers.contains(leaving.name)
       return isInEtcd ? unsupportedLayout : nil
     }
     return node.role == .server
-      ? unsupportedLayout : state.flatMap { layoutOfHost(node.member, .agent, $0) }
+      ? unsupportedLayout : state.flatMap { hostLayoutRefusal(node.member, .agent, $0) }
   }
 }

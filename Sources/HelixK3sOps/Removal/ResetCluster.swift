@@ -19,7 +19,7 @@ package struct ResetCluster: ClusterOperation {
   {
     let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
     let snapshot = snapshotDirectory.map {
-      SnapshotSave(cluster: cluster, name: "before-reset", copyDirectory: $0, isLast: true)
+      SnapshotSave(cluster: cluster, name: "before-reset", copyDirectory: $0, isFinalSnapshot: true)
     }
     let saved = snapshot.map { [$0.address] } ?? []
     let poolCheck = pools.emptinessCheck(of: cluster)

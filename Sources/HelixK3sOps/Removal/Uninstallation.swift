@@ -39,7 +39,7 @@ struct Uninstallation: Resource {
     if let layout = member.flatMap({ clusterState.unsupportedLayout(for: $0, role, state) }) {
       return .refused(layout)
     }
-    if case .unclear(let diagnostic) = clusterState.status { return .refused(diagnostic) }
+    if case .inconsistent(let diagnostic) = clusterState.status { return .refused(diagnostic) }
     if let foreign = clusterState.foreignCluster(of: host, state) { return .refused(foreign) }
     let data = role == .server ? "the cluster's data, its snapshots" : "k3s"
     return .change(

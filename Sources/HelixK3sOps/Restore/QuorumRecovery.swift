@@ -94,7 +94,7 @@ struct QuorumRecovery: Resource {
 extension K3sCluster {
   /// Probes the addresses of the lost servers.
   private var lostServerProbes: Fact<[String: EndpointProbe]> {
-    EndpointProbe.fact(lost.addresses.map(authority), id: "k3s-lost-served")
+    EndpointProbe.fact(lost.addresses.map(hostAndPort), id: "k3s-lost-served")
   }
 
   var lostServerQueries: [FactQuery] {

@@ -24,7 +24,7 @@ extension SnapshotRestore {
       at: .host(host, address: nil))
   }
 
-  func anotherToken(_ server: K3sCluster.Member) -> Diagnostic {
+  func tokenMismatch(_ server: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
       "the token of cluster \(cluster.name) cannot decrypt \(name)",
       reason:
@@ -36,7 +36,7 @@ extension SnapshotRestore {
   }
 
   /// The refusal that k3s would also report, but only after all servers are stopped (pkg/etcd/s3).
-  var settingsInCluster: Diagnostic {
+  var s3ConfigSecretRefusal: Diagnostic {
     Diagnostic(
       "k3s cannot download \(name) from S3",
       reason:
@@ -45,7 +45,7 @@ extension SnapshotRestore {
       remedy: "download the snapshot to this machine with the aws CLI, then restore from that file")
   }
 
-  func unknown(_ names: [String]) -> Diagnostic {
+  func unknownSnapshot(_ names: [String]) -> Diagnostic {
     Diagnostic(
       "snapshot \"\(name)\" does not exist",
       remedy: suggestion(for: name, among: names)
@@ -64,15 +64,15 @@ extension SnapshotRestore {
   func warnings(_ source: Source, _ peers: Peers) -> [Diagnostic] {
     let others = part == .whole ? cluster.servers.count - 1 : 0
     return [
-      source.isRemote && part == .whole ? unchecked : nil,
-      source.hasOldKeys ? bringsOldKeys : nil,
-      others == 0 ? nil : joinLater(others),
-      containersRestartLater(peers),
+      source.isRemote && part == .whole ? uncheckedSnapshotWarning : nil,
+      source.hasOldKeys ? oldKeysWarning : nil,
+      others == 0 ? nil : deferredRejoinWarning(others),
+      deferredRestartWarning(peers),
       cluster.rollout.hasCommands ? hooksSkipped : nil,
     ].compactMap(\.self)
   }
 
-  private func containersRestartLater(_ peers: Peers) -> Diagnostic? {
+  private func deferredRestartWarning(_ peers: Peers) -> Diagnostic? {
     let hosts = cluster.agents.map(\.host).filter { !peers.agents.contains($0) }.map(\.rawValue)
     guard restartsContainers, !hosts.isEmpty else { return nil }
     return Diagnostic(
@@ -81,7 +81,7 @@ extension SnapshotRestore {
       remedy: "when the nodes are reachable again, run: helix-infra apply", severity: .warning)
   }
 
-  private var unchecked: Diagnostic {
+  private var uncheckedSnapshotWarning: Diagnostic {
     Diagnostic(
       "\(name) is downloaded from S3 only after all servers have stopped",
       reason: "its k3s version cannot be checked in advance",
@@ -90,7 +90,7 @@ extension SnapshotRestore {
       severity: .warning)
   }
 
-  private var bringsOldKeys: Diagnostic {
+  private var oldKeysWarning: Diagnostic {
     Diagnostic(
       "restoring \(name) also restores the old CAs and the old Secrets encryption key",
       reason: "keys were rotated after the snapshot was saved, so anyone who has the old keys"
@@ -107,7 +107,7 @@ extension SnapshotRestore {
       remedy: "run the hook commands manually if the nodes need them", severity: .warning)
   }
 
-  private func joinLater(_ others: Int) -> Diagnostic {
+  private func deferredRejoinWarning(_ others: Int) -> Diagnostic {
     Diagnostic(
       "\(others) server\(others == 1 ? " rejoins" : "s rejoin") the cluster only at the"
         + " next apply",

@@ -21,7 +21,7 @@ extension SnapshotRestore {
   /// It is in the restored data directory, so that it is moved or deleted with that data.
   static let markerFile = "\(K3sDataDirectory.onHost.etcd)/helix-restored"
 
-  static let restored = Fact<Bool>(
+  static let restoreMarkerFact = Fact<Bool>(
     "k3s-restored", command: "\(ScriptLibrary.dataDir)\n[ ! -e \(markerFile) ] || echo yes",
     parse: { (answer) throws(Diagnostic) in FactLines(answer.output).has("yes") },
     summary: { $0 ? "restored" : "" })
@@ -33,7 +33,7 @@ extension SnapshotRestore {
   /// Returns the first server that has restored data and has not started from it.
   func findRestoredServer(_ facts: inout FactReader) throws(Diagnostic) -> K3sCluster.Member? {
     var first: K3sCluster.Member?
-    for server in cluster.servers where try facts.read(Self.restored, on: server.host) {
+    for server in cluster.servers where try facts.read(Self.restoreMarkerFact, on: server.host) {
       first = first ?? server
     }
     return first
@@ -41,14 +41,14 @@ extension SnapshotRestore {
 
   /// Finds the snapshot on the servers or in S3, or returns the reason to refuse the restore.
   func findSnapshot(_ facts: inout FactReader) throws(Diagnostic) -> Result<Source, Diagnostic> {
-    guard let first = cluster.servers.first else { return .failure(unknown([])) }
+    guard let first = cluster.servers.first else { return .failure(unknownSnapshot([])) }
     var all: [(server: K3sCluster.Member, snapshot: EtcdSnapshot)] = []
     var includesS3 = false
     var keysChanged: [Int] = []
     for server in cluster.servers {
       let list = try facts.read(snapshots(on: server), on: server.host)
       all += list.snapshots.map { (server, $0) }
-      if let changed = list.keysChanged { keysChanged.append(changed) }
+      if let changed = list.keysChangedAt { keysChanged.append(changed) }
       includesS3 = includesS3 || list.includesS3
     }
     let changed = keysChanged.min() ?? 0
@@ -71,12 +71,12 @@ extension SnapshotRestore {
         Source(
           server: server, path: snapshot.isRemote ? name : snapshot.location,
           isRemote: snapshot.isRemote,
-          hasOldKeys: snapshot.saved <= changed))
+          hasOldKeys: snapshot.savedAt <= changed))
     }
-    if let foreign = found.first { return .failure(anotherToken(foreign.server)) }
+    if let foreign = found.first { return .failure(tokenMismatch(foreign.server)) }
     // Only a running server can list the snapshots in S3.
     guard !includesS3, cluster.serverSettings["etcd-s3"]?.texts == ["true"] else {
-      return .failure(unknown(all.map(\.snapshot.name)))
+      return .failure(unknownSnapshot(all.map(\.snapshot.name)))
     }
     return .success(Source(server: first, path: name, isRemote: true))
   }

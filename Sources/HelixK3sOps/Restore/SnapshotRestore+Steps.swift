@@ -111,7 +111,7 @@ extension SnapshotRestore {
     return [
       step(
         "start", "start cluster \(cluster.name) on \(server.host)", on: server.host,
-        start + gate.onNode.map { .wait($0) } + recordCA)
+        start + gate.localChecks.map { .wait($0) } + recordCA)
     ]
   }
 

@@ -82,7 +82,7 @@ package struct SnapshotRestore: Resource {
     let lists = cluster.servers.map { FactQuery(snapshots(on: $0), on: $0.host) }
     let machines = cluster.members.map { FactQuery(MachineFacts.fact, on: $0.host) }
     let markers =
-      part == .start ? cluster.servers.map { FactQuery(Self.restored, on: $0.host) } : []
+      part == .start ? cluster.servers.map { FactQuery(Self.restoreMarkerFact, on: $0.host) } : []
     return cluster.facts.clusterState + lists + machines + cluster.lostServerQueries + markers
   }
 
@@ -117,7 +117,7 @@ package struct SnapshotRestore: Resource {
       }
       if let mismatch = datastoreMismatch(source, clusterState) { return .refused(mismatch) }
     case .data:
-      guard let first = cluster.servers.first else { return .refused(unknown([])) }
+      guard let first = cluster.servers.first else { return .refused(unknownSnapshot([])) }
       source = Source(server: first, path: name, isRemote: true)
     case .start:
       guard let server = try findRestoredServer(&facts) else {
@@ -126,7 +126,7 @@ package struct SnapshotRestore: Resource {
       source = Source(server: server)
     }
     if source.isRemote, cluster.serverSettings["etcd-s3-config-secret"] != nil {
-      return .refused(settingsInCluster)
+      return .refused(s3ConfigSecretRefusal)
     }
     var restore = change(from: source, try peers(of: source.server.host, &facts))
     if part == .whole, let warning = clusterState.manualContainerRestart {

@@ -25,13 +25,13 @@ struct AuthorityRotation: Resource {
   }
 
   /// Whether this run creates a CA, instead of resuming the rotation of an earlier run.
-  static func begins(
+  static func startsNewRotation(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> Bool {
     let clusterState = try ClusterState.read(cluster, &facts)
     guard clusterState.serversWithFormerCA.isEmpty else {
       // If no server has the new CA, it was created but may not have been stored.
-      return !clusterState.states.values.contains { $0.serverCA == clusterState.authorities.last }
+      return !clusterState.states.values.contains { $0.serverCA == clusterState.caHistory.last }
     }
     return clusterState.agentsWithFormerCA(facts.observation).isEmpty
       && !wasJustReplaced(clusterState, facts)
@@ -39,7 +39,7 @@ struct AuthorityRotation: Resource {
 
   /// Whether the CA was just replaced, so that repeating the command for an unreachable agent starts no new rotation.
   private static func wasJustReplaced(_ clusterState: ClusterState, _ facts: FactReader) -> Bool {
-    let earlier = clusterState.authorities.dropLast()
+    let earlier = clusterState.caHistory.dropLast()
     // A CA that the cluster had before was restored from a snapshot.
     guard let ca = clusterState.ca, !earlier.isEmpty, !earlier.contains(ca) else { return false }
     return clusterState.cluster.servers.allSatisfy {
@@ -49,12 +49,12 @@ struct AuthorityRotation: Resource {
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     let clusterState = try ClusterState.read(cluster, &facts)
-    guard try Self.begins(cluster, &facts) else {
+    guard try Self.startsNewRotation(cluster, &facts) else {
       return .unchanged(
         reason: "the CA was rotated within the last hour, or nodes still need to load the new CA")
     }
     let checks = RotationChecks(cluster: cluster, subject: "the cluster CA")
-    if let diagnostic = try checks.obstacle(&facts) ?? checks.oldVersion(clusterState) {
+    if let diagnostic = try checks.refusal(&facts) ?? checks.oldVersionRefusal(clusterState) {
       return .refused(diagnostic)
     }
     return .change(change(clusterState, on: cluster.servers[0].host))
@@ -64,7 +64,8 @@ struct AuthorityRotation: Resource {
     ResourceChange(
       .replace,
       fields: [
-        FieldChange("CA hash", before: clusterState.ca.map(short), after: "known after apply")
+        FieldChange(
+          "CA hash", before: clusterState.ca.map(abbreviatedHash), after: "known after apply")
       ],
       reason: "requested",
       warnings: [
@@ -73,10 +74,10 @@ struct AuthorityRotation: Resource {
           reason: "the old CAs cross-sign the new ones so that no node loses its connection",
           remedy: "to revoke a user's access, see docs/guides/rotate-credentials.md",
           severity: .warning)
-      ] + pools(clusterState), steps: steps(on: server))
+      ] + poolWarnings(clusterState), steps: steps(on: server))
   }
 
-  private func pools(_ clusterState: ClusterState) -> [Diagnostic] {
+  private func poolWarnings(_ clusterState: ClusterState) -> [Diagnostic] {
     let nodes = clusterState.nodes.filter { $0.value.pool != nil }.keys.sorted()
     guard !nodes.isEmpty else { return [] }
     return [
@@ -95,7 +96,7 @@ extension ClusterState {
   /// Returns the reachable agents that have not yet restarted with the new CA.
   func agentsWithFormerCA(_ observation: Observation) -> [HostName] {
     cluster.agents.map(\.host).filter {
-      isFormer(observation.value(of: K3sHostState.fact, on: $0)?.agentCA)
+      isFormerCA(observation.value(of: K3sHostState.fact, on: $0)?.agentCA)
     }
   }
 }

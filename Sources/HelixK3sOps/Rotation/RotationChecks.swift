@@ -9,10 +9,10 @@ struct RotationChecks {
   let subject: String
   var place: Diagnostic.Place?
   /// The text that a remedy appends to the `apply` command that must run first.
-  var condition = ""
+  var remedySuffix = ""
 
   /// Returns the refusal if a server is not running or `conflict` finds one; nil if the rotation may start.
-  func obstacle(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+  func refusal(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     let running = Set(clusterState.runningServers.map(\.host))
     let others = cluster.servers.filter { !running.contains($0.host) }
@@ -33,7 +33,7 @@ struct RotationChecks {
   func conflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     if cluster.rotation?.subject != .secretsKey,
-      let diagnostic = clusterState.unfinishedSecretsKey
+      let diagnostic = clusterState.unfinishedSecretsKeyRotation
     {
       return diagnostic
     }
@@ -43,25 +43,25 @@ struct RotationChecks {
         remedy: "use the k3s CLI instead; see https://docs.k3s.io/cli", at: place)
     }
     guard try UpgradeRound.read(cluster, &facts).changes.isEmpty else {
-      return duringUpgrade(
+      return pendingUpgradeRefusal(
         "an upgrade is pending, so servers would restart with new keys and a new k3s"
           + " version at once")
     }
     return nil
   }
 
-  func duringUpgrade(_ reason: String) -> Diagnostic {
+  func pendingUpgradeRefusal(_ reason: String) -> Diagnostic {
     Diagnostic(
       "cannot rotate \(subject) now", reason: reason,
       remedy:
-        "first bring all servers to the configured k3s version: run helix-infra apply\(condition)",
+        "first bring all servers to the configured k3s version: run helix-infra apply\(remedySuffix)",
       at: place)
   }
 
   /// Returns the refusal if k3s is too old for a change that the other servers must load from etcd when they restart.
   ///
   /// In those versions, a server whose config names another server copies the keys from its disk (k3s issue 11233).
-  func oldVersion(_ clusterState: ClusterState) -> Diagnostic? {
+  func oldVersionRefusal(_ clusterState: ClusterState) -> Diagnostic? {
     let old = clusterState.versions(of: cluster.servers, before: [29: 15, 30: 11, 31: 7, 32: 3])
       .min()
     // A single server loads its own keys, but may fail to start with another CA (k3s issue 11014).

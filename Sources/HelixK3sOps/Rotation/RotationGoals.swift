@@ -94,7 +94,7 @@ extension SecretsKeyRotation {
         incomplete: incomplete,
         notStarted: command == .prepare ? .init(notRotated) { $0 == first } : nil)
     }
-    guard case .unchanged = outcome, stage.outdated.isEmpty else {
+    guard case .unchanged = outcome, stage.outdatedServers.isEmpty else {
       // Another round follows the repair or restart of servers.
       return Goal(reached: nil, incomplete: incomplete)
     }

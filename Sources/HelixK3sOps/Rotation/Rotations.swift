@@ -30,7 +30,7 @@ extension TokenRotation {
   /// The steps of the phase `changeToken`, in order.
   func steps(to token: TemplateText, on server: HostName) -> [Step] {
     inOrder([
-      keepBothTokens(token),
+      saveBothTokens(token),
       changeTokenInEtcd(to: token, on: server),
     ])
   }
@@ -62,7 +62,7 @@ package struct RotateSecretsKey: KeyRotation {
   package func restartReason(
     of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> String? {
-    try SecretsKeyStage.read(node.cluster, &facts).restarts(node.host, isNew: isNew)
+    try SecretsKeyStage.read(node.cluster, &facts).needsRestart(node.host, isNew: isNew)
       ? "the Secrets encryption key is being rotated" : nil
   }
 
@@ -84,7 +84,7 @@ extension SecretsKeyRotation {
   /// Without a command, it only repairs servers that cannot start.
   func steps(_ command: Command?, _ stage: SecretsKeyStage, on server: HostName) -> [Step] {
     inOrder([
-      repairServers(stage.stuck) + (command == .prepare ? saveSnapshot(on: server) : []),
+      repairServers(stage.stuckServers) + (command == .prepare ? saveSnapshot(on: server) : []),
       runStage(command, stage, on: server),
     ])
   }
@@ -141,7 +141,7 @@ package struct RotateAuthorities: KeyRotation {
   package func createsAuthorities(
     of cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> Bool {
-    try AuthorityRotation.begins(cluster, &facts)
+    try AuthorityRotation.startsNewRotation(cluster, &facts)
   }
 }
 

@@ -20,40 +20,40 @@ struct SecretsKeyRotation: Resource {
     let clusterState = try ClusterState.read(cluster, &facts)
     let stage = try SecretsKeyStage.read(cluster, &facts)
     let checks = RotationChecks(cluster: cluster, subject: "the Secrets encryption key")
-    if stage.stuck.isEmpty,
-      let diagnostic = try checks.obstacle(&facts) ?? checks.oldVersion(clusterState)
+    if stage.stuckServers.isEmpty,
+      let diagnostic = try checks.refusal(&facts) ?? checks.oldVersionRefusal(clusterState)
     {
       return .refused(diagnostic)
     }
     guard stage.isEncrypted else { return .refused(notEncrypted) }
     guard cluster.serverSettings["secrets-encryption-provider"]?.texts != ["secretbox"] else {
-      return .refused(secretbox)
+      return .refused(secretboxUnsupported)
     }
     if let host = stage.serverWithUnknownKey { return .refused(unknownKey(host)) }
     // k3s compares the keys of all servers, including those that are in no inventory.
     let declared = Set(cluster.servers.map(\.nodeName))
-    if let node = clusterState.nodes.filter({ $0.value.secretsKeys != nil }).keys.sorted()
+    if let node = clusterState.nodes.filter({ $0.value.encryptionConfigHash != nil }).keys.sorted()
       .first(where: { !declared.contains($0) })
     {
-      return .refused(clusterState.nameMismatch(node) ?? undeclared(node))
+      return .refused(clusterState.nameMismatch(node) ?? undeclaredServer(node))
     }
     // The first server of the rollout. If none is running, one must be repaired first.
     let server = clusterState.inRolloutOrder(clusterState.runningServers).first?.host
     let command = server == nil ? nil : stage.command(isNew: isNew)
-    guard command != nil || !stage.stuck.isEmpty else {
+    guard command != nil || !stage.stuckServers.isEmpty else {
       return .unchanged(
-        reason: stage.outdated.isEmpty
+        reason: stage.outdatedServers.isEmpty
           ? "all servers have the same keys" : "an earlier run already changed the keys")
     }
     var change = change(command, stage, on: server ?? cluster.servers[0].host)
-    if server == nil { change.warnings.append(onlyCopy) }
+    if server == nil { change.warnings.append(keyLossWarning) }
     return .change(change)
   }
 
   private func change(
     _ command: Command?, _ stage: SecretsKeyStage, on server: HostName
   ) -> ResourceChange {
-    var fields = stage.stuck.map {
+    var fields = stage.stuckServers.map {
       FieldChange(
         "\(cluster.dataDirectory(of: $0, .server).secretsKey) on \($0)",
         before: "newer than in etcd",
@@ -66,11 +66,11 @@ struct SecretsKeyRotation: Resource {
       .replace, fields: fields,
       reason: command.map { "stage \($0.number) of 3" }
         ?? "k3s cannot start with its current encryption keys",
-      warnings: command == nil || command == .reencrypt ? [] : [restarts],
+      warnings: command == nil || command == .reencrypt ? [] : [restartWarning],
       steps: steps(command, stage, on: server))
   }
 
-  private var restarts: Diagnostic {
+  private var restartWarning: Diagnostic {
     Diagnostic(
       "all servers restart once for each stage",
       reason: "every server must load the keys of one stage before the next starts: prepare,"
@@ -78,7 +78,7 @@ struct SecretsKeyRotation: Resource {
       remedy: "if the rotation is interrupted, run the same command again", severity: .warning)
   }
 
-  private var onlyCopy: Diagnostic {
+  private var keyLossWarning: Diagnostic {
     Diagnostic(
       "cannot check whether any Secret is encrypted with the keys that will be moved aside",
       reason: "no server is running; Secrets may need these keys if k3s secrets-encrypt"
@@ -105,14 +105,14 @@ struct SecretsKeyRotation: Resource {
       at: .host(host, address: nil))
   }
 
-  private func undeclared(_ node: String) -> Diagnostic {
+  private func undeclaredServer(_ node: String) -> Diagnostic {
     Diagnostic(
       "\(node) is a server of cluster \(cluster.name) but is not in the inventory",
       reason: "k3s rotates the key only if every server completes each stage",
       remedy: "remove it: helix-infra node remove \(node)")
   }
 
-  private var secretbox: Diagnostic {
+  private var secretboxUnsupported: Diagnostic {
     Diagnostic(
       "helix-infra cannot rotate the key of the secretbox provider",
       reason:
@@ -206,7 +206,7 @@ extension SecretsKeyRotation {
       let node = cluster.node(.init(host: host, address: ""), .server, at: cluster.version.location)
       return step(
         "repair-\(host)", "reload the encryption keys from etcd on \(host)", on: host,
-        [.run(script: moveKeysAside)] + HealthGate(node: node).onNode.map { .wait($0) },
+        [.run(script: moveKeysAside)] + HealthGate(node: node).localChecks.map { .wait($0) },
         brings: host)
     }
   }
@@ -230,7 +230,7 @@ extension SecretsKeyRotation {
     return [
       step(
         command.rawValue, "\(command.title) on \(server)", on: server,
-        (stage.stuck.isEmpty ? [] : [.wait(SecretsKeysMatch.match)]) + [.launch(script)])
+        (stage.stuckServers.isEmpty ? [] : [.wait(SecretsKeysMatch.match)]) + [.launch(script)])
     ]
   }
 }

@@ -10,7 +10,7 @@ struct SecretsKeyStage: Sendable {
     /// The modification time of the keys, in seconds since 1970.
     ///
     /// k3s preserves the time of keys from the datastore (pkg/bootstrap/bootstrap.go, `WriteToDiskFromStorage`).
-    var changed: Int?
+    var modifiedAt: Int?
     /// Whether k3s fails to start because the keys are newer than those in the datastore.
     var isStuck: Bool
   }
@@ -19,9 +19,9 @@ struct SecretsKeyStage: Sendable {
   /// The name of the stage, as k3s reports it.
   private(set) var name = ""
   /// Servers that have not yet restarted with the latest keys.
-  private(set) var outdated: Set<HostName> = []
+  private(set) var outdatedServers: Set<HostName> = []
   /// Servers that cannot start.
-  private(set) var stuck: [HostName] = []
+  private(set) var stuckServers: [HostName] = []
   /// A stuck server whose keys are not just one stage ahead, and may include a key that no other server has.
   private(set) var serverWithUnknownKey: HostName?
 
@@ -45,9 +45,9 @@ struct SecretsKeyStage: Sendable {
       guard lines.has("end") else {
         throw Diagnostic("cannot read the state of the Secrets encryption keys")
       }
-      return Keys(changed: lines.number("changed"), isStuck: lines.has("stuck"))
+      return Keys(modifiedAt: lines.number("changed"), isStuck: lines.has("stuck"))
     },
-    summary: { "changed \($0.changed ?? 0)\($0.isStuck ? ", stuck" : "")" })
+    summary: { "changed \($0.modifiedAt ?? 0)\($0.isStuck ? ", stuck" : "")" })
 
   static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
@@ -62,23 +62,23 @@ struct SecretsKeyStage: Sendable {
     var servers: [(host: HostName, keys: String, changed: Int, isRestarted: Bool)] = []
     for server in cluster.servers where facts.isReachable(server.host) {
       let keys = try facts.read(Self.fact, on: server.host)
-      guard let changed = keys.changed else { continue }
+      guard let changed = keys.modifiedAt else { continue }
       isEncrypted = true
       // The repair gives this server the keys of the others.
       guard !keys.isStuck else {
-        stuck.append(server.host)
+        stuckServers.append(server.host)
         continue
       }
       servers.append(
         (
-          server.host, clusterState.nodes[server.nodeName]?.secretsKeys ?? "", changed,
-          clusterState.states[server.host]?.started ?? 0 >= changed
+          server.host, clusterState.nodes[server.nodeName]?.encryptionConfigHash ?? "", changed,
+          clusterState.states[server.host]?.startTime ?? 0 >= changed
         ))
     }
     guard let latest = servers.max(by: { $0.changed < $1.changed }) else { return }
     name = Self.stage(latest.keys)
-    serverWithUnknownKey = stuck.first { host in
-      let hostKeys = clusterState.nodes[cluster.nodeName(of: host)]?.secretsKeys ?? ""
+    serverWithUnknownKey = stuckServers.first { host in
+      let hostKeys = clusterState.nodes[cluster.nodeName(of: host)]?.encryptionConfigHash ?? ""
       return hostKeys != latest.keys && Self.stage(hostKeys).hasPrefix("reencrypt")
         && name != "rotate"
     }
@@ -87,11 +87,11 @@ struct SecretsKeyStage: Sendable {
       ["reencrypt_request", "reencrypt_active"].contains(Self.stage($0.keys))
     }
     guard interrupted.isEmpty else {
-      outdated = Set(interrupted.map(\.host))
+      outdatedServers = Set(interrupted.map(\.host))
       return
     }
     // In a new cluster, the keys are newer than the first k3s process.
-    outdated = Set(
+    outdatedServers = Set(
       servers.filter { $0.keys != latest.keys || name != "start" && !$0.isRestarted }.map(\.host))
   }
 
@@ -102,14 +102,14 @@ struct SecretsKeyStage: Sendable {
   /// Returns the next subcommand; nil if servers still need a restart, or if no rotation is in progress or requested.
   func command(isNew: Bool) -> SecretsKeyRotation.Command? {
     switch name {
-    case _ where !outdated.isEmpty: nil
+    case _ where !outdatedServers.isEmpty: nil
     case "prepare": .rotate
     case "rotate": .reencrypt
     default: isNew ? .prepare : nil
     }
   }
 
-  func restarts(_ host: HostName, isNew: Bool) -> Bool {
-    command(isNew: isNew) != nil || outdated.contains(host)
+  func needsRestart(_ host: HostName, isNew: Bool) -> Bool {
+    command(isNew: isNew) != nil || outdatedServers.contains(host)
   }
 }

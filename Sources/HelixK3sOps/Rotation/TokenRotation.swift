@@ -37,14 +37,14 @@ struct TokenRotation: Resource {
     }
     let checks = RotationChecks(
       cluster: cluster, subject: "the token", place: .source(cluster.version.location),
-      condition: " with the secret set to the old token")
-    if let diagnostic = try checks.obstacle(&facts) { return .refused(diagnostic) }
+      remedySuffix: " with the secret set to the old token")
+    if let diagnostic = try checks.refusal(&facts) { return .refused(diagnostic) }
     // A server that did not receive the new token could not start again.
     for file in cluster.serverTokens {
       switch try file.compare(&facts) {
       case .change, .unchanged: continue
       case .deferred(let diagnostic), .refused(let diagnostic):
-        return .refused(checks.duringUpgrade(diagnostic.summary))
+        return .refused(checks.pendingUpgradeRefusal(diagnostic.summary))
       }
     }
     return .change(change(to: token, on: cluster.servers[0].host))
@@ -100,7 +100,7 @@ struct NewTokenSnapshot: Resource {
 // MARK: - Steps
 
 extension TokenRotation {
-  func keepBothTokens(_ token: TemplateText) -> [Step] {
+  func saveBothTokens(_ token: TemplateText) -> [Step] {
     let script = renderScript(PackageResources.rotate_token_keep_sh, using: [.dataDir, .token])
     return cluster.servers.map { member in
       step(

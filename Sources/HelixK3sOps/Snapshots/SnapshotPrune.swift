@@ -17,7 +17,7 @@ struct SnapshotPrune: Resource {
     let all = try facts.read(list, on: host).snapshots.filter {
       !$0.isRemote && matchesName($0.name)
     }
-    let old = all.sorted { ($0.saved, $0.name) > ($1.saved, $1.name) }.dropFirst(keep)
+    let old = all.sorted { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }.dropFirst(keep)
     guard !old.isEmpty else {
       return .unchanged(
         reason:

@@ -8,7 +8,7 @@ struct SnapshotSave: Resource {
   let name: String
   var copyDirectory: String?
   /// Whether k3s is uninstalled afterwards, in which case a cluster without data needs no snapshot.
-  var isLast = false
+  var isFinalSnapshot = false
   /// Whether a failed upload to S3 is an error.
   ///
   /// A snapshot that only guards another operation is restored from the server's disk, so S3 must not block it.
@@ -22,18 +22,18 @@ struct SnapshotSave: Resource {
     let server = clusterState.runningServers.first {
       clusterState.states[$0.host]?.datastore == .etcd
     }
-    if isLast, clusterState.serversWithData.isEmpty {
+    if isFinalSnapshot, clusterState.serversWithData.isEmpty {
       return .unchanged(reason: "no server has cluster data")
     }
     let sqlite = clusterState.sqliteServer
-    if let node = sqlite?.node, requiresUpload, cluster.copiesSnapshotsToS3(on: node.host) {
-      return .refused(noUpload(from: node))
+    if let node = sqlite?.node, requiresUpload, cluster.uploadsSnapshotsToS3(on: node.host) {
+      return .refused(uploadUnsupported(from: node))
     }
     guard let host = sqlite?.node.host ?? server?.host else {
       return .refused(
         Diagnostic(
           "cannot save a snapshot: no etcd member of cluster \(cluster.name) is responding",
-          remedy: isLast
+          remedy: isFinalSnapshot
             ? "start the servers, or skip the final snapshot with --no-snapshot"
             : "start the servers; list existing snapshots with: helix-infra etcd list"))
     }
@@ -42,13 +42,13 @@ struct SnapshotSave: Resource {
       sqlite?.save(id, as: name) ?? SnapshotList.save(id, as: name, of: cluster, on: host)
     ]
     if let copyDirectory {
-      let newest = SnapshotList.newest(name, of: cluster, on: host)
+      let newest = SnapshotList.newestPathScript(name, of: cluster, on: host)
       steps.append(
         step(
           "copy", "download the snapshot to \(copyDirectory)", on: host, after: steps.map(\.id),
           [.download(FileDownload(script: newest, folder: copyDirectory))], timeout: 3600))
     }
-    if requiresUpload, cluster.copiesSnapshotsToS3(on: host) {
+    if requiresUpload, cluster.uploadsSnapshotsToS3(on: host) {
       steps.append(
         step(
           "upload", "verify that k3s uploaded the snapshot to S3", on: host, after: steps.map(\.id),
@@ -60,7 +60,7 @@ struct SnapshotSave: Resource {
         reason: "requested", disruption: sqlite?.outage, steps: steps))
   }
 
-  private func noUpload(from server: K3sNode) -> Diagnostic {
+  private func uploadUnsupported(from server: K3sNode) -> Diagnostic {
     Diagnostic(
       "cannot upload a snapshot to S3, because \(server.host) uses SQLite as its datastore",
       reason: "etcd-s3 is set, but k3s uploads only etcd snapshots",

@@ -1,6 +1,6 @@
 # Shell functions that find the PodDisruptionBudgets that allow no eviction.
 
-# Text in the selector of a budget that is ignored; see `DisruptionBudgets.liftedInDrain`.
+# Text in the selector of a budget that is ignored; see `DisruptionBudgets.longhornSelectorText`.
 helix_lifted_budget=${helix_lifted_budget?}
 
 . kubectl.sh

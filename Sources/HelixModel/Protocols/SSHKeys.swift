@@ -1,7 +1,7 @@
 /// The operations on SSH keys that secret encryption needs.
 package protocol SSHKeys: Sendable {
   /// Parses a private key without decrypting it.
-  func read(_ text: SecretValue) throws(SSHKeyError) -> any SSHKeyText
+  func read(_ text: SecretValue) throws(SSHKeyError) -> any ParsedSSHKey
   /// Encrypts with RSA-OAEP and SHA-256; returns nil if the public key is unsuitable.
   func seal(
     _ secret: UnsafeRawBufferPointer, toRSA publicBlob: [UInt8], label: [UInt8]
@@ -9,7 +9,7 @@ package protocol SSHKeys: Sendable {
 }
 
 /// A parsed private SSH key, which may be encrypted with a passphrase.
-package protocol SSHKeyText: Sendable {
+package protocol ParsedSSHKey: Sendable {
   /// The public key in SSH wire format; nil if it is available only after decryption.
   var publicBlob: [UInt8]? { get }
   var isLocked: Bool { get }

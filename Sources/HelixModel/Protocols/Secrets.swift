@@ -142,10 +142,10 @@ extension SecretName {
   }
 
   /// The name without any coding.
-  package var bare: SecretName { uncoded?.name.bare ?? self }
+  package var withoutCodings: SecretName { splitAtLastCoding?.name.withoutCodings ?? self }
 
   /// The name split into its last coding and the rest; nil if it has no coding.
-  package var uncoded: (name: SecretName, coding: Coding)? {
+  package var splitAtLastCoding: (name: SecretName, coding: Coding)? {
     guard let mark = rawValue.utf8.lastIndex(of: UInt8(ascii: "|")),
       let coding = Coding(rawValue: String(rawValue[rawValue.index(after: mark)...]))
     else { return nil }

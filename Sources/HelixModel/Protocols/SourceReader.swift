@@ -35,14 +35,14 @@ package protocol SourceReader: Sendable {
   /// Runs the user's `ansible-inventory` on inventory files and returns its output.
   ///
   /// - Throws: a `Diagnostic` if the command fails.
-  func inventory(of files: [String]) throws(Diagnostic) -> InventoryAnswer
+  func inventory(of files: [String]) throws(Diagnostic) -> InventoryOutput
   func isExecutable(_ path: String) -> Bool
   /// Returns the value of an environment variable that configures Ansible.
   func environment(_ variable: String) -> String?
 }
 
 /// The output of `ansible-inventory`.
-package struct InventoryAnswer: Sendable {
+package struct InventoryOutput: Sendable {
   package static let program = "ansible-inventory"
 
   /// The command line, which diagnostics show in place of a file name.
@@ -67,7 +67,7 @@ extension SourceReader {
     _ text: String, at place: SourceLocation, toHide: Bool
   ) throws(Diagnostic) -> [UInt8]? { nil }
 
-  package func inventory(of files: [String]) throws(Diagnostic) -> InventoryAnswer {
+  package func inventory(of files: [String]) throws(Diagnostic) -> InventoryOutput {
     throw Diagnostic(
       "cannot run the dynamic inventory \(files.joined(separator: " ")) in this context")
   }
@@ -87,7 +87,7 @@ extension SourceReader {
   }
 
   /// The recursion limit, which no intentional directory layout reaches.
-  private var deepest: Int { 16 }
+  private var maximumDirectoryDepth: Int { 16 }
 
   /// Lists the files in a directory recursively, in sorted order.
   ///
@@ -104,11 +104,11 @@ extension SourceReader {
     below folder: String, depth: Int, where isWanted: (String, Bool) -> Bool
   ) throws(Diagnostic) -> [String]? {
     guard let names = try names(in: folder) else { return nil }
-    guard depth < deepest else {
+    guard depth < maximumDirectoryDepth else {
       throw Diagnostic(
         "directories are nested too deeply",
         reason: "a symbolic link may point to a parent directory",
-        remedy: "remove the link; the maximum depth is \(deepest) levels",
+        remedy: "remove the link; the maximum depth is \(maximumDirectoryDepth) levels",
         at: SourceLocation(file: folder))
     }
     var files: [String] = []
@@ -143,7 +143,7 @@ package struct VaultSettings: Sendable, Hashable {
   /// `vault_id_match`: whether to try only the passwords whose label matches that of the encrypted value.
   package var matchesLabels = false
   /// `ask_vault_pass`: whether to prompt for a password.
-  package var asks = false
+  package var promptsForPassword = false
   /// Whether the passwords are only passed to Ansible's commands, and helix-infra itself does not decrypt.
   package var isLocked = false
 

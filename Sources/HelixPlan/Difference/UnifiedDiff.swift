@@ -84,7 +84,7 @@ private func render(_ hunk: ArraySlice<Edit>) -> String {
   let oldCount = hunk.count { $0.kind != .added }
   let newCount = hunk.count { $0.kind != .removed }
   let header =
-    "@@ -\(place(first.oldLine, oldCount)) +\(place(first.newLine, newCount)) @@"
+    "@@ -\(hunkRange(first.oldLine, oldCount)) +\(hunkRange(first.newLine, newCount)) @@"
   let lines = hunk.map { edit in
     switch edit.kind {
     case .kept: " \(edit.text)"
@@ -96,7 +96,7 @@ private func render(_ hunk: ArraySlice<Edit>) -> String {
 }
 
 /// Formats a hunk range like `diff -u`: an empty range starts at the preceding line, and a count of 1 is omitted.
-private func place(_ line: Int, _ count: Int) -> String {
+private func hunkRange(_ line: Int, _ count: Int) -> String {
   switch count {
   case 0: "\(line),0"
   case 1: "\(line + 1)"

@@ -10,7 +10,7 @@ package func json(_ cell: some StringProtocol) throws(Diagnostic) -> YAMLNode? {
 }
 
 /// Returns the fields of an object whose values are all strings, such as labels.
-package func texts(_ node: YAMLNode?) -> [String: String] {
+package func stringFields(_ node: YAMLNode?) -> [String: String] {
   let pairs = (node?.mapping?.entries ?? []).map { ($0.key, $0.value.scalarText ?? "") }
   return Dictionary(pairs, uniquingKeysWith: { first, _ in first })
 }

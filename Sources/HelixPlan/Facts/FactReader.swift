@@ -58,7 +58,7 @@ package struct FactReader: Sendable {
     changingAddresses[address]
   }
 
-  mutating func expect(_ change: ResourceChange, of resource: any Resource) {
+  mutating func recordPlannedChange(_ change: ResourceChange, of resource: any Resource) {
     let address = resource.address
     guard let host = address.host else { return }
     changing[host, default: [:]][address.kind, default: []].append(

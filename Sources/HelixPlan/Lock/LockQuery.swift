@@ -22,7 +22,8 @@ package enum LockQuery {
       }
       return try ServerLock(answer.output)
     },
-    summary: { lock in lock.holder.map { "\(lock.state.rawValue), \($0.run.who)" } ?? "free" })
+    summary: { lock in lock.holder.map { "\(lock.state.rawValue), \($0.run.userAndHost)" } ?? "free"
+    })
 
   /// Returns the shell functions that read and print the lock.
   package static func library(fence: String = fence) -> ScriptLibrary {

@@ -5,15 +5,15 @@ package struct LockHolder: Hashable, Sendable {
   package let number: Int
   package let run: RunIdentity
   /// The seconds since the run acquired this copy, measured by the server's uptime.
-  package let held: Int
+  package let heldSeconds: Int
   /// The seconds since the last renewal.
-  package let renewed: Int
+  package let renewedSeconds: Int
   /// The seconds for which the lock stays valid after a renewal.
   package let timeToLive: Int
 
   /// The display text: `alice on laptop (apply, process 4711, started 2026-11-21T05:45:32Z)`.
   package var description: String {
-    "\(run.who) (\(run.command), process \(run.pid), started \(run.started))"
+    "\(run.userAndHost) (\(run.command), process \(run.pid), started \(run.started))"
   }
 }
 
@@ -32,8 +32,8 @@ extension LockHolder: Encodable {
     try container.encode(run.pid, forKey: .pid)
     try container.encode(run.command, forKey: .command)
     try container.encode(run.started, forKey: .started)
-    try container.encode(held, forKey: .heldSeconds)
-    try container.encode(renewed, forKey: .renewedSeconds)
+    try container.encode(heldSeconds, forKey: .heldSeconds)
+    try container.encode(renewedSeconds, forKey: .renewedSeconds)
     try container.encode(timeToLive, forKey: .timeToLiveSeconds)
   }
 }
@@ -63,7 +63,7 @@ package struct ServerLock: Hashable, Sendable {
   package let state: State
   package let holder: LockHolder?
   /// The highest run number that the server has seen.
-  package let highest: Int
+  package let highestRunNumber: Int
 
   /// Parses the output of a lock script.
   ///
@@ -89,12 +89,13 @@ package struct ServerLock: Hashable, Sendable {
     }
     self.verdict = verdict
     self.state = state
-    highest = max(values.number("highest"), values.number("fence"), values.number("number"))
+    highestRunNumber = max(
+      values.number("highest"), values.number("fence"), values.number("number"))
     holder = state == .free ? nil : Self.holder(values)
   }
 
   private static func holder(_ values: [String: String]) -> LockHolder {
-    func word(_ key: String) -> String { values[key].map(oneLine) ?? "unknown" }
+    func word(_ key: String) -> String { values[key].map(sanitizedLine) ?? "unknown" }
     let uptime = values.number("uptime")
     let isSameBoot = values["boot"] == values["now-boot"]
     return LockHolder(
@@ -102,8 +103,8 @@ package struct ServerLock: Hashable, Sendable {
       run: RunIdentity(
         id: word("run"), user: word("user"), host: word("host"), pid: values.number("pid"),
         command: word("command"), started: word("started"), process: values["process"] ?? ""),
-      held: isSameBoot ? max(0, uptime - values.number("taken")) : uptime,
-      renewed: isSameBoot ? max(0, uptime - values.number("renewed")) : uptime,
+      heldSeconds: isSameBoot ? max(0, uptime - values.number("taken")) : uptime,
+      renewedSeconds: isSameBoot ? max(0, uptime - values.number("renewed")) : uptime,
       timeToLive: values.number("ttl"))
   }
 }
@@ -139,7 +140,7 @@ package struct RunIdentity: Hashable, Sendable, Codable {
   package let process: String
 
   /// The user and host for display: `alice on laptop`.
-  package var who: String { "\(user) on \(host)" }
+  package var userAndHost: String { "\(user) on \(host)" }
 
   package init(
     id: String, user: String, host: String, pid: Int, command: String, started: String,
@@ -156,7 +157,7 @@ package struct RunIdentity: Hashable, Sendable, Codable {
 }
 
 /// Sanitizes text for a line that a shell script parses: removes control characters and keeps at most 100 characters.
-package func oneLine(_ text: String) -> String {
+package func sanitizedLine(_ text: String) -> String {
   let plain = text.unicodeScalars.filter { !($0 < " " || ("\u{7F}"..."\u{9F}").contains($0)) }
   var line = String.UnicodeScalarView()
   line.append(contentsOf: plain.prefix(100))

@@ -40,7 +40,7 @@ extension Instruction {
 }
 
 extension Instruction: EnumCodable {
-  private struct Learning: Codable {
+  private struct LearnPayload: Codable {
     var name: LearnedName
     var script: String
   }
@@ -57,7 +57,7 @@ extension Instruction: EnumCodable {
     case .download(let download): try container.encode(download, as: "download")
     case .wait(let wait): try container.encode(wait, as: "wait")
     case .learn(let name, let script):
-      try container.encode(Learning(name: name, script: script), as: "learn")
+      try container.encode(LearnPayload(name: name, script: script), as: "learn")
     case .fetch(let fetch): try container.encode(fetch, as: "fetch")
     case .provider(let change): try container.encode(change.base, as: change.provider)
     }
@@ -77,7 +77,7 @@ extension Instruction: EnumCodable {
     case "download": return .download(try container.decode(FileDownload.self, forKey: caseName))
     case "wait": return .wait(try container.decode(Wait.self, forKey: caseName))
     case "learn":
-      let learning = try container.decode(Learning.self, forKey: caseName)
+      let learning = try container.decode(LearnPayload.self, forKey: caseName)
       return .learn(learning.name, script: learning.script)
     case "fetch": return .fetch(try container.decode(Fetch.self, forKey: caseName))
     case let provider:
@@ -282,7 +282,7 @@ package struct Wait: Hashable, Sendable, Codable {
 /// A script whose output is saved to a local file; the output never appears in plans or logs.
 package struct Fetch: Hashable, Sendable, Codable {
   /// The way in which the local file is updated.
-  package enum Disposal: String, Hashable, Sendable, Codable {
+  package enum WriteMode: String, Hashable, Sendable, Codable {
     case replace
     /// Merges the output into an existing kubeconfig, preserving other clusters.
     case mergeKubeconfig
@@ -292,10 +292,10 @@ package struct Fetch: Hashable, Sendable, Codable {
   /// The path as the user wrote it; `~` is the home directory.
   package var localPath: String
   package var mode: String
-  package var disposal: Disposal
+  package var disposal: WriteMode
 
   package init(
-    script: String, localPath: String, mode: String = "0600", disposal: Disposal = .replace
+    script: String, localPath: String, mode: String = "0600", disposal: WriteMode = .replace
   ) {
     self.script = script
     self.localPath = localPath

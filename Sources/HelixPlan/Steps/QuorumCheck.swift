@@ -30,7 +30,7 @@ package struct QuorumCheck: Hashable, Sendable, Codable {
 /// The state of etcd on one server, as `QuorumCheck.script` prints it.
 package struct EtcdStatus: Hashable, Sendable {
   /// The placeholder name of a member that has been added to etcd but has not started yet.
-  package static let joining = "unnamed"
+  package static let unnamedMember = "unnamed"
 
   /// The health of the server's local etcd member.
   package enum Etcd: String, Hashable, Sendable {

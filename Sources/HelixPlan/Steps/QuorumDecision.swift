@@ -3,13 +3,13 @@ import HelixModel
 extension QuorumTracker {
   /// Decides whether a claim can be granted now, in addition to the claims in `held`.
   package func decide(_ claim: Claim, held: [GrantedClaim]) -> Decision {
-    ClaimCheck(self, claim, held: held.filter(isHeldStill)) { isConsistently(healthy: false, $0) }
+    ClaimCheck(self, claim, held: held.filter(isStillHeld)) { isConsistently(healthy: false, $0) }
       .decision
   }
 
   /// Returns the reason that a claim can never be granted while the servers stay as they are; nil if it can be.
-  package func obstacle(to claim: Claim) -> String? {
-    let check = ClaimCheck(self, claim, held: []) { !votes.silent.contains(node(of: $0)) }
+  package func blockingReason(to claim: Claim) -> String? {
+    let check = ClaimCheck(self, claim, held: []) { !votes.unreachable.contains(node(of: $0)) }
     guard case .refused(let message) = check.decision else { return nil }
     return message
   }
@@ -17,20 +17,20 @@ extension QuorumTracker {
   /// Returns whether a claim could be granted if all servers were healthy; if not, they need not be queried.
   package func mightGrant(_ claim: Claim, held: [GrantedClaim]) -> Bool {
     var check = ClaimCheck(self, claim, held: held, isStablyUnhealthy: { _ in false })
-    check.votes.count(seats.map(\.node))
+    check.votes.assumeHealthy(seats.map(\.node))
     return check.decision == .granted
   }
 
   /// Returns whether a claim would be refused, given the claims in `held`, even if all members were healthy.
-  package func isHopeless(_ claim: Claim, held: [GrantedClaim]) -> Bool {
+  package func isRefusedEvenIfHealthy(_ claim: Claim, held: [GrantedClaim]) -> Bool {
     var check = ClaimCheck(self, claim, held: held, isStablyUnhealthy: { _ in false })
-    check.votes.count(votes.voters + votes.learners)
-    check.votes.comeTogether()
+    check.votes.assumeHealthy(votes.voters + votes.learners)
+    check.votes.clearSplitBrain()
     return check.decision != .granted
   }
 
   /// Returns whether a claim is still held; a failed step's claim is released once its server is stably healthy.
-  private func isHeldStill(_ held: GrantedClaim) -> Bool {
+  private func isStillHeld(_ held: GrantedClaim) -> Bool {
     guard held.state == .failed else { return true }
     guard let subject = held.claim.subject else {
       return !seats.allSatisfy { isConsistently(healthy: true, $0.host) }
@@ -67,14 +67,14 @@ private struct ClaimCheck {
         // The member may be partly added or removed, so count it as a voting member that may be unhealthy.
         guard let subject = other.subject else { break }
         claimed.insert(tracker.node(of: subject))
-        votes.doubt(tracker.node(of: subject))
+        votes.addUnhealthyVoter(tracker.node(of: subject))
       }
     }
     self.claimed = claimed
   }
 
   var decision: QuorumTracker.Decision {
-    if let servers = votes.apart {
+    if let servers = votes.splitBrain {
       return .refused("\(servers.joined(separator: " and ")) belong to different etcd clusters")
     }
     // A restart could spread the corruption, or destroy the last good copy.
@@ -82,7 +82,7 @@ private struct ClaimCheck {
       return .refused("etcd reports that its data is corrupt (alarm CORRUPT)")
     }
     if held.contains(where: { $0.state == .running && $0.claim.cost.changesMembers }) {
-      return .refused("an etcd membership change is in progress\(inWork)")
+      return .refused("an etcd membership change is in progress\(heldClaimsMessage)")
     }
     switch claim.cost {
     case .voter(let host): return voter(host)
@@ -96,27 +96,31 @@ private struct ClaimCheck {
 extension ClaimCheck {
   private func voter(_ host: HostName) -> QuorumTracker.Decision {
     guard let subjectNode, votes.voters.contains(subjectNode) else {
-      return votes.voters.isEmpty ? aloneWithoutVoters : .granted
+      return votes.voters.isEmpty ? decisionWithoutVoters : .granted
     }
     let others = claimed.subtracting([subjectNode])
     let isAlone = others.isEmpty
     if votes.voters.count > 2 {
-      let remaining = votes.well.subtracting(others).subtracting([subjectNode]).count
+      let remaining = votes.healthyVoters.subtracting(others).subtracting([subjectNode]).count
       if remaining >= votes.majority { return .granted }
-      if isAlone, mayMend(host, subjectNode) { return .granted }
-      return .refused("\(tally)\(inWork); \(rest(remaining, without: host.rawValue))")
+      if isAlone, mayRepair(host, subjectNode) { return .granted }
+      return .refused(
+        "\(healthSummary)\(heldClaimsMessage); \(shortfallMessage(remaining, without: host.rawValue))"
+      )
     }
-    if isAlone, votes.unwell.allSatisfy({ $0 == subjectNode }) || mayMend(host, subjectNode) {
+    if isAlone,
+      votes.unhealthyVoters.allSatisfy({ $0 == subjectNode }) || mayRepair(host, subjectNode)
+    {
       return .granted
     }
-    return .refused("\(tally)\(inWork); \(neverOne)")
+    return .refused("\(healthSummary)\(heldClaimsMessage); \(twoMemberMessage)")
   }
 
   /// Returns whether an unhealthy member may be restarted although the other servers are not a healthy majority.
   ///
   /// This is safe if the member has already stopped voting, or if enough other members still vote.
-  private func mayMend(_ host: HostName, _ subjectNode: String) -> Bool {
-    guard !votes.well.contains(subjectNode), isStablyUnhealthy(host) else { return false }
+  private func mayRepair(_ host: HostName, _ subjectNode: String) -> Bool {
+    guard !votes.healthyVoters.contains(subjectNode), isStablyUnhealthy(host) else { return false }
     let voting = votes.voting.subtracting([subjectNode]).count
     return !votes.voting.contains(subjectNode)
       || voting >= min(votes.majority, votes.voters.count - 1)
@@ -124,36 +128,38 @@ extension ClaimCheck {
 
   private var membership: QuorumTracker.Decision {
     guard held.allSatisfy({ $0.state != .running && $0.claim.subject == claim.subject }) else {
-      return .refused("etcd membership cannot change while another step may stop a member\(inWork)")
+      return .refused(
+        "etcd membership cannot change while another step may stop a member\(heldClaimsMessage)")
     }
-    if !votes.isListed {
-      let holders = votes.holders.filter { $0 != subjectNode }
-      guard votes.voting.isEmpty, holders.isEmpty || holders.allSatisfy(isSilent) else {
+    if !votes.hasMemberList {
+      let holders = votes.dataHolders.filter { $0 != subjectNode }
+      guard votes.voting.isEmpty, holders.isEmpty || holders.allSatisfy(isUnreachable) else {
         return .refused("no server's API is responding, so etcd quorum cannot be checked")
       }
       return .granted
     }
     if let learner = votes.learners.first(where: { $0 != subjectNode }) {
-      let name = learner == EtcdStatus.joining ? "a joining server" : learner
+      let name = learner == EtcdStatus.unnamedMember ? "a joining server" : learner
       return .refused("\(name) is still a learner, and etcd adds one member at a time")
     }
     // etcd can remove a failed member while others are also down (etcd server/etcdserver/server.go,
     // mayRemoveMember), but adds a member only while all are healthy.
-    let isEnough = claim.cost == .removal && votes.well.count >= votes.majority
-    guard isEnough || votes.unwell.allSatisfy({ $0 == subjectNode }) else {
+    let isEnough = claim.cost == .removal && votes.healthyVoters.count >= votes.majority
+    guard isEnough || votes.unhealthyVoters.allSatisfy({ $0 == subjectNode }) else {
       return .refused(
-        "\(tally); etcd membership can change only while all voting members are healthy")
+        "\(healthSummary); etcd membership can change only while all voting members are healthy")
     }
     return .granted
   }
 
   /// The decision if etcd has no voting members yet or is not used: steps run one at a time.
-  private var aloneWithoutVoters: QuorumTracker.Decision {
+  private var decisionWithoutVoters: QuorumTracker.Decision {
     held.isEmpty
-      ? .granted : .refused("etcd has no voting member yet, so steps run one at a time\(inWork)")
+      ? .granted
+      : .refused("etcd has no voting member yet, so steps run one at a time\(heldClaimsMessage)")
   }
 
-  private func isSilent(_ node: String) -> Bool { votes.silent.contains(node) }
+  private func isUnreachable(_ node: String) -> Bool { votes.unreachable.contains(node) }
 }
 
 // MARK: - Messages
@@ -179,10 +185,10 @@ extension QuorumTracker {
 }
 
 extension ClaimCheck {
-  private var tally: String {
+  private var healthSummary: String {
     let count = votes.voters.count
-    let healthyCount = votes.voters.count - votes.unwell.count
-    let names = votes.unwell.map { name in
+    let healthyCount = votes.voters.count - votes.unhealthyVoters.count
+    let names = votes.unhealthyVoters.map { name in
       votes.upgrading.contains(name) ? "\(name), which an upgrade job may restart" : name
     }
     let unhealthyNote = names.isEmpty ? "" : " (not healthy: \(names.joined(separator: " and ")))"
@@ -190,15 +196,15 @@ extension ClaimCheck {
       + "\(healthyCount == 1 ? "is" : "are") healthy\(unhealthyNote)"
   }
 
-  private func rest(_ remaining: Int, without member: String) -> String {
+  private func shortfallMessage(_ remaining: Int, without member: String) -> String {
     "stopping \(member) would leave \(max(0, remaining)), but quorum requires \(votes.majority)"
   }
 
-  private var neverOne: String {
+  private var twoMemberMessage: String {
     "with two members, one can be restarted only while the other is healthy"
   }
 
-  private var inWork: String {
+  private var heldClaimsMessage: String {
     let running = held.filter { $0.state == .running }
     let others = held.filter { $0.state != .running }
     var message = ""

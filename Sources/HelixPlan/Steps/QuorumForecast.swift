@@ -20,42 +20,42 @@ package struct QuorumForecast {
   private var tracker: QuorumTracker
   private var dependents: [[Int]] = []
   /// The number of unfinished dependencies of each step.
-  private var pendings: [Int] = []
+  private var dependencyCounts: [Int] = []
   private var ready: [Int] = []
   /// The steps that are blocked only by the quorum check.
-  private var starving: [Int] = []
+  private var blockedByQuorum: [Int] = []
 
   /// Runs the simulation, starting from the observed members.
   package init(_ graph: StepGraph, votes tracker: QuorumTracker) {
     steps = graph.steps
     self.tracker = tracker
     guard steps.contains(where: { $0.spends != nil }) else { return }
-    (dependents, pendings) = steps.links()
-    ready = steps.indices.filter { pendings[$0] == 0 }
-    while let position = ready.popLast() { begin(position) }
-    refusals = starving.sorted().compactMap { position in
-      obstacle(position).map {
+    (dependents, dependencyCounts) = steps.links()
+    ready = steps.indices.filter { dependencyCounts[$0] == 0 }
+    while let position = ready.popLast() { simulate(position) }
+    refusals = blockedByQuorum.sorted().compactMap { position in
+      blockingReason(position).map {
         Refusal(step: steps[position], reason: $0, remedy: tracker.remedy)
       }
     }
   }
 
-  private mutating func begin(_ position: Int) {
-    guard obstacle(position) == nil else { return starving.append(position) }
+  private mutating func simulate(_ position: Int) {
+    guard blockingReason(position) == nil else { return blockedByQuorum.append(position) }
     let step = steps[position]
-    tracker.suppose(step)
+    tracker.assumeSuccess(step)
     if step.brings != nil || step.spends?.changesMembers == true {
-      ready += starving
-      starving = []
+      ready += blockedByQuorum
+      blockedByQuorum = []
     }
     for dependent in dependents[position] {
-      pendings[dependent] -= 1
-      if pendings[dependent] == 0 { ready.append(dependent) }
+      dependencyCounts[dependent] -= 1
+      if dependencyCounts[dependent] == 0 { ready.append(dependent) }
     }
   }
 
-  private func obstacle(_ position: Int) -> String? {
-    QuorumTracker.Claim(steps[position]).flatMap(tracker.obstacle)
+  private func blockingReason(_ position: Int) -> String? {
+    QuorumTracker.Claim(steps[position]).flatMap(tracker.blockingReason)
   }
 }
 

@@ -48,7 +48,7 @@ package struct QuorumTracker: Sendable {
       /// The step failed and its commands have exited, but the member may still stop or recover after a delay.
       case failed
       /// The step's result is unknown, so it may still be running.
-      case adrift
+      case outcomeUnknown
     }
 
     package var claim: Claim
@@ -94,11 +94,11 @@ package struct QuorumTracker: Sendable {
   package init(seats: [QuorumCheck.Server]) { self.seats = seats }
 
   /// Records a reading of all servers; an unreachable server has no entry in `statuses`.
-  package mutating func take(_ statuses: [HostName: EtcdStatus], at now: Duration) {
+  package mutating func record(_ statuses: [HostName: EtcdStatus], at now: Duration) {
     votes = Votes(statuses, seats: seats)
     self.now = now
     for server in seats {
-      let isHealthy = statuses[server.host] == nil ? nil : votes.well.contains(server.node)
+      let isHealthy = statuses[server.host] == nil ? nil : votes.healthyVoters.contains(server.node)
       if var streak = streaks[server.host], streak.isHealthy == isHealthy,
         now - streak.last <= Self.maximumReadingGap
       {
@@ -112,18 +112,18 @@ package struct QuorumTracker: Sendable {
   }
 
   /// Discards the health history of a server that a step has changed, or of all servers if `host` is nil.
-  package mutating func doubt(_ host: HostName?) {
+  package mutating func resetHistory(_ host: HostName?) {
     guard let host else { return streaks = [:] }
     streaks[host] = nil
   }
 
   /// Updates the members as if the step had succeeded.
-  package mutating func suppose(_ step: Step) {
+  package mutating func assumeSuccess(_ step: Step) {
     if let host = step.brings {
       let node = node(of: host)
       // A restart does not restore a member that an earlier step removed.
       if case .voter = step.spends, !votes.voters.contains(node) { return }
-      votes.count([node])
+      votes.assumeHealthy([node])
     } else if step.spends?.changesMembers == true, let subject = step.id.address.host {
       votes.remove(node(of: subject))
     }

@@ -6,27 +6,27 @@ extension QuorumTracker {
     /// The node names of the voting members, sorted.
     package fileprivate(set) var voters: [String] = []
     /// Voters whose etcd is healthy and whose API is ready.
-    package fileprivate(set) var well: Set<String> = []
+    package fileprivate(set) var healthyVoters: Set<String> = []
     /// Voters whose etcd or API reports successful quorum reads.
     package fileprivate(set) var voting: Set<String> = []
     package fileprivate(set) var learners: [String] = []
     /// Servers that have etcd data, or may have it because they are unreachable.
-    fileprivate(set) var holders: [String] = []
+    fileprivate(set) var dataHolders: [String] = []
     /// Servers that did not respond.
-    fileprivate(set) var silent: [String] = []
+    fileprivate(set) var unreachable: [String] = []
     /// Voters that a job in the cluster may stop at any moment; they are not counted as healthy.
     fileprivate(set) var upgrading: Set<String> = []
     /// Whether any server returned a list of voting members.
-    fileprivate(set) var isListed = false
+    fileprivate(set) var hasMemberList = false
     /// The node names in etcd's member list, including learners; nil if the list is unavailable.
     package fileprivate(set) var members: Set<String>?
     /// Whether etcd reports that its members hold different data.
     package fileprivate(set) var isCorrupt = false
     /// Two servers that belong to different etcd clusters; nil if there is no split brain.
-    package fileprivate(set) var apart: [String]?
+    package fileprivate(set) var splitBrain: [String]?
 
     package var majority: Int { voters.count / 2 + 1 }
-    package var unwell: [String] { voters.filter { !well.contains($0) } }
+    package var unhealthyVoters: [String] { voters.filter { !healthyVoters.contains($0) } }
 
     init() {}
 
@@ -35,13 +35,13 @@ extension QuorumTracker {
       var unhealthy: Set<String> = []
       for server in seats {
         guard let status = statuses[server.host], let list = status.voters else { continue }
-        isListed = true
+        hasMemberList = true
         listed.merge(list) { $0 && $1 }
         unhealthy.formUnion(status.unhealthy)
       }
       var names = Set(listed.keys)
       if let members = Self.members(statuses, seats) {
-        isListed = true
+        hasMemberList = true
         self.members = Set(members.keys)
         names = Set(members.filter(\.value).keys)
         learners = members.filter { !$0.value }.keys.sorted()
@@ -49,11 +49,11 @@ extension QuorumTracker {
       for server in seats {
         listed[server.node] = nil
         guard let status = statuses[server.host] else {
-          holders.append(server.node)
-          silent.append(server.node)
+          dataHolders.append(server.node)
+          unreachable.append(server.node)
           continue
         }
-        if status.etcd != .absent { holders.append(server.node) }
+        if status.etcd != .absent { dataHolders.append(server.node) }
         if status.isLearner, !learners.contains(server.node) { learners.append(server.node) }
         // The API is ready only while quorum reads succeed, so a ready API proves that the member votes even if
         // etcd's own health check fails.
@@ -63,20 +63,20 @@ extension QuorumTracker {
         names.insert(server.node)
         guard !unhealthy.contains(server.node) else { continue }
         voting.insert(server.node)
-        if status.isReady, status.etcd == .healthy { well.insert(server.node) }
+        if status.isReady, status.etcd == .healthy { healthyVoters.insert(server.node) }
       }
       // A voter that is not in the inventory is not queried, so use the readiness of its node.
       for (name, isReady) in listed where isReady && names.contains(name) {
         voting.insert(name)
-        well.insert(name)
+        healthyVoters.insert(name)
       }
       // Without a member list, assume that every server votes unless it is a learner or has no etcd.
-      if !isListed { names.formUnion(Set(holders).subtracting(learners)) }
+      if !hasMemberList { names.formUnion(Set(dataHolders).subtracting(learners)) }
       voters = names.sorted()
       for status in statuses.values { upgrading.formUnion(status.upgrading) }
       upgrading.formIntersection(names)
-      well.subtract(upgrading)
-      apart = Self.detectSplitBrain(statuses, seats)
+      healthyVoters.subtract(upgrading)
+      splitBrain = Self.detectSplitBrain(statuses, seats)
       isCorrupt = statuses.values.contains(where: \.isCorrupt)
     }
 
@@ -119,7 +119,7 @@ extension QuorumTracker {
       for (position, first) in healthy.enumerated() {
         for second in healthy.dropFirst(position + 1) {
           guard let one = statuses[first.host], let other = statuses[second.host] else { continue }
-          let knows = [one.knows(other), other.knows(one)].compactMap(\.self)
+          let knows = [one.listsAsMember(other), other.listsAsMember(one)].compactMap(\.self)
           if knows.contains(false) || knows.isEmpty && one.isLeader && other.isLeader {
             return [first.node, second.node]
           }
@@ -137,7 +137,7 @@ extension EtcdStatus {
   }
 
   /// Returns whether this server's etcd member list includes the other server; nil if unknown.
-  fileprivate func knows(_ other: EtcdStatus) -> Bool? {
+  fileprivate func listsAsMember(_ other: EtcdStatus) -> Bool? {
     guard let members, let member = other.member else { return nil }
     return members[member] != nil
   }
@@ -145,31 +145,31 @@ extension EtcdStatus {
 
 extension QuorumTracker.Votes {
   /// Counts a server as a voter that may be unhealthy.
-  mutating func doubt(_ node: String) {
+  mutating func addUnhealthyVoter(_ node: String) {
     guard !voters.isEmpty, !voters.contains(node) else { return }
     voters = (voters + [node]).sorted()
   }
 
   /// Counts servers as healthy voters, whatever they report now.
-  mutating func count(_ nodes: [String]) {
+  mutating func assumeHealthy(_ nodes: [String]) {
     voters = Set(voters + nodes).sorted()
-    well.formUnion(nodes)
+    healthyVoters.formUnion(nodes)
     voting.formUnion(nodes)
     upgrading.subtract(nodes)
     learners.removeAll { nodes.contains($0) }
-    isListed = true
+    hasMemberList = true
   }
 
   /// Clears a detected split brain, so that all servers count as one cluster.
-  mutating func comeTogether() { apart = nil }
+  mutating func clearSplitBrain() { splitBrain = nil }
 
   mutating func remove(_ node: String) {
     voters.removeAll { $0 == node }
-    well.remove(node)
+    healthyVoters.remove(node)
     upgrading.remove(node)
     voting.remove(node)
     learners.removeAll { $0 == node }
-    holders.removeAll { $0 == node }
-    silent.removeAll { $0 == node }
+    dataHolders.removeAll { $0 == node }
+    unreachable.removeAll { $0 == node }
   }
 }

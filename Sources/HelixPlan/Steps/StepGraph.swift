@@ -9,7 +9,7 @@ package struct StepGraph: Hashable, Sendable {
 
   /// - Throws: a diagnostic for each duplicate step and missing dependency, or else for each cycle.
   package init(_ steps: [Step]) throws(Diagnostics) {
-    let problems = Self.doubles(in: steps) + Self.missingWaits(in: steps)
+    let problems = Self.duplicates(in: steps) + Self.missingDependencies(in: steps)
     guard problems.isEmpty else { throw Diagnostics(problems) }
     let (ordered, stuck) = Self.sort(steps)
     guard stuck.isEmpty else { throw Diagnostics(Self.cycles(in: stuck)) }
@@ -20,7 +20,7 @@ package struct StepGraph: Hashable, Sendable {
 }
 
 extension StepGraph {
-  private static func doubles(in steps: [Step]) -> [Diagnostic] {
+  private static func duplicates(in steps: [Step]) -> [Diagnostic] {
     var seen: Set<StepID> = []
     seen.reserveCapacity(steps.count)
     var problems: [Diagnostic] = []
@@ -31,7 +31,7 @@ extension StepGraph {
     return problems
   }
 
-  private static func missingWaits(in steps: [Step]) -> [Diagnostic] {
+  private static func missingDependencies(in steps: [Step]) -> [Diagnostic] {
     let known = Set(steps.lazy.map(\.id))
     var problems: [Diagnostic] = []
     func check(_ waits: [StepID], of id: StepID) {

@@ -38,7 +38,7 @@ struct CallParser {
         continue
       }
       if let first = taken[parameter.name] {
-        problems.add(twice(entry, first, parameter))
+        problems.add(duplicateArgument(entry, first, parameter))
         isValid = false
         continue
       }
@@ -132,7 +132,7 @@ struct CallParser {
     }
     guard rendered else {
       return problems.catching { () throws(Diagnostic) in
-        .source(try context.sources.copied(path, beside: folder, at: place), at: place)
+        .source(try context.sources.copySource(path, beside: folder, at: place), at: place)
       }
     }
     return problems.catchingAll { () throws(Diagnostics) in
@@ -182,7 +182,7 @@ struct CallParser {
     }
   }
 
-  private func twice(
+  private func duplicateArgument(
     _ entry: Mapping.Entry, _ first: Mapping.Entry, _ parameter: ModuleSpec.Parameter
   ) -> Diagnostic {
     let other = first.key == entry.key ? "it" : "its alias \"\(first.key)\""

@@ -25,7 +25,7 @@ struct Coercion {
     guard !isOmitted(node) else { return nil }
     try Self.rejectNestedOmit(in: node.value, at: node.location)
     if let name = node.value.secrets.first {
-      guard parameter.mayHoldSecrets else { throw mayNotHold(name, at: node.location) }
+      guard parameter.mayHoldSecrets else { throw secretNotAllowed(name, at: node.location) }
       if case .sensitive = node.value { return node }
     }
     var node = node
@@ -56,7 +56,7 @@ struct Coercion {
       return json
     case .bool:
       guard let flag = Self.boolean(node.value) else {
-        let error = wrong(node, wanted: "true or false")
+        let error = typeMismatch(node, wanted: "true or false")
         throw node.value == .null ? error.delegated() : error
       }
       return .bool(flag)
@@ -64,7 +64,7 @@ struct Coercion {
     case .mode: return .text(try FileMode.text(of: node, named: parameter.name))
     case .list: return .list(try list(of: node))
     case .mapping:
-      guard node.mapping != nil else { throw wrong(node, wanted: "a mapping") }
+      guard node.mapping != nil else { throw typeMismatch(node, wanted: "a mapping") }
       return node.value
     case .any: return node.value
     }
@@ -92,7 +92,7 @@ struct Coercion {
         "\"\(node.written ?? "")\" would be converted to \"\(text)\"",
         reason: "YAML reads it as a boolean, but \"\(parameter.name)\" must be a string",
         remedy: "quote the value", at: node.location)
-    default: throw wrong(node, wanted: "a string")
+    default: throw typeMismatch(node, wanted: "a string")
     }
   }
 
@@ -117,11 +117,11 @@ struct Coercion {
     case .number(let number):
       if let number = Int(exactly: number) { return number }
     case .text(let text):
-      let text = text.trimmingBlanks
+      let text = text.trimmingWhitespace
       if let number = Int(text.hasSuffix(".0") ? String(text.dropLast(2)) : text) { return number }
     default: break
     }
-    throw wrong(node, wanted: "an integer")
+    throw typeMismatch(node, wanted: "an integer")
   }
 
   private func list(of node: YAMLNode) throws(Diagnostic) -> [YAMLNode] {
@@ -129,19 +129,19 @@ struct Coercion {
     case .list(let nodes):
       return try nodes.map { element throws(Diagnostic) in
         guard element.list == nil, element.mapping == nil, element.value != .null else {
-          throw wrong(element, wanted: "a list of strings").delegated()
+          throw typeMismatch(element, wanted: "a list of strings").delegated()
         }
         return YAMLNode(.text(try text(of: element)), at: element.location)
       }
     case .text(let text):
-      return Self.separated(text).map { YAMLNode(.text($0), at: node.location) }
+      return Self.splitAtCommas(text).map { YAMLNode(.text($0), at: node.location) }
     case .integer, .number:
       return [YAMLNode(.text(try self.text(of: node)), at: node.location)]
-    default: throw wrong(node, wanted: "a list")
+    default: throw typeMismatch(node, wanted: "a list")
     }
   }
 
-  private func mayNotHold(_ name: SecretName, at place: SourceLocation) -> Diagnostic {
+  private func secretNotAllowed(_ name: SecretName, at place: SourceLocation) -> Diagnostic {
     Diagnostic(
       "argument \"\(parameter.name)\" of \"\(module)\" cannot contain the secret \(name.rawValue)",
       reason: "this argument is shown in plans and passed to the host on a command line",
@@ -150,7 +150,7 @@ struct Coercion {
     ).delegated(name.isVaulted ? .always : .never)
   }
 
-  private func wrong(_ node: YAMLNode, wanted: String) -> Diagnostic {
+  private func typeMismatch(_ node: YAMLNode, wanted: String) -> Diagnostic {
     Diagnostic(
       "argument \"\(parameter.name)\" of \"\(module)\" must be \(wanted)",
       reason: "the value is \(node.text.map { "\"\($0)\"" } ?? node.value.typeName)",
@@ -191,7 +191,7 @@ extension Coercion {
     case .integer(1), .number(1): true
     case .integer(0), .number(0): false
     case .text(let text):
-      switch text.trimmingBlanks.lowercased() {
+      switch text.trimmingWhitespace.lowercased() {
       case "yes", "on", "1", "true", "t", "y": true
       case "no", "off", "0", "false", "f", "n": false
       default: nil
@@ -201,8 +201,8 @@ extension Coercion {
   }
 
   /// Splits text at commas, trimming whitespace and dropping empty parts.
-  static func separated(_ text: String) -> [String] {
-    text.split(separator: ",").map(\.trimmingBlanks).filter { !$0.isEmpty }
+  static func splitAtCommas(_ text: String) -> [String] {
+    text.split(separator: ",").map(\.trimmingWhitespace).filter { !$0.isEmpty }
   }
 }
 
@@ -212,14 +212,14 @@ enum FileMode {
   static func text(of node: YAMLNode, named name: String) throws(Diagnostic) -> String {
     switch node.value {
     case .text(let text):
-      if let octal = octal(text.trimmingBlanks) { return octal }
+      if let octal = octal(text.trimmingWhitespace) { return octal }
       if isSymbolic(text) { return text }
     case .integer(let number):
       if let written = node.written, let octal = octal(written) {
         // YAML parses 0644 as octal but 644 as decimal, which is a different mode.
         guard written.hasPrefix("0") else { throw decimal(written, at: node.location) }
         return octal
-      } else if isMisread(number) {
+      } else if lacksLeadingZero(number) {
         throw decimal(String(number), at: node.location)
       } else if (0...0o7777).contains(number), let octal = octal(String(number, radix: 8)) {
         return octal
@@ -238,7 +238,7 @@ enum FileMode {
   ///
   /// A variable's source text is not available, so this detects implausible results: decimal 644 is 01204, and 400
   /// is 0620. Plausible values are accepted, such as 1023, which is 01777.
-  private static func isMisread(_ number: Int) -> Bool {
+  private static func lacksLeadingZero(_ number: Int) -> Bool {
     let (owner, group, others) = (number >> 6 & 7, number >> 3 & 7, number & 7)
     let isUsual = owner & 4 != 0 && group & ~owner == 0 && others & ~group == 0
     return [400, 440, 444].contains(number)

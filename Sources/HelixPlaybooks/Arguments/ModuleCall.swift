@@ -85,14 +85,14 @@ struct ModuleCall {
       return (.file(path, try text(of: template, in: scope, renderer, at: place)), place)
     case .file(let path, let rendered):
       let node = try renderer.render(path, in: scope)
-      if node.value.holdsSecret {
+      if node.value.containsSecret {
         _ = try Coercion(argument.parameter, of: writtenName).coerced(node)
       }
       guard node.value != .null, node.text != TaskScope.omitPlaceholder else { return nil }
       let place = node.location
       let path = node.value.templateText
       guard rendered else {
-        return (try sources.copied(path, beside: folder, at: place), place)
+        return (try sources.copySource(path, beside: folder, at: place), place)
       }
       let template = try template(path, sources, at: place)
       return (.file(path, try text(of: template, in: scope, renderer, at: place)), place)

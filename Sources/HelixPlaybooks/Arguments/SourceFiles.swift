@@ -19,7 +19,7 @@ final class SourceFiles {
   }
 
   /// Reads all files that Ansible might use with a playbook, so that changing one invalidates a saved plan.
-  func noteFiles(beside folder: String) {
+  func trackFiles(beside folder: String) {
     let folder = folder.isEmpty ? "." : folder
     let plays = names(in: folder).filter { $0.hasSuffix(".yaml") || $0.hasSuffix(".yml") }
       .map { "\(folder)/\($0)" }
@@ -40,7 +40,7 @@ final class SourceFiles {
   func isFolder(_ path: String) throws(Diagnostic) -> Bool { try reader.names(in: path) != nil }
 
   /// Loads the source file or directory tree for `copy`, using Ansible's search path.
-  func copied(
+  func copySource(
     _ path: String, beside folder: String, at place: SourceLocation
   ) throws(Diagnostic) -> CopySource {
     guard !path.isEmpty else {
@@ -64,7 +64,7 @@ final class SourceFiles {
           items: [.init(name: FilePath.name(of: candidate), content: content)], isFolder: false)
       }
     } catch {
-      throw placed(error, place)
+      throw withDefaultLocation(error, place)
     }
     throw missing(path, candidates(path, in: "files", beside: folder), at: place)
   }
@@ -115,7 +115,7 @@ final class SourceFiles {
     _ path: String, beside folder: String, at place: SourceLocation
   ) throws(Diagnostics) -> Template {
     let file: (path: String, text: String)
-    do { file = try found(path, in: "templates", beside: folder, at: place) } catch {
+    do { file = try findFile(path, in: "templates", beside: folder, at: place) } catch {
       // Ansible also renders templates that are not valid UTF-8.
       let isReadable = candidates(path, in: "templates", beside: folder)
         .contains { (try? reader.bytes(of: $0)) != nil }
@@ -131,7 +131,7 @@ final class SourceFiles {
   }
 
   /// Finds a text file as Ansible does: first in `subfolder`, then in the playbook's directory.
-  func found(
+  func findFile(
     _ path: String, in subfolder: String, beside folder: String, at place: SourceLocation
   ) throws(Diagnostic) -> (path: String, text: String) {
     let candidates = candidates(path, in: subfolder, beside: folder)
@@ -143,13 +143,13 @@ final class SourceFiles {
       do throws(Diagnostic) {
         if let text = try text(of: candidate) { return (candidate, text) }
       } catch {
-        throw placed(error, place)
+        throw withDefaultLocation(error, place)
       }
     }
     throw missing(path, candidates, at: place)
   }
 
-  private func placed(_ error: Diagnostic, _ place: SourceLocation) -> Diagnostic {
+  private func withDefaultLocation(_ error: Diagnostic, _ place: SourceLocation) -> Diagnostic {
     var error = error
     error.place = error.place ?? .source(place)
     return error

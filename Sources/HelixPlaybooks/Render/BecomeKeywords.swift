@@ -6,11 +6,12 @@ internal import HelixTemplates
 struct BecomeKeywords {
   var become: Bool?
   /// Whether `become_user` is set; a native play supports only root.
-  var namesRoot: Bool
+  var hasBecomeUser: Bool
 
   /// Returns a task's keywords with the defaults of its play.
   func inheriting(_ play: BecomeKeywords) -> BecomeKeywords {
-    BecomeKeywords(become: become ?? play.become, namesRoot: namesRoot || play.namesRoot)
+    BecomeKeywords(
+      become: become ?? play.become, hasBecomeUser: hasBecomeUser || play.hasBecomeUser)
   }
 
   /// Returns the user that Ansible would run a task as.
@@ -28,7 +29,7 @@ struct BecomeKeywords {
       }
       return user == "root" ? .root : .user(user)
     }
-    return namesRoot && !scope.hostDefines(name)
+    return hasBecomeUser && !scope.hostDefines(name)
       ? .root : scope.host.host.connection.becomeMethod.user
   }
 
@@ -50,7 +51,7 @@ extension TaskScope {
   fileprivate func playbookVariable(
     _ name: String, _ renderer: Renderer
   ) throws(Diagnostic) -> YAMLNode? {
-    guard host.extra(name) == nil, variables[name] != nil || play.own(name) != nil,
+    guard host.extraVariable(name) == nil, variables[name] != nil || play.playVariable(name) != nil,
       case .written(let node)? = member(name)
     else { return nil }
     return try renderer.render(node, in: self)
@@ -58,6 +59,6 @@ extension TaskScope {
 
   /// Whether the inventory or `-e` defines a variable.
   fileprivate func hostDefines(_ name: String) -> Bool {
-    host.extra(name) != nil || host.host.variables[name] != nil
+    host.extraVariable(name) != nil || host.host.variables[name] != nil
   }
 }

@@ -113,7 +113,7 @@ struct PlayRenderer {
       guard let text = path.text else {
         throw KeywordReader.wrongType(of: "vars_files", path, wanted: "a path")
       }
-      return try context.sources.found(
+      return try context.sources.findFile(
         text, in: "vars", beside: play.folder, at: path.location)
     }
     guard let found else { return nil }

@@ -21,7 +21,7 @@ final class PlayScope: VariableScope {
   }
 
   func member(_ name: String) -> Member? {
-    magic(name) ?? extraVariables[name].map(Member.written) ?? own(name)
+    magic(name) ?? extraVariables[name].map(Member.written) ?? playVariable(name)
   }
 
   var memberNames: [String] {
@@ -41,7 +41,7 @@ final class PlayScope: VariableScope {
   }
 
   /// Looks up a variable that the play defines.
-  func own(_ name: String) -> Member? {
+  func playVariable(_ name: String) -> Member? {
     for layer in layers {
       if let node = layer[name] { return .written(node) }
     }
@@ -81,9 +81,9 @@ struct TaskScope: VariableScope {
 
   func member(_ name: String) -> Member? {
     if let loopVariable, loopVariable.name == name { return .value(loopVariable.value) }
-    if let magic = host.magic(name) ?? play.magic(name) ?? host.extra(name) { return magic }
+    if let magic = host.magic(name) ?? play.magic(name) ?? host.extraVariable(name) { return magic }
     if let node = variables[name] { return .written(node) }
-    if let member = play.own(name) ?? host.own(name) { return member }
+    if let member = play.playVariable(name) ?? host.inventoryVariable(name) { return member }
     return isFile && name == "ansible_managed" ? .value(.text("Ansible managed")) : nil
   }
 

@@ -13,7 +13,7 @@ struct KeywordReader {
   func become() -> BecomeKeywords {
     require("become_user", toBe: "root")
     require("become_method", toBe: "sudo")
-    return BecomeKeywords(become: boolean("become"), namesRoot: mapping["become_user"] != nil)
+    return BecomeKeywords(become: boolean("become"), hasBecomeUser: mapping["become_user"] != nil)
   }
 
   /// Parses a key as a boolean, accepting Ansible's spellings.
@@ -48,7 +48,7 @@ struct KeywordReader {
             remedy: "use the tag's name", at: element.location))
         continue
       }
-      tags.formUnion(Coercion.separated(text))
+      tags.formUnion(Coercion.splitAtCommas(text))
     }
     return tags
   }

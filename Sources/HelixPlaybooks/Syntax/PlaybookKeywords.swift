@@ -28,7 +28,7 @@ struct PlaybookKeywords {
   }
 
   /// Returns whether a key is an Ansible keyword, supported or not.
-  func knows(_ key: String) -> Bool {
+  func isKeyword(_ key: String) -> Bool {
     supported.contains(key) || others.contains(key) || key.hasPrefix("with_")
   }
 }

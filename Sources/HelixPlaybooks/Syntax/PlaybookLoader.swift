@@ -7,7 +7,7 @@ struct PlayEntry {
   /// The diagnostic for an import condition that only Ansible can evaluate.
   var condition: Diagnostic?
   /// Whether the entry is, or follows, an import that only Ansible can resolve.
-  var followsUnknown = false
+  var followsUnresolvedImport = false
   var mapping: Mapping
   var location: SourceLocation
   var file: String
@@ -38,7 +38,7 @@ struct PlaybookLoader {
   private var chain: [String] = []
   private var count = 0
   /// The first import that only Ansible can resolve; the indexes of later plays are unknown.
-  private var unknown: Diagnostic?
+  private var unresolvedImport: Diagnostic?
 
   init(_ context: PlaybookContext) { self.context = context }
 
@@ -46,7 +46,7 @@ struct PlaybookLoader {
 
   /// Returns the plays of a top-level playbook, in Ansible's order.
   mutating func plays(of path: String) -> [PlayEntry] {
-    unknown = nil
+    unresolvedImport = nil
     return plays(of: path, namedAt: nil, inheriting: Inheritance())
   }
 
@@ -92,7 +92,7 @@ struct PlaybookLoader {
   private func text(of path: String, namedAt place: SourceLocation?) -> String? {
     do {
       guard try !context.sources.isFolder(path) else {
-        problems.add(folderNamed(path, at: place))
+        problems.add(directoryError(path, at: place))
         return nil
       }
       if let text = try context.sources.text(of: path) { return text }
@@ -124,7 +124,8 @@ struct PlaybookLoader {
     _ mapping: Mapping, at place: SourceLocation, in path: String, _ inherited: Inheritance
   ) -> PlayEntry {
     PlayEntry(
-      condition: unknown ?? inherited.condition, followsUnknown: unknown != nil, mapping: mapping,
+      condition: unresolvedImport ?? inherited.condition,
+      followsUnresolvedImport: unresolvedImport != nil, mapping: mapping,
       location: place, file: path, tags: inherited.tags, variables: inherited.variables)
   }
 
@@ -149,9 +150,9 @@ struct PlaybookLoader {
       return []
     }
     let target = FilePath.joined(FilePath.folder(of: path), name)
-    guard isKnown(name, as: target) else {
-      unknown =
-        unknown
+    guard isFileImport(name, as: target) else {
+      unresolvedImport =
+        unresolvedImport
         ?? Diagnostic("only Ansible can resolve this import", at: imported.location).delegated()
       return [entry(mapping, at: imported.location, in: path, inherited)]
     }
@@ -159,7 +160,7 @@ struct PlaybookLoader {
   }
 
   /// Returns whether an import is a file path, not a template or a collection playbook like `k3s.orchestration.site`.
-  private func isKnown(_ name: String, as target: String) -> Bool {
+  private func isFileImport(_ name: String, as target: String) -> Bool {
     guard !name.contains("{{") else { return false }
     let parts = name.split(separator: ".")
     guard parts.count >= 3, !name.contains("/"), !["yaml", "yml"].contains(parts.last) else {
@@ -204,7 +205,7 @@ struct PlaybookLoader {
         ?? "correct the path, or create the playbook", at: place.map(Diagnostic.Place.source))
   }
 
-  private func folderNamed(_ path: String, at place: SourceLocation?) -> Diagnostic {
+  private func directoryError(_ path: String, at place: SourceLocation?) -> Diagnostic {
     let names = context.sources.names(in: path).filter {
       $0.hasSuffix(".yaml") || $0.hasSuffix(".yml")
     }

@@ -52,9 +52,9 @@ struct TaskParser {
     for entry in mapping.entries {
       if let module = context.catalogue.module(entry.key) {
         found.append((entry, module))
-      } else if PlaybookKeywords.task.knows(entry.key) {
+      } else if PlaybookKeywords.task.isKeyword(entry.key) {
         guard let problem = PlaybookKeywords.task.problem(with: entry) else { continue }
-        isExplained = isExplained || Self.standsForModule.contains(entry.key)
+        isExplained = isExplained || Self.moduleSubstitutes.contains(entry.key)
         problems.add(problem)
       } else {
         unknownKeys.append(entry)
@@ -77,7 +77,7 @@ struct TaskParser {
   }
 
   /// Keys that can replace the module in a task.
-  private static let standsForModule: Set<String> = ["action", "block", "local_action"]
+  private static let moduleSubstitutes: Set<String> = ["action", "block", "local_action"]
 
   private func unknownModule(_ entry: Mapping.Entry) -> Diagnostic {
     if let short = UnsupportedModules.shortName(of: entry.key) {

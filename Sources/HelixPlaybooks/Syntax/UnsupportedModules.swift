@@ -52,7 +52,7 @@ enum UnsupportedModules {
 
 /// The arguments that Ansible accepts but native plays do not support, by unqualified module name.
 enum UnsupportedArguments {
-  private static let ofFiles: Set<String> = [
+  private static let commonFileArguments: Set<String> = [
     "attr", "attributes", "backup", "follow", "selevel", "serole", "setype", "seuser",
     "unsafe_writes",
   ]
@@ -65,8 +65,8 @@ enum UnsupportedArguments {
       "lock_timeout", "only_upgrade", "policy_rc_d", "update_cache_retries",
       "update_cache_retry_max_delay", "upgrade",
     ],
-    "copy": ofFiles.union(["checksum", "decrypt", "local_follow", "remote_src"]),
-    "file": ofFiles.union([
+    "copy": commonFileArguments.union(["checksum", "decrypt", "local_follow", "remote_src"]),
+    "file": commonFileArguments.union([
       "access_time", "access_time_format", "force", "modification_time",
       "modification_time_format",
     ]),
@@ -76,7 +76,7 @@ enum UnsupportedArguments {
     "service": ["args", "arguments", "pattern", "runlevel", "sleep", "use"],
     "sysctl": ["ignoreerrors"],
     "systemd_service": ["daemon-reexec", "daemon_reexec", "force", "no_block", "scope"],
-    "template": ofFiles.union([
+    "template": commonFileArguments.union([
       "block_end_string", "block_start_string", "comment_end_string", "comment_start_string",
       "lstrip_blocks", "newline_sequence", "output_encoding", "trim_blocks",
       "variable_end_string", "variable_start_string",

@@ -52,7 +52,7 @@ extension StepGraph {
     var now = 0.0
     var running: [(step: StepID, end: Double)] = []
     while true {
-      running += walk.begin(atMost: parallelism).begun.map { ($0.id, now + seconds($0)) }
+      running += walk.begin(atMost: parallelism).started.map { ($0.id, now + seconds($0)) }
       guard let next = running.indices.min(by: { running[$0].end < running[$1].end }) else {
         return now
       }

@@ -29,11 +29,11 @@ package struct Executor: Sendable {
           changes: Dictionary(
             plan.counts.map { ($0.key.rawValue, $0.value) }, uniquingKeysWith: +),
           steps: plan.graph.steps.count, parallelism: parallelism, command: context.run.command,
-          user: context.run.who, hosts: plan.changedScopes, cluster: plan.cluster,
+          user: context.run.userAndHost, hosts: plan.changedScopes, cluster: plan.cluster,
           overview: overview)))
     var walk = GraphWalk(plan.graph, quorum: plan.quorum)
     let quorumQuery = plan.quorum.map { QuorumQuery(context: context, quorum: $0) }
-    var state = LoopState(voterCounter: VoterCensus(seats: plan.quorum?.seats ?? []))
+    var state = LoopState(voterCounter: VoterCounter(seats: plan.quorum?.seats ?? []))
     let runner = StepRunner(
       context: context, learned: LearnedValues(),
       confidential: confidential.map { "\(secret: $0)" } + plan.graph.confidential,
@@ -51,7 +51,7 @@ package struct Executor: Sendable {
       group.cancelAll()
     }
     let summary = summary(
-      of: walk, seconds: (context.clock.now - start).seconds, leftOut: plan.leftOut)
+      of: walk, seconds: (context.clock.now - start).seconds, leftOut: plan.deferredScopes)
     await events.report(
       .runEnded(
         .init(
@@ -80,7 +80,7 @@ extension Executor {
     var timerDeadline: Duration?
     /// The start time of each running step.
     var startTimes: [StepID: Duration] = [:]
-    var voterCounter: VoterCensus
+    var voterCounter: VoterCounter
 
     /// Returns the event for a step that ends now; the duration is zero if the step never started.
     mutating func end(_ step: Step, _ outcome: StepOutcome, at now: Duration) -> Event {
@@ -104,13 +104,13 @@ extension Executor {
     var mayBegin: Bool { !stop.isRequested && !Task.isCancelled }
     let batch = walk.begin(atMost: mayBegin ? parallelism : 0, now: context.clock.now)
     await reportWaiting(batch.waiting, state)
-    for (step, failure) in batch.undone { undo(step, failure, runner, &group) }
-    for step in batch.begun { await begin(step, runner, &state, &group) }
+    for (step, failure) in batch.rollbacks { undo(step, failure, runner, &group) }
+    for step in batch.started { await begin(step, runner, &state, &group) }
     if batch.needsQuorumCheck, let quorumQuery {
       group.addTask { .quorumChecked(await quorumQuery.answers()) }
     }
     scheduleQuorumCheck(walk, &state, &group)
-    guard !walk.isOver, let event = await group.next() else { return false }
+    guard !walk.isFinished, let event = await group.next() else { return false }
     switch event {
     case .ended(let step, let outcome): await end(step, outcome, &walk, &state)
     case .quorumChecked(let answers):
@@ -206,11 +206,11 @@ extension Executor {
   }
 
   private func summary(
-    of walk: GraphWalk, seconds: Double, leftOut: [LeftOut]
+    of walk: GraphWalk, seconds: Double, leftOut: [DeferredScope]
   ) -> RunSummary {
     var summary = RunSummary(
-      ends: walk.outcomes.map { step, outcome in
-        RunSummary.End(step: step.id, title: step.title, host: step.host, outcome: outcome)
+      stepResults: walk.outcomes.map { step, outcome in
+        RunSummary.StepResult(step: step.id, title: step.title, host: step.host, outcome: outcome)
       },
       seconds: seconds, leftOut: leftOut, pendingHooks: HookStep.pending(in: walk.outcomes))
     summary.addDeferrals(in: walk.outcomes)

@@ -10,7 +10,7 @@ extension InstructionRunner {
     }
     let file = try await context.artifacts.file(of: install.artifact)
     try await send(
-      file, as: install.artifact.file, to: HostScripts.part(of: install.path),
+      file, as: install.artifact.file, to: HostScripts.partialPath(of: install.path),
       sha256: install.sha256)
     try await execute(
       .inline(
@@ -82,7 +82,7 @@ extension InstructionRunner {
     let folder = OperatorFile(download.folder, home: context.home).path
     let name = path.split(separator: "/").last.map(String.init) ?? "file"
     let (target, temporaryPath) = (
-      "\(folder)/\(name)", LocalFile.sibling(of: "\(folder)/\(name)", "new")
+      "\(folder)/\(name)", LocalFile.temporaryPath(of: "\(folder)/\(name)", "new")
     )
     do {
       // The file may contain secrets, and the directory may be inside a Git repository.

@@ -8,7 +8,7 @@ import HelixPlan
 /// steps run one at a time. A rollback may stop the etcd member again much later, so it needs a new quorum check.
 struct GraphWalk {
   /// The way in which a run stops early.
-  enum Stopping {
+  enum StopMode {
     case afterRunning, atOnce
   }
 
@@ -33,7 +33,7 @@ struct GraphWalk {
   private var ready: [Int] = []
   /// The positions of the steps that await rollback, in order of failure.
   private var awaitingRollback: [Int] = []
-  private(set) var stopping: Stopping?
+  private(set) var stopping: StopMode?
   private(set) var runningCount = 0
   private var scheduler: QuorumScheduler
 
@@ -70,14 +70,14 @@ extension GraphWalk {
     }.map { steps[$0].id }
   }
 
-  /// The outcome of every step; `notBegun` for a step that did not start.
+  /// The outcome of every step; `notStarted` for a step that did not start.
   var outcomes: [(step: Step, outcome: StepOutcome)] {
     zip(steps, states).map { step, state in
       switch state {
       case .ended(let outcome): (step, outcome)
       case .awaitingRollback(let diagnostic), .rollingBack(let diagnostic):
         (step, .failed(diagnostic))
-      case .waiting, .running: (step, .notBegun)
+      case .waiting, .running: (step, .notStarted)
       }
     }
   }
@@ -85,14 +85,14 @@ extension GraphWalk {
   /// Prevents further steps from starting.
   ///
   /// - Returns: Whether the stop mode changed.
-  mutating func stop(_ mode: Stopping) -> Bool {
+  mutating func stop(_ mode: StopMode) -> Bool {
     guard stopping == nil || (stopping == .afterRunning && mode == .atOnce) else { return false }
     stopping = mode
     return true
   }
 
   /// Whether no step is running and no further step will start.
-  var isOver: Bool {
+  var isFinished: Bool {
     runningCount == 0 && (stopping != nil || (ready.isEmpty && !scheduler.isChecking))
   }
 
@@ -108,9 +108,9 @@ extension GraphWalk {
   /// The actions that the caller must take now.
   struct Batch {
     /// The steps to start, which are already marked as running.
-    var begun: [Step] = []
+    var started: [Step] = []
     /// The steps to roll back, with their failures.
-    var undone: [(step: Step, failure: Diagnostic)] = []
+    var rollbacks: [(step: Step, failure: Diagnostic)] = []
     /// Whether the caller must run a quorum check and pass the result to `applyQuorumCheck`.
     var needsQuorumCheck = false
     /// The steps that are waiting for quorum for a reason not yet reported.
@@ -132,14 +132,14 @@ extension GraphWalk {
     {
       guard let claim = QuorumTracker.Claim(steps[position]) else {
         run(position)
-        batch.begun.append(steps[position])
+        batch.started.append(steps[position])
         continue
       }
       switch scheduler.request(for: claim, at: position, now: now) {
       case .proceed:
         scheduler.grant(claim, to: position)
         run(position)
-        batch.begun.append(steps[position])
+        batch.started.append(steps[position])
         continue
       case .startCheck: batch.needsQuorumCheck = true
       case .waits(let blame):
@@ -283,7 +283,7 @@ extension GraphWalk {
     switch outcome {
     case .failed: return steps[position].id
     case .skipped(let blame): return blame
-    case .done, .interrupted, .notBegun: return nil
+    case .done, .interrupted, .notStarted: return nil
     }
   }
 
@@ -322,7 +322,7 @@ extension GraphWalk {
         case .waits, .waitForCheck: continue
         }
       }
-      if let rollback = undo(position) { batch.undone.append(rollback) }
+      if let rollback = undo(position) { batch.rollbacks.append(rollback) }
     }
   }
 

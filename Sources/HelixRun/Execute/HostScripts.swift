@@ -26,5 +26,5 @@ enum HostScripts {
   ///
   /// It is in the same directory, so the rename is atomic and a running program keeps its old file.
   /// The next run resumes an interrupted upload.
-  static func part(of path: String) -> String { "\(path).part" }
+  static func partialPath(of path: String) -> String { "\(path).part" }
 }

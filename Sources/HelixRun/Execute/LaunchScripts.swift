@@ -38,7 +38,7 @@ struct LaunchScripts {
     return renderScript(
       PackageResources.step_begin_sh,
       [
-        "step_id": step.description, "run_id": run.id, "run_owner": run.who,
+        "step_id": step.description, "run_id": run.id, "run_owner": run.userAndHost,
         "keeps_result": launch.keepsResult, "timeout": launch.timeout,
         "script": "\(ShellScript.environment)\nset -eu\n\(waited)\(launch.script)",
         "runner": runner,

@@ -174,7 +174,7 @@ extension InstructionRunner {
 
   /// Returns the most recent known error in the output.
   func knownError(in lines: [String], of launch: BackgroundScript) -> TimeoutDiagnosis.KnownError? {
-    launch.diagnosis.flatMap { context.diagnoses[$0] }?.newestSign(in: lines)?.sign
+    launch.diagnosis.flatMap { context.diagnoses[$0] }?.latestFinding(in: lines)?.knownError
   }
 
   private func launchFailure(_ state: LaunchState, _ scripts: LaunchScripts) -> Diagnostic {

@@ -67,8 +67,8 @@ extension QuorumScheduler {
 
   /// Records the etcd status that each server reported.
   mutating func record(_ answers: [HostName: EtcdStatus], at now: Duration) {
-    tracker.take(answers, at: now)
-    for host in staleHosts { tracker.doubt(host) }
+    tracker.record(answers, at: now)
+    for host in staleHosts { tracker.resetHistory(host) }
     staleHosts = []
   }
 
@@ -88,11 +88,13 @@ extension QuorumScheduler {
   ) -> Verdict {
     let own = running[position].map { QuorumTracker.GrantedClaim($0) }
     let held = union(heldAtCheckStart ?? [], held).filter { $0 != own }
-    let unresolved = failed.filter { $0.state == .adrift }
+    let unresolved = failed.filter { $0.state == .outcomeUnknown }
     guard case .refused(let reason) = tracker.decide(claim, held: held) else {
       return .granted
     }
-    if tracker.isHopeless(claim, held: unresolved) { return .failed(reason, timeout: nil) }
+    if tracker.isRefusedEvenIfHealthy(claim, held: unresolved) {
+      return .failed(reason, timeout: nil)
+    }
     guard isIdle else {
       refusedSince[position] = nil
       return .waits(reason)
@@ -145,7 +147,7 @@ extension QuorumScheduler {
     expediteCheck()
     if isChecking { staleHosts.append(claim.subject) }
     guard let state = outcome.claimState else { return }
-    tracker.doubt(claim.subject)
+    tracker.resetHistory(claim.subject)
     failed.append(QuorumTracker.GrantedClaim(claim, state))
   }
 }
@@ -154,9 +156,9 @@ extension StepOutcome {
   /// The state of a step's claim after this outcome; nil if the claim is released.
   fileprivate var claimState: QuorumTracker.GrantedClaim.State? {
     switch self {
-    case .done, .skipped, .notBegun: nil
-    case .failed(let diagnostic): diagnostic.evidence?.status == nil ? .adrift : .failed
-    case .interrupted: .adrift
+    case .done, .skipped, .notStarted: nil
+    case .failed(let diagnostic): diagnostic.evidence?.status == nil ? .outcomeUnknown : .failed
+    case .interrupted: .outcomeUnknown
     }
   }
 }

@@ -9,7 +9,7 @@ extension InstructionRunner {
 
   /// Reboots the host and waits until it responds with a new boot ID.
   func reboot(_ reboot: Reboot) async throws {
-    guard !context.shells.isHere(host) else {
+    guard !context.shells.runsLocally(host) else {
       throw Diagnostic(
         "cannot reboot the machine that helix-infra is running on",
         remedy: "reboot it manually, then run apply again")

@@ -33,7 +33,7 @@ package struct RunContext: Sendable {
     providers: [ProviderHandler] = [],
     kubeconfigs: any KubeconfigMerging, diagnoses: [String: TimeoutDiagnosis], home: String,
     clock: any RunClock = SystemClock(), nonce: @escaping @Sendable () -> String = randomNonce,
-    run: RunIdentity = .here("apply"), fence: Fence? = nil,
+    run: RunIdentity = .current("apply"), fence: Fence? = nil,
     permit: (@Sendable () async throws -> Void)? = nil,
     ask: @escaping @Sendable (Question) async -> SecretValue? = { _ in nil }
   ) {

@@ -14,7 +14,7 @@ package struct RunOutcome: Sendable {
   /// Returns whether every resource of a goal is in the plan and needs no further change.
   package func isReached(_ goal: Goal) -> Bool {
     guard goal.isAttainable else { return false }
-    let done = Set((summary?.ends ?? []).filter { $0.outcome == .done }.map(\.step))
+    let done = Set((summary?.stepResults ?? []).filter { $0.outcome == .done }.map(\.step))
     let complete = plan.changes.filter {
       $0.status == .planned && $0.steps.allSatisfy(done.contains)
     }
@@ -27,10 +27,10 @@ package struct RunOutcome: Sendable {
     if isReached(goal) { return goal.reached }
     guard let notStarted = goal.notStarted else { return goal.incomplete }
     // A step that failed or was interrupted may still have taken effect.
-    let isAttempted = (summary?.ends ?? []).contains { end in
+    let isAttempted = (summary?.stepResults ?? []).contains { end in
       switch end.outcome {
       case .done, .failed, .interrupted: notStarted.isFirstStep(end.step)
-      case .skipped, .notBegun: false
+      case .skipped, .notStarted: false
       }
     }
     return isAttempted ? goal.incomplete : notStarted.sentence

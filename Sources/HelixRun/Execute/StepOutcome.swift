@@ -10,7 +10,7 @@ package enum StepOutcome: Hashable, Sendable {
   /// The run was stopped while the step was running.
   case interrupted
   /// The run was stopped before the step started.
-  case notBegun
+  case notStarted
 
   /// The name of the outcome in run records.
   package var name: String {
@@ -19,7 +19,7 @@ package enum StepOutcome: Hashable, Sendable {
     case .failed: "failed"
     case .skipped: "skipped"
     case .interrupted: "interrupted"
-    case .notBegun: "not-begun"
+    case .notStarted: "not-begun"
     }
   }
 
@@ -40,7 +40,7 @@ package enum StepOutcome: Hashable, Sendable {
 
 /// The outcome of a whole run.
 package struct RunSummary: Hashable, Sendable {
-  package struct End: Hashable, Sendable {
+  package struct StepResult: Hashable, Sendable {
     package let step: StepID
     package let title: String
     package let host: HostName?
@@ -59,7 +59,7 @@ package struct RunSummary: Hashable, Sendable {
 
     /// Derives the verdict from the outcomes of all steps.
     package init(of outcomes: [StepOutcome]) {
-      if outcomes.contains(.interrupted) || outcomes.contains(.notBegun) {
+      if outcomes.contains(.interrupted) || outcomes.contains(.notStarted) {
         self = .interrupted
       } else if outcomes.contains(where: { if case .failed = $0 { true } else { false } }) {
         self = outcomes.contains(.done) ? .partlyDone : .failed
@@ -70,10 +70,10 @@ package struct RunSummary: Hashable, Sendable {
   }
 
   /// The result of every step, in plan order.
-  package let ends: [End]
+  package let stepResults: [StepResult]
   package let seconds: Double
   /// The hosts whose changes the plan or a step deferred to a later run.
-  package var leftOut: [LeftOut] = []
+  package var leftOut: [DeferredScope] = []
   /// The after and after-all hooks that the next run has to complete.
   var pendingHooks: [HookStep] = []
   /// The failed steps that deferred their change during the run.
@@ -83,11 +83,11 @@ package struct RunSummary: Hashable, Sendable {
 extension RunSummary {
   /// The number of steps by outcome name.
   package var counts: [String: Int] {
-    Dictionary(ends.map { ($0.outcome.name, 1) }, uniquingKeysWith: +)
+    Dictionary(stepResults.map { ($0.outcome.name, 1) }, uniquingKeysWith: +)
   }
 
   package var verdict: Verdict {
-    let verdict = Verdict(of: ends.map(\.outcome))
+    let verdict = Verdict(of: stepResults.map(\.outcome))
     if verdict == .failed, hasOnlyDeferrals { return .partlyDone }
     return verdict == .done && !leftOut.isEmpty ? .partlyDone : verdict
   }
@@ -99,15 +99,15 @@ extension RunSummary {
 
   /// Records the steps that deferred their change, and adds their hosts and those that depend on them to `leftOut`.
   mutating func addDeferrals(in outcomes: [(step: Step, outcome: StepOutcome)]) {
-    var found: [LeftOut] = []
+    var found: [DeferredScope] = []
     for (step, outcome) in outcomes {
       guard let why = outcome.deferral(of: step) else { continue }
       deferredSteps.insert(step.id)
-      found.append(LeftOut(host: step.id.address.scope.name, reason: why.summary))
+      found.append(DeferredScope(host: step.id.address.scope.name, reason: why.summary))
     }
     for (step, outcome) in outcomes {
       guard case .skipped(let blame) = outcome, deferredSteps.contains(blame) else { continue }
-      found.append(LeftOut(host: step.id.address.scope.name))
+      found.append(DeferredScope(host: step.id.address.scope.name))
     }
     var hosts = Set(leftOut.map(\.host))
     for entry in found where hosts.insert(entry.host).inserted { leftOut.append(entry) }
@@ -115,12 +115,12 @@ extension RunSummary {
 
   /// The hosts on which a change was rolled back.
   package var rolledBackHosts: [HostName] {
-    Set(ends.filter(\.outcome.isRolledBack).compactMap(\.host)).sorted()
+    Set(stepResults.filter(\.outcome.isRolledBack).compactMap(\.host)).sorted()
   }
 
   /// The failed steps, in plan order.
   package var failures: [(step: StepID, diagnostic: Diagnostic)] {
-    ends.compactMap { end in
+    stepResults.compactMap { end in
       guard case .failed(let diagnostic) = end.outcome else { return nil }
       return (end.step, diagnostic)
     }

@@ -153,12 +153,12 @@ extension StepRunner {
 extension TemplateText {
   /// The name that replaces this value in redacted output.
   fileprivate var redactionLabel: String {
-    guard let part = parts.first, parts.count == 1 else { return shown }
+    guard let part = parts.first, parts.count == 1 else { return displayText }
     return switch part {
     case .literal(let text): text
     case .secret(let name): name.rawValue
     case .learned(let name): name.rawValue
-    case .coded(let text, let coding): "\(text.shown)|\(coding.rawValue)"
+    case .coded(let text, let coding): "\(text.displayText)|\(coding.rawValue)"
     }
   }
 }

@@ -30,7 +30,7 @@ extension InstructionRunner {
         }
         if policy.conditionNotMet() { await diagnose(wait, &policy) }
         if let finding = policy.takeUrgentFinding() { await report(finding) }
-        if policy.isHopeless { break }
+        if policy.hasPermanentError { break }
       } catch {
         try Task.checkCancellation()
         if context.shells.isPermanentFailure(error) { throw error }
@@ -49,17 +49,17 @@ extension InstructionRunner {
         await report(status: "waiting until \(wait.condition) (\(left.components.seconds) s left)")
       }
       // Report only persistent errors, because many known errors also occur briefly during a normal start.
-      if hasReportedStatus, let finding = policy.takeLastingFinding() { await report(finding) }
+      if hasReportedStatus, let finding = policy.takePersistentFinding() { await report(finding) }
       try await context.clock.sleep(for: pause)
     }
-    if !policy.isHopeless { await diagnose(wait, &policy) }
+    if !policy.hasPermanentError { await diagnose(wait, &policy) }
     throw waitFailure(wait, after: context.clock.now - start, policy, last)
   }
 
   private func report(_ finding: TimeoutDiagnosis.Finding) async {
     let line = await redactor().redacted(lines: [finding.line]).lastLines.last ?? ""
     await note("log: \(line)")
-    await reportPossibleCause(finding.sign)
+    await reportPossibleCause(finding.knownError)
   }
 
   func reportPossibleCause(_ error: TimeoutDiagnosis.KnownError) async {
@@ -79,7 +79,7 @@ extension InstructionRunner {
       ShellScript(diagnosis.script(of: wait.subject), .continuesOnFailure), .query, become: become,
       timeout: Self.diagnosisTimeout)
     guard let output = try? await execute(command) else { return }
-    policy.diagnosed(output.output, by: diagnosis)
+    policy.recordDiagnosis(output.output, by: diagnosis)
   }
 
   /// Converts a connection error to the output of a failed check.
@@ -101,14 +101,14 @@ extension InstructionRunner {
     _ wait: Wait, after time: Duration, _ policy: WaitPolicy, _ last: CommandOutput
   ) -> Diagnostic {
     let summary =
-      policy.isHopeless
+      policy.hasPermanentError
       ? "gave up after \(DurationText(time).inSeconds) waiting until \(wait.condition): the error is permanent"
       : "timed out after \(DurationText(time).inSeconds) waiting until \(wait.condition)"
     let lines =
       policy.evidence.isEmpty ? plainLines(last.output + last.errors) : policy.evidence
     return Diagnostic(
-      summary, reason: policy.finding?.sign.cause,
-      remedy: policy.finding?.sign.remedy(on: host)
+      summary, reason: policy.finding?.knownError.cause,
+      remedy: policy.finding?.knownError.remedy(on: host)
         ?? "check the host's load and logs, then run apply again",
       evidence: evidence(status: last.status, lines))
   }
@@ -130,7 +130,7 @@ struct WaitPolicy {
   private(set) var finding: TimeoutDiagnosis.Finding?
   private(set) var evidence: [String] = []
   /// Whether the last two diagnoses found the same fatal error, so that further waiting cannot succeed.
-  var isHopeless: Bool { isPersistent && finding?.sign.isFatal == true }
+  var hasPermanentError: Bool { isPersistent && finding?.knownError.isFatal == true }
   /// Whether the last two diagnoses found the same cause.
   private var isPersistent = false
   private var reportedCauses: Set<String> = []
@@ -169,25 +169,26 @@ struct WaitPolicy {
   }
 
   /// Records the output of a diagnosis.
-  mutating func diagnosed(_ output: String, by diagnosis: TimeoutDiagnosis) {
+  mutating func recordDiagnosis(_ output: String, by diagnosis: TimeoutDiagnosis) {
     evidence = plainLines(output)
-    let found = diagnosis.newestSign(in: evidence)
-    isPersistent = found?.sign == finding?.sign
+    let found = diagnosis.latestFinding(in: evidence)
+    isPersistent = found?.knownError == finding?.knownError
     finding = found
   }
 
   /// Returns an urgent finding, once for each cause.
   mutating func takeUrgentFinding() -> TimeoutDiagnosis.Finding? {
-    guard let finding, finding.isUrgent, urgentCauses.insert(finding.sign.cause).inserted else {
+    guard let finding, finding.isUrgent, urgentCauses.insert(finding.knownError.cause).inserted
+    else {
       return nil
     }
-    reportedCauses.insert(finding.sign.cause)
+    reportedCauses.insert(finding.knownError.cause)
     return finding
   }
 
   /// Returns the finding of the last two diagnoses, once for each cause.
-  mutating func takeLastingFinding() -> TimeoutDiagnosis.Finding? {
-    guard isPersistent, let finding, reportedCauses.insert(finding.sign.cause).inserted else {
+  mutating func takePersistentFinding() -> TimeoutDiagnosis.Finding? {
+    guard isPersistent, let finding, reportedCauses.insert(finding.knownError.cause).inserted else {
       return nil
     }
     return finding
@@ -197,15 +198,16 @@ struct WaitPolicy {
 extension TimeoutDiagnosis {
   /// A known error and the most recent output line that matches it.
   struct Finding: Hashable {
-    let sign: KnownError
+    let knownError: KnownError
     let line: String
     let isUrgent: Bool
   }
 
-  func newestSign(in lines: [String]) -> Finding? {
+  func latestFinding(in lines: [String]) -> Finding? {
     for line in lines.reversed() {
       if let sign = knownErrors.first(where: { line.contains($0.pattern) }) {
-        return Finding(sign: sign, line: line, isUrgent: urgentPrefix.map(line.hasPrefix) ?? false)
+        return Finding(
+          knownError: sign, line: line, isUrgent: urgentPrefix.map(line.hasPrefix) ?? false)
       }
     }
     return nil

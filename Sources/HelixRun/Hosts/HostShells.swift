@@ -22,7 +22,7 @@ package struct HostShells: Sendable {
     self.isPermanent = isPermanent
     self.ansible = ansible
     self.sudoPasswords = sudoPasswords
-    self.localHosts = localHosts.union([.here])
+    self.localHosts = localHosts.union([.thisMachine])
     self.hosts = Dictionary(hosts.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
     self.remote = remote
     self.local = local
@@ -87,7 +87,7 @@ package struct HostShells: Sendable {
   }
 
   /// Whether a host's commands run on the machine that helix-infra runs on.
-  func isHere(_ name: HostName) -> Bool { hosts[name]?.isLocal ?? isController(name) }
+  func runsLocally(_ name: HostName) -> Bool { hosts[name]?.isLocal ?? isController(name) }
 
   /// Returns whether the name is a local pseudo-host; an inventory host named `localhost` is an ordinary host.
   private func isController(_ name: HostName) -> Bool {

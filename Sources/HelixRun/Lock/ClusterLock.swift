@@ -62,7 +62,7 @@ package struct ClusterLock: Sendable {
     let liveHolders = reachable.compactMap { server in
       lockState.locks[server].flatMap { $0.state == .live ? $0.holder : nil }
     }
-    let exitedHolders = liveHolders.filter(\.isGone)
+    let exitedHolders = liveHolders.filter(\.hasExited)
     if let holder = liveHolders.first(where: { !exitedHolders.contains($0) }) {
       throw service.heldError(by: holder, lockState)
     }

@@ -14,7 +14,7 @@ package struct Fence: Hashable, Sendable {
   let members: Set<HostName>
 
   /// The exit status with which a host refuses a run, because it has seen a newer one.
-  static let refused = 87
+  static let rejectedStatus = 87
 
   /// The first word of the line with the number and the owner of the newer run.
   private static let marker = "helix-fence"
@@ -38,7 +38,7 @@ package struct Fence: Hashable, Sendable {
 
   /// Returns the diagnostic for a command that the fence rejected; nil for any other failure.
   func refusal(_ output: CommandOutput, by host: HostName) -> Diagnostic? {
-    guard output.status == Self.refused,
+    guard output.status == Self.rejectedStatus,
       let line = plainLines(output.errors).last(where: { $0.hasPrefix(Self.marker) })
     else { return nil }
     let words = line.split(separator: " ", maxSplits: 2).map(String.init)

@@ -50,7 +50,8 @@ package actor HeldLock {
   /// looks up the current holder instead.
   package func recheck(after failures: [Diagnostic]) async {
     if suspension != nil, loss != nil { return await findSuccessor() }
-    guard loss == nil, failures.contains(where: { $0.evidence?.status == Fence.refused }) else {
+    guard loss == nil, failures.contains(where: { $0.evidence?.status == Fence.rejectedStatus })
+    else {
       return
     }
     await withTaskGroup { group in

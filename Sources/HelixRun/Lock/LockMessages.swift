@@ -11,7 +11,7 @@ extension LockService {
       Diagnostic(
         "cluster \(cluster) is locked by another run",
         reason:
-          "\(holder.description) holds the lock\(place) and renewed it \(holder.renewed) s ago",
+          "\(holder.description) holds the lock\(place) and renewed it \(holder.renewedSeconds) s ago",
         remedy: "wait for that run to finish; if it was killed, the lock expires"
           + " \(holder.timeToLive) s after its last renewal (helix-infra unlock shows the lock"
           + " holder)"))

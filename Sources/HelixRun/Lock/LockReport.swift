@@ -5,8 +5,8 @@ package import HelixPlan
 package struct LockReport: Sendable {
   /// The result of querying a server's copy of the lock.
   package enum Answer: Sendable {
-    case seen(ServerLock)
-    case silent(Diagnostic)
+    case reachable(ServerLock)
+    case unreachable(Diagnostic)
   }
 
   /// The result for each server, in inventory order.
@@ -20,34 +20,34 @@ package struct LockReport: Sendable {
 
   /// The errors of the unreachable servers.
   package var connectionErrors: [Diagnostic] {
-    servers.compactMap { if case .silent(let why) = $0.answer { why } else { nil } }
+    servers.compactMap { if case .unreachable(let why) = $0.answer { why } else { nil } }
   }
 
   /// The holders of all copies, whether active or not.
   package var holders: [LockHolder] {
-    servers.compactMap { if case .seen(let lock) = $0.answer { lock.holder } else { nil } }
+    servers.compactMap { if case .reachable(let lock) = $0.answer { lock.holder } else { nil } }
   }
 
   /// A holder that may still be running, if there is one.
-  package var living: LockHolder? {
-    servers.lazy.compactMap { if case .seen(let lock) = $0.answer { lock } else { nil } }
+  package var activeHolder: LockHolder? {
+    servers.lazy.compactMap { if case .reachable(let lock) = $0.answer { lock } else { nil } }
       .first { $0.isAlive }?.holder
   }
 }
 
 extension LockHolder {
   /// Whether the holder was a local process that is known to have exited.
-  package var isGone: Bool { run.isGone }
+  package var hasExited: Bool { run.hasExited }
 }
 
 extension RunIdentity {
   /// Whether the run was a local process that is known to have exited.
-  package var isGone: Bool { LocalProcess.isGone(pid, signature: process) }
+  package var hasExited: Bool { LocalProcess.hasExited(pid, signature: process) }
 }
 
 extension ServerLock {
   /// Whether the copy is unexpired and its holder may still be running.
-  package var isAlive: Bool { state == .live && holder?.isGone == false }
+  package var isAlive: Bool { state == .live && holder?.hasExited == false }
 }
 
 extension ClusterLock {
@@ -57,10 +57,10 @@ extension ClusterLock {
   package func report() async throws -> LockReport {
     let lockState = try await service.readState(waitingForAll: true)
     let servers = service.servers.map { server -> (HostName, LockReport.Answer) in
-      if let lock = lockState.locks[server] { return (server, .seen(lock)) }
+      if let lock = lockState.locks[server] { return (server, .reachable(lock)) }
       return (
         server,
-        .silent(lockState.connectionErrors[server] ?? Diagnostic("\(server) was not queried"))
+        .unreachable(lockState.connectionErrors[server] ?? Diagnostic("\(server) was not queried"))
       )
     }
     return LockReport(servers: servers, majority: service.majority, highest: lockState.highest)
@@ -72,7 +72,7 @@ extension ClusterLock {
   package func remove(_ report: LockReport) async -> (done: [HostName], faults: [Diagnostic]) {
     let number = report.highest + 1
     let outcomes = await withTaskGroup(of: HostAnswer<Diagnostic?>.self) { group in
-      for case (let server, .seen(let lock)) in report.servers {
+      for case (let server, .reachable(let lock)) in report.servers {
         group.addTask { HostAnswer(server, await remove(lock, on: server, number)) }
       }
       for host in service.others {

@@ -21,7 +21,8 @@ enum LockScripts {
     renderScript(
       PackageResources.lock_renew_sh,
       [
-        "run_id": run.id, "run_number": number, "run_owner": run.who, "holder": holder(number, run),
+        "run_id": run.id, "run_number": number, "run_owner": run.userAndHost,
+        "holder": holder(number, run),
       ],
       using: [library])
   }
@@ -30,7 +31,8 @@ enum LockScripts {
   static func release(number: Int, run: RunIdentity, wasHeld: Bool) -> String {
     renderScript(
       PackageResources.lock_release_sh,
-      ["run_id": run.id, "run_number": wasHeld ? number : 0, "run_owner": run.who], using: [library]
+      ["run_id": run.id, "run_number": wasHeld ? number : 0, "run_owner": run.userAndHost],
+      using: [library]
     )
   }
 
@@ -38,7 +40,8 @@ enum LockScripts {
   static func remove(holder: String, number: Int, by run: RunIdentity) -> String {
     renderScript(
       PackageResources.lock_remove_sh,
-      ["expected_run": holder, "run_number": number, "run_owner": run.who], using: [library])
+      ["expected_run": holder, "run_number": number, "run_owner": run.userAndHost], using: [library]
+    )
   }
 
   /// The lines of the holder file that do not depend on the server's clock.

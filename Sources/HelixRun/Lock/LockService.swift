@@ -25,7 +25,7 @@ struct LockService: Sendable {
   var majority: Int { servers.count / 2 + 1 }
 
   func fence(_ number: Int) -> Fence {
-    Fence(number: number, who: run.who, cluster: cluster, members: members)
+    Fence(number: number, who: run.userAndHost, cluster: cluster, members: members)
   }
 
   func runScript(
@@ -85,7 +85,7 @@ struct LockState: Sendable {
   fileprivate(set) var connectionErrors: [HostName: Diagnostic] = [:]
 
   /// The highest run number that any host has seen.
-  var highest: Int { locks.values.map(\.highest).max() ?? 0 }
+  var highest: Int { locks.values.map(\.highestRunNumber).max() ?? 0 }
 }
 
 extension LockService {

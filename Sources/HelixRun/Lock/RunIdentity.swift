@@ -4,19 +4,20 @@ package import HelixPlan
 
 extension RunIdentity {
   /// Returns a new identity for this process, which is running `command`.
-  package static func here(_ command: String) -> RunIdentity {
+  package static func current(_ command: String) -> RunIdentity {
     let now = UTCTime(milliseconds: SystemClock().wallTime)
     return RunIdentity(
-      id: "\(now.compact)-\(getpid())-\(randomNonce().prefix(6))", user: oneLine(userName()),
-      host: oneLine(hostName()), pid: Int(getpid()), command: oneLine(command), started: now.text,
-      process: LocalProcess.mark(of: getpid()) ?? "")
+      id: "\(now.compact)-\(getpid())-\(randomNonce().prefix(6))", user: sanitizedLine(userName()),
+      host: sanitizedLine(hostName()), pid: Int(getpid()), command: sanitizedLine(command),
+      started: now.text,
+      process: LocalProcess.signature(of: getpid()) ?? "")
   }
 }
 
 /// Checks whether a process on this machine has exited.
 enum LocalProcess {
   /// Returns the boot ID, PID namespace and start time of a running process; nil if any is unavailable.
-  static func mark(of pid: pid_t) -> String? {
+  static func signature(of pid: pid_t) -> String? {
     guard let boot = firstLine(of: HostPaths.bootID), let pidNamespace,
       let startTime = startTime(of: pid)
     else {
@@ -28,7 +29,7 @@ enum LocalProcess {
   /// Returns whether the process with this PID and signature is known to have exited.
   ///
   /// Returns false for a process from another machine, boot or container, whose state cannot be checked.
-  static func isGone(_ pid: Int, signature: String) -> Bool {
+  static func hasExited(_ pid: Int, signature: String) -> Bool {
     let fields = signature.split(separator: " ").map(String.init)
     guard fields.count == 3, let pid = pid_t(exactly: pid), pid > 0,
       fields[0] == firstLine(of: HostPaths.bootID), fields[1] == pidNamespace

@@ -26,7 +26,7 @@ extension AppliedState {
   private static func mayBeRotation(_ change: Change, _ steps: [StepID: Step]) -> Bool {
     let instructions = change.steps.flatMap { steps[$0]?.instructions ?? [] }
     guard change.action == .update,
-      let writing = instructions.first(where: { $0.content?.holdsSecret == true })
+      let writing = instructions.first(where: { $0.content?.containsSecret == true })
     else { return false }
     return change.fields.contains { field in
       if let diff = field.diff { return replacesOnlyPlaceholders(diff) }

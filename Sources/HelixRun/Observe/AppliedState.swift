@@ -49,12 +49,12 @@ package struct AppliedState: Sendable {
   /// Returns the digest of each desired field; a field with a diff uses all the content that the change writes.
   static func fields(of change: Change, _ steps: [StepID: Step]) -> [String: String] {
     let written = change.steps.flatMap { steps[$0]?.instructions ?? [] }
-      .compactMap { $0.content?.shown }.joined()
+      .compactMap { $0.content?.displayText }.joined()
     // Without written content, every diff would have the same digest.
     return Dictionary(
       change.fields.filter { $0.diff == nil || !written.isEmpty }.map { field in
         let value = field.diff == nil ? field.after ?? "" : written
-        return ("\(change.address)\t\(oneLine(field.name))", shortDigest(value))
+        return ("\(change.address)\t\(sanitizedLine(field.name))", shortDigest(value))
       }, uniquingKeysWith: { first, _ in first })
   }
 }

@@ -5,7 +5,7 @@ import HelixPlan
 /// The summaries of all operators' runs, of which each server has a copy (docs/decisions/0027-shared-history.md).
 package struct ClusterHistory: Sendable {
   /// The merged copies.
-  package struct Reading: Sendable {
+  package struct Contents: Sendable {
     /// Oldest first; nil if no copy could be read.
     package var runs: [RunExcerpt]?
     package var problems: [Diagnostic] = []
@@ -59,8 +59,8 @@ package struct ClusterHistory: Sendable {
   }
 
   /// Reads all copies; every text in the result is untrusted.
-  package func read() async -> Reading {
-    var reading = Reading()
+  package func read() async -> Contents {
+    var reading = Contents()
     var copies: [[(id: String, run: RunExcerpt)]] = []
     let script = "[ ! -e \(Self.path) ] || tail -n \(Self.maxRuns) \(Self.path)"
     for answer in await runOnServers(script, .query) {

@@ -166,7 +166,7 @@ extension Event {
     package var steps: [String: Int]
     package var seconds: Double
     /// The hosts with deferred changes; nil if there are none.
-    package var leftOut: [LeftOut]?
+    package var leftOut: [DeferredScope]?
     /// The hosts on which a change was rolled back; nil if there are none.
     package var rolledBackHosts: [HostName]?
     /// True if only a phase of the command has ended; otherwise nil.

@@ -76,7 +76,7 @@ extension Event.StepEnded: Codable {
     switch outcome {
     case .failed(let diagnostic): try container.encode(diagnostic, forKey: .diagnostic)
     case .skipped(let blame): try container.encode(blame, forKey: .blame)
-    case .done, .interrupted, .notBegun: break
+    case .done, .interrupted, .notStarted: break
     }
   }
 
@@ -89,7 +89,7 @@ extension Event.StepEnded: Codable {
     switch name {
     case "done": outcome = .done
     case "interrupted": outcome = .interrupted
-    case "not-begun": outcome = .notBegun
+    case "not-begun": outcome = .notStarted
     case "failed": outcome = .failed(try container.decode(Diagnostic.self, forKey: .diagnostic))
     case "skipped":
       outcome = .skipped(blame: try container.decode(StepID.self, forKey: .blame))

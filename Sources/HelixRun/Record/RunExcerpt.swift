@@ -73,7 +73,7 @@ extension Diagnostic.Evidence {
   /// The line that most likely names the cause; it is a guess for display, and no decision depends on it.
   package var cause: String? {
     let lines = lastLines.filter {
-      !$0.trimmingBlanks.isEmpty && !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
+      !$0.trimmingWhitespace.isEmpty && !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
     }
     func last(containing words: String...) -> String? {
       lines.last { line in words.contains { line.contains($0) } }

@@ -17,10 +17,10 @@ package enum RunHistory {
   }
 
   /// The parsed contents of a run record.
-  package struct Reading: Sendable {
+  package struct Contents: Sendable {
     package let lines: [RunRecord.Line]
     /// Whether the last line is truncated because the run was killed while writing it.
-    package let isCut: Bool
+    package let isTruncated: Bool
 
     /// Whether the run has recorded its result.
     package var isComplete: Bool { RunExcerpt(started: "", events: lines.map(\.event)).end != nil }
@@ -85,7 +85,7 @@ package enum RunHistory {
   /// Parses a run record.
   ///
   /// - Throws: A `Diagnostic` if the record does not exist or a complete line is invalid.
-  package static func read(_ path: String) throws(Diagnostic) -> Reading {
+  package static func read(_ path: String) throws(Diagnostic) -> Contents {
     guard let bytes = try contents(of: path) else {
       throw Diagnostic("run record \"\(path)\" does not exist")
     }
@@ -96,11 +96,13 @@ package enum RunHistory {
       do {
         lines.append(try line(Data(row)))
       } catch {
-        if lacksFinalNewline, index == rows.count - 1 { return Reading(lines: lines, isCut: true) }
+        if lacksFinalNewline, index == rows.count - 1 {
+          return Contents(lines: lines, isTruncated: true)
+        }
         throw unreadable(path, line: index + 1, error)
       }
     }
-    return Reading(lines: lines, isCut: false)
+    return Contents(lines: lines, isTruncated: false)
   }
 
   private static func line(_ row: Data) throws -> RunRecord.Line {

@@ -16,7 +16,7 @@ package enum RunLock {
   }
 
   /// Another run holds the lock.
-  package struct Taken: Error {
+  package struct HeldError: Error {
     /// Nil if the holder has not written its identity yet.
     package let holder: Holder?
     package let diagnostic: Diagnostic
@@ -26,8 +26,8 @@ package enum RunLock {
 
   /// Runs `work` while holding the directory's lock for `cluster`; runs without a cluster share one lock.
   ///
-  /// - Throws: `Taken`, a `Diagnostic` if the lock file cannot be created, or the error from `work`.
-  package static func held<Value>(
+  /// - Throws: `HeldError`, a `Diagnostic` if the lock file cannot be created, or the error from `work`.
+  package static func withLock<Value>(
     for cluster: String? = nil, in folder: String = StateFolder.path,
     clock: any RunClock = SystemClock(),
     _ work: () async throws -> Value
@@ -35,7 +35,7 @@ package enum RunLock {
     try StateFolder.prepare(folder)
     let path = "\(folder)/\(file)" + (cluster.map { "-\($0)" } ?? "")
     do {
-      let value = try await FileLock.holding(path) { file in
+      let value = try await FileLock.withLock(path) { file in
         let holder = Holder(
           pid: Int(getpid()), host: hostName(),
           started: UTCTime(milliseconds: clock.wallTime).text)
@@ -54,10 +54,10 @@ package enum RunLock {
     (try? contents(of: path)).flatMap { try? JSONDecoder().decode(Holder.self, from: Data($0)) }
   }
 
-  private static func lockHeldError(_ path: String) -> Taken {
+  private static func lockHeldError(_ path: String) -> HeldError {
     let holder = readHolder(path)
     let who = holder.map { "process \($0.pid) on \($0.host), since \($0.started)" }
-    return Taken(
+    return HeldError(
       holder: holder,
       diagnostic: Diagnostic(
         "another run holds the lock \(path)",

@@ -1,6 +1,6 @@
 # helix_fence NUMBER OWNER FILE succeeds unless the host has seen a newer run, and records this run in FILE.
 #
-# It returns 87 (`Fence.refused`) and prints the newer run on stderr, or 86 if it cannot record the run.
+# It returns 87 (`Fence.rejectedStatus`) and prints the newer run on stderr, or 86 if it cannot record the run.
 # Two runs can arrive at the same moment, so the file is changed under a lock, and only to a higher number.
 # The body is a subshell, which keeps its variables and the lock away from the script that follows.
 helix_fence() (

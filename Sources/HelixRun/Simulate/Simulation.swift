@@ -14,14 +14,14 @@ package struct Simulation {
 
   /// The result of a simulated run.
   package struct Result: Sendable {
-    package let ends: [(step: Step, outcome: StepOutcome)]
+    package let outcomes: [(step: Step, outcome: StepOutcome)]
     package let milliseconds: Int
     /// The running and total voting members when the most members were down; nil if there are no members.
     package let fewestVoters: (up: Int, of: Int)?
     /// Violated safety rules; empty when there are none.
     package let violations: [String]
     /// The trace; empty unless `isTracing` was set.
-    package let story: [Line]
+    package let trace: [Line]
   }
 
   let setup: SimulationSetup
@@ -66,7 +66,7 @@ package struct Simulation {
   package mutating func run() -> Result {
     while checks.violations.isEmpty {
       beginSteps()
-      if walk.isOver { break }
+      if walk.isFinished { break }
       guard let (time, event) = queue.next(), queue.count < SimulationChecks.maxEvents else {
         checks.recordViolation("the run is stuck and never finishes")
         break
@@ -81,8 +81,8 @@ package struct Simulation {
     }
     checkOutcomes()
     return Result(
-      ends: walk.outcomes, milliseconds: now, fewestVoters: cluster.fewestVoters,
-      violations: checks.violations, story: traceBuffer?.lines ?? [])
+      outcomes: walk.outcomes, milliseconds: now, fewestVoters: cluster.fewestVoters,
+      violations: checks.violations, trace: traceBuffer?.lines ?? [])
   }
 
   func trace(_ text: @autoclosure () -> String) {
@@ -100,8 +100,8 @@ extension Simulation {
   private mutating func beginSteps() {
     let batch = walk.begin(atMost: parallelism, now: time)
     for (step, reason) in batch.waiting { trace("\(step.title) is waiting: \(reason)") }
-    for (step, _) in batch.undone { undo(step, checkedAt: now) }
-    for step in batch.begun { begin(step, checkedAt: now) }
+    for (step, _) in batch.rollbacks { undo(step, checkedAt: now) }
+    for step in batch.started { begin(step, checkedAt: now) }
     if batch.needsQuorumCheck { startQuorumCheck() }
     guard let next = walk.nextCheck(after: time) else { return }
     let wake = Int(next.inMilliseconds)

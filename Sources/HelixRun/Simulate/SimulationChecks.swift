@@ -132,7 +132,7 @@ extension Simulation {
         case (.done, .done), (.failed, .failed), (.skipped, .skipped),
           (.interrupted, .interrupted):
           true
-        case (.waiting, .notBegun): isStopping
+        case (.waiting, .notStarted): isStopping
         default: false
         }
       if !isExpected {

@@ -33,11 +33,11 @@ struct DataKeyRecovery {
   }
 
   private mutating func run() throws(DataKeyProblem) -> DataKey {
-    let nonInteractive = keyring.identities.filter { !$0.asks }
+    let nonInteractive = keyring.identities.filter { !$0.mayPrompt }
     let localKeys = Set(nonInteractive.flatMap(\.recipients).map { MasterKey.age($0).canonical })
     attempt(nonInteractive) { localKeys.contains($0.canonical) }
     attempt(nonInteractive) { $0.kind == "age" }
-    attempt(keyring.identities.filter(\.asks)) { $0.kind == "age" }
+    attempt(keyring.identities.filter(\.mayPrompt)) { $0.kind == "age" }
     attemptByRecipient()
     attempt { $0.kind == "pgp" }
     attempt { _ in true }

@@ -12,10 +12,10 @@ extension SOPSMetadata {
   }
 
   /// Sets the MAC and the modification time that it is bound to.
-  mutating func stamp(_ mac: String, at timestamp: Timestamp) {
+  mutating func setMAC(_ mac: String, at timestamp: Timestamp) {
     self.mac = mac
     lastModified = timestamp
-    fields["lastmodified"] = .text(timestamp.secondText)
+    fields["lastmodified"] = .text(timestamp.rfc3339)
     fields["mac"] = .text(mac)
     // SOPS rejects files without a valid version.
     if fields["version"]?.text.map(Self.isVersion) != true {
@@ -80,7 +80,7 @@ extension SOPSMetadata.Entry {
     Self(
       key: .pgp(fingerprint),
       fields: [
-        .init("created_at", .text(timestamp.secondText)), .init("enc", .text(wrapped)),
+        .init("created_at", .text(timestamp.rfc3339)), .init("enc", .text(wrapped)),
         .init("fp", .text(fingerprint)),
       ])
   }

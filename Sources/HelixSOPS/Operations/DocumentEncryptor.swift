@@ -72,12 +72,12 @@ struct DocumentEncryptor {
   ) throws(SOPSProblem) -> [UInt8] {
     let digest = SOPSValue.text(Array(mac.text.utf8))
     guard
-      let encryptedMAC = cipher.seal(digest, at: Array(now.secondText.utf8), random: &random)
+      let encryptedMAC = cipher.seal(digest, at: Array(now.rfc3339.utf8), random: &random)
     else { throw .roundTripFailed(file: file) }
     var metadata = metadata
-    metadata.stamp(encryptedMAC, at: now)
+    metadata.setMAC(encryptedMAC, at: now)
     let bytes = try text.rewritten(replacements, metadata: .fields(metadata.fields))
-    try SOPSDocument.check(
+    try SOPSDocument.verifyRoundTrip(
       bytes, format: text.format, file: file, dataKey: cipher.key, values: values)
     return bytes
   }
@@ -85,7 +85,7 @@ struct DocumentEncryptor {
 
 extension SOPSDocument {
   /// Verifies that a newly encrypted file decrypts to `values`.
-  static func check(
+  static func verifyRoundTrip(
     _ bytes: [UInt8], format: SOPSFormat, file: String, dataKey: DataKey, values: [SOPSValue]
   ) throws(SOPSProblem) {
     let roundTrips: Bool

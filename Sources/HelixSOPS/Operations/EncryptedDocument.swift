@@ -25,7 +25,7 @@ package struct EncryptedDocument: Sendable {
   package init(
     _ bytes: [UInt8], format: SOPSFormat, file: String
   ) throws(SOPSProblem) {
-    try self.init(try SOPSText.reading(bytes, format: format, file: file))
+    try self.init(try SOPSText.parseDocument(bytes, format: format, file: file))
   }
 
   package var file: String { text.file }
@@ -44,13 +44,13 @@ extension SOPSText {
   fileprivate var containsCiphertext: Bool {
     items.contains { item in
       guard let text = item.value.textBytes else { return false }
-      guard format == .binary else { return CipherText.begins(text) }
+      guard format == .binary else { return CipherText.hasCiphertextPrefix(text) }
       let start = text.prefix(200).filter { ![0x20, 0x09, 0x0A, 0x0D].contains($0) }
       return start.starts(with: #"{"data":"ENC[AES256_GCM,data:"#.utf8)
     }
   }
 
-  static func reading(
+  static func parseDocument(
     _ bytes: [UInt8], format: SOPSFormat, file: String
   ) throws(SOPSProblem) -> SOPSText {
     do throws(Diagnostic) {
@@ -78,10 +78,10 @@ extension EncryptedDocument {
       edited.bytes.dropLast(tail) + whole[head..<(whole.count - tail)] + bare.suffix(tail)
     guard
       let merged = try? SOPSText.parse(Array(bytes), format: text.format, file: text.file),
-      merged.metadata == text.metadata, merged.documents == edited.documents,
+      merged.metadata == text.metadata, merged.documentCount == edited.documentCount,
       merged.items.count == edited.items.count,
       zip(merged.items, edited.items).allSatisfy({
-        $0.value.isSame(as: $1.value) && $0.place == $1.place && $0.document == $1.document
+        $0.value.isSame(as: $1.value) && $0.path == $1.path && $0.document == $1.document
           && $0.comments == $1.comments
       })
     else { return nil }

@@ -40,7 +40,7 @@ extension SOPSDocument {
     }
     let below = leaves.indices.filter { index in
       let item = leaves[index].item
-      return item.document == 0 && !leaves[index].value.isComment && item.place.starts(with: path)
+      return item.document == 0 && !leaves[index].value.isComment && item.path.starts(with: path)
     }
     guard let place = below.first else {
       guard let new = encrypted.text.insertingPlaceholder(at: path) else {
@@ -51,7 +51,7 @@ extension SOPSDocument {
       return try setting(
         new.index, to: value, new.text, leaves, moved: new.moved, tools: tools, random: &random)
     }
-    guard below.count == 1, leaves[place].item.place.count == path.count else {
+    guard below.count == 1, leaves[place].item.path.count == path.count else {
       throw .notOneValue(path, file: file)
     }
     guard !leaves[place].value.isSame(as: value) else { return nil }
@@ -120,7 +120,7 @@ private struct ReusableCiphertexts {
     var isReused = leaves.map { _ in false }
     var unmatched: [Int] = []
     for (index, item) in text.items.enumerated() {
-      let key = LocatedContent(document: item.document, place: item.place, content: content(item))
+      let key = LocatedContent(document: item.document, place: item.path, content: content(item))
       if let leaf = unmoved[key]?.popLast() {
         isReused[leaf] = true
         texts[index] = leaves[leaf].ciphertext
@@ -147,7 +147,7 @@ private struct ReusableCiphertexts {
 
   private func locatedContent(_ leaf: SOPSDocument.Leaf) -> LocatedContent {
     LocatedContent(
-      document: leaf.item.document, place: leaf.item.place,
+      document: leaf.item.document, place: leaf.item.path,
       content: Content(leaf.binding, leaf.value))
   }
 }
@@ -172,7 +172,7 @@ extension SOPSText {
       let parsed = try? SOPSText.parse(bytes, format: format, file: file),
       parsed.metadata == metadata, parsed.items.count == items.count + 1,
       let index = parsed.items.firstIndex(where: {
-        $0.document == 0 && $0.place == path && $0.value == .text([])
+        $0.document == 0 && $0.path == path && $0.value == .text([])
       })
     else { return nil }
     var rest = parsed.items
@@ -180,7 +180,7 @@ extension SOPSText {
     var moved: Set<Int> = []
     for (place, (new, old)) in zip(rest, items).enumerated() {
       guard new.value.isSame(as: old.value), new.document == old.document else { return nil }
-      guard new.place != old.place else { continue }
+      guard new.path != old.path else { continue }
       // Only comments may move: the comment of an empty list now belongs to the new value.
       guard new.isComment else { return nil }
       moved.insert(place < index ? place : place + 1)

@@ -52,7 +52,7 @@ extension SOPSDocument {
     var encryptor = DocumentEncryptor(text, dataKey, metadata)
     try encryptor.run(values: { text.items[$0].value }, random: &random)
     guard encryptor.encryptedValues > 0 else { throw .nothingSelected(metadata.rule, file: file) }
-    let groups = try wrapped(file) { () throws(WrapProblem) in
+    let groups = try mappingWrapErrors(file) { () throws(WrapProblem) in
       try tools.entries(
         dataKey, for: options.groups, threshold: options.threshold, random: &random)
     }
@@ -67,13 +67,13 @@ extension SOPSDocument {
     if format != .binary, bytes.allSatisfy({ [9, 10, 13, 32].contains($0) }) {
       throw .empty(file: file)
     }
-    let text = try SOPSText.reading(bytes, format: format, file: file)
+    let text = try SOPSText.parseDocument(bytes, format: format, file: file)
     guard text.metadata == nil, !text.hasLaterMetadata else { throw .alreadyEncrypted(file: file) }
-    guard text.obstacles.isEmpty else { throw .obstacles(text.obstacles) }
+    guard text.unsupportedContent.isEmpty else { throw .obstacles(text.unsupportedContent) }
     return text
   }
 
-  static func wrapped<Result>(
+  static func mappingWrapErrors<Result>(
     _ file: String, _ body: () throws(WrapProblem) -> Result
   ) throws(SOPSProblem) -> Result {
     do throws(WrapProblem) {

@@ -13,7 +13,7 @@ package struct Rotation: Sendable {
   package var bytes: [UInt8]
   package var change: KeyChange
   /// The locations of the secrets, which holders of the old data key still know.
-  package var places: [ValueLocation]
+  package var secretLocations: [ValueLocation]
 }
 
 extension EncryptedDocument {
@@ -49,7 +49,7 @@ extension SOPSDocument {
   ) throws(SOPSProblem) -> [UInt8]? {
     guard !encrypted.keyChange(to: groups, threshold: threshold).isEmpty else { return nil }
     var metadata = encrypted.metadata
-    let entries = try Self.wrapped(file) { () throws(WrapProblem) in
+    let entries = try Self.mappingWrapErrors(file) { () throws(WrapProblem) in
       guard groups.count == 1, metadata.groups.count == 1 else {
         // Shares from different splits cannot be combined, so regenerate all of them.
         return try tools.entries(
@@ -59,7 +59,7 @@ extension SOPSDocument {
     }
     metadata.setGroups(entries, threshold: threshold)
     let bytes = try encrypted.text.rewritten([:], metadata: .fields(metadata.fields))
-    try Self.check(
+    try Self.verifyRoundTrip(
       bytes, format: encrypted.text.format, file: file, dataKey: dataKey,
       values: leaves.map(\.value))
     return bytes
@@ -96,13 +96,13 @@ extension SOPSDocument {
     let threshold = groups == nil ? metadata.threshold : threshold
     let change = encrypted.keyChange(to: target, threshold: threshold)
     let newKey = DataKey(random: &random)
-    let entries = try Self.wrapped(file) { () throws(WrapProblem) in
+    let entries = try Self.mappingWrapErrors(file) { () throws(WrapProblem) in
       try tools.entries(newKey, for: target, threshold: threshold, random: &random)
     }
     metadata.setGroups(entries, threshold: threshold)
     var encryptor = DocumentEncryptor(encrypted.text, newKey, metadata)
     try encryptor.run(values: { leaves[$0].value }, random: &random)
     let bytes = try encryptor.finish(metadata, at: tools.now, random: &random)
-    return Rotation(bytes: bytes, change: change, places: secretLocations)
+    return Rotation(bytes: bytes, change: change, secretLocations: secretLocations)
   }
 }

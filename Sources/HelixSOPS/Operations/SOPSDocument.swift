@@ -56,7 +56,7 @@ package struct SOPSDocument: Sendable {
 
 extension SOPSItem {
   var valueLocation: ValueLocation {
-    ValueLocation(document: document, steps: place, location: location)
+    ValueLocation(document: document, steps: path, location: location)
   }
 
   /// The additional authenticated data that binds the item's ciphertext to its key path.
@@ -64,8 +64,8 @@ extension SOPSItem {
 
   /// The candidates for the additional data; a comment has several because parsers disagree about its parent.
   var bindings: [[UInt8]] {
-    guard value.isComment, !containers.isEmpty else { return [ValueCipher.place(keys)] }
-    return containers.map { ValueCipher.place($0.keys) }
+    guard value.isComment, !containers.isEmpty else { return [ValueCipher.additionalData(keys)] }
+    return containers.map { ValueCipher.additionalData($0.keys) }
   }
 }
 
@@ -101,7 +101,7 @@ private struct DocumentDecryptor {
 
   /// Detects an encrypted comment by its prefix instead of the rule, because parsers disagree about a comment's path.
   private func isEncryptedComment(_ item: SOPSItem) -> Bool {
-    if case .comment(let text) = item.value { CipherText.begins(text) } else { false }
+    if case .comment(let text) = item.value { CipherText.hasCiphertextPrefix(text) } else { false }
   }
 
   private func leaf(
@@ -135,7 +135,7 @@ private struct DocumentDecryptor {
 
   func checkMAC() throws(SOPSProblem) {
     guard let stored = encrypted.metadata.mac else { throw .macMissing(file: encrypted.file) }
-    let binding = Array(encrypted.metadata.lastModified.secondText.utf8)
+    let binding = Array(encrypted.metadata.lastModified.rfc3339.utf8)
     guard let opened = try? cipher.open(Array(stored.utf8), at: binding),
       let expected = opened.textBytes
     else { throw .macNotAuthentic(file: encrypted.file) }
@@ -192,7 +192,8 @@ extension SOPSDocument {
   ///
   /// - Throws: `noSuchPlace`.
   package func extracted(_ path: [PathStep]) throws(SOPSProblem) -> [UInt8] {
-    let plain = try SOPSText.reading(try decrypted(), format: encrypted.text.format, file: file)
+    let plain = try SOPSText.parseDocument(
+      try decrypted(), format: encrypted.text.format, file: file)
     guard let excerpt = try? plain.excerpt(at: path) else {
       throw .noSuchPlace(path, file: file)
     }

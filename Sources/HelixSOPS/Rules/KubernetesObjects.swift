@@ -7,7 +7,7 @@ struct KubernetesObjects {
 
   init(_ items: [SOPSItem]) {
     for item in items {
-      let place = item.place
+      let place = item.path
       guard place.last == .key("kind"), case .text(let kind) = item.value else { continue }
       kinds[item.document, default: [:]][Array(place.dropLast())] = String(
         decoding: kind, as: UTF8.self)
@@ -19,7 +19,7 @@ struct KubernetesObjects {
 
   /// Whether the item is a value of a Secret, which may be nested in a List or in the values of a chart.
   func isSecretValue(_ item: SOPSItem) -> Bool {
-    let place = item.place
+    let place = item.path
     return place.indices.contains { index in
       let owner = Array(place[..<index])
       guard [.key("data"), .key("stringData")].contains(place[index]),

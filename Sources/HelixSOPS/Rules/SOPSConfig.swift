@@ -30,7 +30,8 @@ package struct SOPSConfig: Sendable {
     let path = ConfigPath.relativePath(ConfigPath.folder(of: config), fullPath) ?? fullPath
     let index = rules.firstIndex { $0.pathPattern?.matches(path) ?? true }
     return RuleDecision(
-      path: path, rule: index.map { rules[$0] }, passedOver: Array(rules[..<(index ?? rules.count)])
+      path: path, rule: index.map { rules[$0] },
+      skippedRules: Array(rules[..<(index ?? rules.count)])
     )
   }
 }
@@ -62,11 +63,11 @@ package struct RuleDecision: Sendable {
   /// The first rule that matches; nil when none does.
   package let rule: CreationRule?
   /// The earlier rules that did not match.
-  package let passedOver: [CreationRule]
+  package let skippedRules: [CreationRule]
 
   /// One line for each rule that was evaluated.
   package var explanation: [String] {
-    let mismatches = passedOver.map { rule in
+    let mismatches = skippedRules.map { rule in
       "\(rule.title) does not apply: \(rule.patternDescription) does not match \"\(path)\""
     }
     guard let rule else { return mismatches + ["no rule applies to \"\(path)\""] }

@@ -166,7 +166,7 @@ extension SOPSConfigReader {
         remedy: "quote the key", at: node)
       return []
     }
-    return text.split(separator: ",").map(\.trimmingBlanks).filter { !$0.isEmpty }
+    return text.split(separator: ",").map(\.trimmingWhitespace).filter { !$0.isEmpty }
       .map { Located($0, at: node.location) }
   }
 }

@@ -30,7 +30,7 @@ package struct SelectionRule: Hashable, Sendable {
   package static let standard = SelectionRule(.unencryptedSuffix, "_unencrypted")
 
   /// Whether the rule matches the values to encrypt, rather than the values to leave unencrypted.
-  package var namesSecrets: Bool {
+  package var encryptsMatches: Bool {
     switch kind {
     case .encryptedSuffix, .encryptedRegex, .encryptedCommentRegex: true
     case .unencryptedSuffix, .unencryptedRegex, .unencryptedCommentRegex: false
@@ -39,7 +39,7 @@ package struct SelectionRule: Hashable, Sendable {
 
   /// The consequence of an invalid pattern, which SOPS silently treats as never matching.
   var invalidPatternEffect: String {
-    namesSecrets
+    encryptsMatches
       ? "SOPS would silently ignore it and leave every value in plain text"
       : "SOPS would silently ignore it and encrypt every value"
   }
@@ -82,7 +82,7 @@ struct ValueSelection: Sendable {
       case .unencryptedCommentRegex, .encryptedCommentRegex:
         comments.contains { pattern?.matches($0) ?? false }
       }
-    return isNamed == rule.namesSecrets
+    return isNamed == rule.encryptsMatches
   }
 
   /// Whether a value or comment of a document is encrypted.
@@ -121,7 +121,7 @@ extension SOPSText {
   /// Values of a plain file that a rule would encrypt.
   package func valuesToEncrypt(by rule: SelectionRule) -> [ValueLocation] {
     let selection = ValueSelection(lenient: format == .binary ? .standard : rule)
-    let objects = KubernetesObjects(rule.namesSecrets ? items : [])
+    let objects = KubernetesObjects(rule.encryptsMatches ? items : [])
     // A `.sops.` file name requires encryption regardless of the object kind, except for ConfigMaps.
     let isMarked = file.contains(".sops.")
     return items.filter { item in

@@ -22,12 +22,12 @@ package struct SOPSItem: Sendable {
   private var commentTable: CommentTable
 
   /// The item's path, including list indices; a comment has the path of its nearest container.
-  package var place: [PathStep] {
+  package var path: [PathStep] {
     (holder?.steps ?? []) + (step.map { [$0] } ?? [])
   }
 
   /// The path without list indices, as used by selection rules and the cipher.
-  package var keys: [String] { place.keys }
+  package var keys: [String] { path.keys }
 
   /// Whether the item is a comment, encrypted or not.
   package var isComment: Bool { value.isComment }

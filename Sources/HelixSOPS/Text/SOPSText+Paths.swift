@@ -33,7 +33,7 @@ extension SOPSText {
   }
 
   private func flatExcerpt(at path: [PathStep]) throws(Diagnostic) -> [UInt8] {
-    guard let item = items.first(where: { $0.place == path && !$0.isComment }) else {
+    guard let item = items.first(where: { $0.path == path && !$0.isComment }) else {
       throw missing(path)
     }
     return FlatText.text(of: item.value)
@@ -51,7 +51,7 @@ extension SOPSText {
         because: "the path must not be empty or start with \"sops\"")
     }
     switch body {
-    case .whole:
+    case .rawBinary:
       throw makeError("cannot set a value at this path", because: "a binary file has no keys")
     case .lines(let lines): return try LinesEdit.setting(self, lines, value, at: path)
     case .tree(let tree):

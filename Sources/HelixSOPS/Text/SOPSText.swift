@@ -14,14 +14,14 @@ package struct SOPSText: Sendable {
   /// The first document's `sops` block; nil when there is none.
   package let metadata: MetadataValue?
   /// Diagnostics for content that SOPS cannot represent, which prevent encryption but not decryption.
-  package let obstacles: [Diagnostic]
+  package let unsupportedContent: [Diagnostic]
   /// Whether a document after the first has a top-level `sops` key.
   var hasLaterMetadata: Bool {
     guard case .tree(let tree) = body else { return false }
     return tree.metadataKeys.dropFirst().contains { $0 != nil }
   }
   /// The number of documents in the file.
-  package let documents: Int
+  package let documentCount: Int
 
   /// The source positions of the items.
   let body: Body
@@ -30,11 +30,12 @@ package struct SOPSText: Sendable {
     case tree(TreeBody)
     case lines(LinesBody)
     /// An unencrypted binary file.
-    case whole
+    case rawBinary
   }
 
   /// The error message for a document whose root is not a mapping.
-  package static let noMap = "SOPS supports only documents with a mapping at the top level"
+  package static let nonMappingRootReason =
+    "SOPS supports only documents with a mapping at the top level"
 
   /// Parses a file, and throws if its syntax is invalid.
   package static func parse(
@@ -62,7 +63,7 @@ package struct SOPSText: Sendable {
   ) throws(Diagnostic) -> [UInt8] {
     if format == .binary { return try replacingBinary(edits, metadata: metadata) }
     return switch body {
-    case .whole: bytes
+    case .rawBinary: bytes
     case .lines(let lines): try LinesEdit.replacing(self, lines, edits, metadata: metadata)
     case .tree(let tree): try TreeEdit.replacing(self, tree, edits, metadata: metadata)
     }
@@ -102,8 +103,8 @@ extension SOPSText {
     self.file = file
     self.bytes = bytes
     items = walk.items
-    obstacles = walk.obstacles
-    documents = tree.documents.count
+    unsupportedContent = walk.unsupportedContent
+    documentCount = tree.documents.count
     let body = TreeBody(
       tree: tree, text: text, itemPositions: walk.itemPositions, metadataKeys: walk.metadataKeys,
       isJSON: format != .yaml)

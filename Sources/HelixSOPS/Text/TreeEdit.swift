@@ -109,7 +109,8 @@ struct TreeEdit {
     of node: Int, for replacement: Replacement, item: Int
   ) -> TextNode.Style? {
     let place = tree.nodes[node]
-    let isEncrypted = source.items[item].value.textBytes.map(CipherText.begins) ?? false
+    let isEncrypted =
+      source.items[item].value.textBytes.map(CipherText.hasCiphertextPrefix) ?? false
     switch (replacement, place.style) {
     case (.unquotedCiphertext, _): return .plain
     case (.ciphertext, .plain) where place.isInFlow && !isEncrypted: return .single
@@ -221,7 +222,7 @@ struct TreeEdit {
     let node = tree.nodes[index]
     guard let tag = tree.extras[index]?.tag else { return node.start }
     if case .text(let text) = value, UTF8Step.isValid(text),
-      tree.extras[index]?.meaning == "tag:yaml.org,2002:str"
+      tree.extras[index]?.expandedTag == "tag:yaml.org,2002:str"
     {
       return node.start
     }

@@ -23,7 +23,7 @@ extension TreeWalk {
       reportUnsupported(
         "an alias is used as a key", at: key, because: "SOPS writes keys as plain strings")
     }
-    let tag = tree.extras[source]?.meaning ?? "!"
+    let tag = tree.extras[source]?.expandedTag ?? "!"
     if tree.nodes[source].style == .plain, bytes == Array("<<".utf8), tag == "!" {
       reportUnsupported(
         "a merge key cannot be encrypted", at: key,
@@ -49,7 +49,7 @@ extension TreeWalk {
         because: "integers must not exceed 9223372036854775807, and a value must match its YAML tag"
       )
     }
-    guard let meaning = tree.extras[node]?.meaning, meaning != "!" else { return }
+    guard let meaning = tree.extras[node]?.expandedTag, meaning != "!" else { return }
     if !meaning.hasPrefix(Self.core) {
       reportUnsupported(
         "a custom tag cannot be encrypted", at: node, because: "SOPS drops such tags")
@@ -118,7 +118,7 @@ struct TreeValue {
   private func typed(_ bytes: [UInt8], _ node: Int) -> SOPSValue? {
     let isPlain = tree.nodes[node].style == .plain
     if scalar.isJSON { return isPlain ? json(bytes) : .text(bytes) }
-    guard let meaning = tree.extras[node]?.meaning, meaning != "!" else {
+    guard let meaning = tree.extras[node]?.expandedTag, meaning != "!" else {
       return isPlain ? YAMLResolver.resolve(bytes) : .text(bytes)
     }
     switch meaning {

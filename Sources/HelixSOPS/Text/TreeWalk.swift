@@ -34,7 +34,7 @@ struct TreeWalk {
 
   var items: [SOPSItem] = []
   var itemPositions: [ItemPosition] = []
-  var obstacles: [Diagnostic] = []
+  var unsupportedContent: [Diagnostic] = []
   /// The key of every document's `sops` block.
   var metadataKeys: [Int?] = []
   var frames: [Frame] = []
@@ -63,7 +63,7 @@ struct TreeWalk {
   }
 
   mutating func walk() throws(ParseError) {
-    if let place = tree.newerVersion {
+    if let place = tree.yaml12DirectiveOffset {
       reportUnsupported(
         "the file declares YAML 1.2", from: place, because: "SOPS supports only YAML 1.1")
     }
@@ -79,7 +79,7 @@ struct TreeWalk {
         guard format == .yaml, root.kind == .scalar, root.style == .plain,
           values.value(of: place.root) == .null
         else {
-          throw ParseError(SOPSText.noMap, at: root.start)
+          throw ParseError(SOPSText.nonMappingRootReason, at: root.start)
         }
         flushComments(before: place.end, next: nil)
       }
@@ -241,7 +241,7 @@ struct TreeWalk {
   private mutating func reportUnsupported(
     _ summary: String, from offset: Int, because reason: String
   ) {
-    guard obstacles.count < TextLimit.obstacles else { return }
-    obstacles.append(Diagnostic(summary, reason: reason, at: location(offset)))
+    guard unsupportedContent.count < TextLimit.maxReportedProblems else { return }
+    unsupportedContent.append(Diagnostic(summary, reason: reason, at: location(offset)))
   }
 }

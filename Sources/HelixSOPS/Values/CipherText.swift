@@ -16,7 +16,7 @@ package struct CipherText: Hashable, Sendable {
 
   /// Parses a ciphertext, ignoring any text after the closing bracket as SOPS does.
   package init?(_ text: [UInt8]) {
-    guard Self.begins(text) else { return nil }
+    guard Self.hasCiphertextPrefix(text) else { return nil }
     var rest = text.dropFirst(Self.start.count)
     rest = rest.prefix { $0 != UInt8(ascii: "\n") }
     guard let end = rest.lastIndex(of: UInt8(ascii: "]")) else { return nil }
@@ -39,7 +39,7 @@ package struct CipherText: Hashable, Sendable {
   }
 
   /// Whether `text` starts with the ciphertext prefix.
-  package static func begins(_ text: [UInt8]) -> Bool { text.starts(with: start) }
+  package static func hasCiphertextPrefix(_ text: [UInt8]) -> Bool { text.starts(with: start) }
 
   private static let start = Array("ENC[AES256_GCM,data:".utf8)
 

@@ -46,10 +46,10 @@ package struct Timestamp: Hashable, Sendable {
   }
 
   /// The timestamp in whole seconds, which is the form that the MAC is bound to.
-  package var secondText: String { dateTime + offset }
+  package var rfc3339: String { dateTime + offset }
 
   /// The timestamp with nanoseconds, which is the form used to encrypt time values.
-  package var nanosecondText: String {
+  package var rfc3339Nano: String {
     dateTime + (fraction.isEmpty ? "" : "." + fraction) + offset
   }
 

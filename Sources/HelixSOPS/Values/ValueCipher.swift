@@ -24,7 +24,7 @@ struct ValueCipher {
   let key: DataKey
 
   /// Returns the additional data that binds a value to its path: each key followed by a colon.
-  static func place(_ keys: [String]) -> [UInt8] {
+  static func additionalData(_ keys: [String]) -> [UInt8] {
     Array((keys.joined(separator: ":") + ":").utf8)
   }
 
@@ -71,7 +71,7 @@ struct ValueCipher {
     case "int": value = Int64(text).map { .integer($0) }
     case "float": value = number(text).map { .number($0) }
     case "bool": value = boolean(text).map { .boolean($0) }
-    case "time": value = Timestamp(text).map { .time($0.nanosecondText) }
+    case "time": value = Timestamp(text).map { .time($0.rfc3339Nano) }
     default: throw .unknownType(type)
     }
     guard let value else { throw .wrongContent(type: type) }

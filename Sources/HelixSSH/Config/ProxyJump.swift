@@ -6,7 +6,7 @@ struct ProxyJump: Hashable, Sendable {
   let user: String?
   let port: Int?
   /// The preceding hops in connection order, separated by commas.
-  let before: String?
+  let precedingHops: String?
 
   /// Parses `[user@]host[:port],…`; returns nil if the text is malformed.
   init?(_ text: String) {
@@ -16,7 +16,7 @@ struct ProxyJump: Hashable, Sendable {
     host = last.host
     user = last.user
     port = last.port
-    before = names.count > 1 ? names.dropLast().joined(separator: ",") : nil
+    precedingHops = names.count > 1 ? names.dropLast().joined(separator: ",") : nil
   }
 
   /// One hop, written as `[user@]host[:port]` or as an `ssh://` URI.

@@ -28,7 +28,7 @@ struct SSHArgumentReader {
     switch letter {
     case "4", "6": options.family = letter == "4" ? .v4 : .v6
     case "A", "K":
-      options.keep(
+      options.setIfUnset(
         SSHOptions.OpenSSHOnlyOption(keyword: "-\(letter)", reason: "the argument -\(letter)"))
     case "C", "q", "T", "x", "a", "n", "k", "v": break
     default:
@@ -53,7 +53,7 @@ struct SSHArgumentReader {
   private mutating func take(_ letter: Unicode.Scalar, _ value: Located<String>) {
     switch letter {
     case "o": set(value.value, of: value)
-    case "F": options.keep(\.configFile, value)
+    case "F": options.setIfUnset(\.configFile, value)
     default:
       // Quote the value so that it stays one word.
       let quoted =

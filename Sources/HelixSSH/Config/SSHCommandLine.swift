@@ -21,7 +21,7 @@ struct SSHCommandLine {
     early.read(connection.leadingSSHArguments)
     var options = early.options
     if let port = connection.port {
-      options.keep(\.port, port)
+      options.setIfUnset(\.port, port)
       arguments += ["-o", "Port=\(port)"]
     }
     if let file = connection.privateKeyFile {
@@ -31,7 +31,7 @@ struct SSHCommandLine {
       arguments += ["-o", "IdentityFile=\(ConfigLine.quoted(path.value))"]
     }
     if let user = connection.user {
-      options.keep(\.user, user)
+      options.setIfUnset(\.user, user)
       arguments += ["-o", "User=\(ConfigLine.quoted(user))"]
     }
     if !connection.knownHostsFiles.isEmpty {
@@ -61,7 +61,7 @@ struct SSHCommandLine {
       options.port = port
       arguments += ["-p", String(port)]
     }
-    if let before = route.before, let route = ProxyJump(before) {
+    if let before = route.precedingHops, let route = ProxyJump(before) {
       options.proxy = .jump(Located(route, at: location))
       arguments += ["-J", before]
     }

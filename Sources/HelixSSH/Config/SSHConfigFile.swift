@@ -73,14 +73,14 @@ struct ConfigEvaluator {
   private mutating func matches(_ rule: MatchRule) throws(Diagnostic) -> Bool {
     var host = host
     if !isFinal, let name = options.hostName {
-      host = try Tokens.fill(hostName: name, original: original)
+      host = try Tokens.expand(hostName: name, original: original)
     }
     let context = MatchRule.Context(
       host: host, originalHost: original, user: options.user ?? local.name,
       localUser: local.name, isFinal: isFinal)
     if let answer = rule.matches(in: context) { return answer }
     let undecided = rule.criteria.first { MatchRule.isUndecidable($0.subject) }
-    options.keep(
+    options.setIfUnset(
       SSHOptions.OpenSSHOnlyOption(
         keyword: "\(rule.location)",
         reason: "Match \(undecided?.subject.rawValue ?? "") at \(rule.location)"))

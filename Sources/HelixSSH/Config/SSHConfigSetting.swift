@@ -81,7 +81,7 @@ struct SSHConfigSetting {
   private func set<Value: Sendable>(
     _ path: any ConfigKeyword.Path<Value>, _ value: Value
   ) -> Effect {
-    { $0.keep(path, value) }
+    { $0.setIfUnset(path, value) }
   }
 
   /// Returns the line's argument; throws unless there is exactly one.
@@ -187,7 +187,7 @@ struct SSHConfigSetting {
   private func openSSHOnly(_ value: String, if isNeeded: Bool) -> Effect {
     let option = SSHOptions.OpenSSHOnlyOption(
       keyword: keyword.name, reason: isNeeded ? "\(keyword.name) \(value)" : nil)
-    return { $0.keep(option) }
+    return { $0.setIfUnset(option) }
   }
 
   /// Requires OpenSSH only if the list disables an algorithm that we use, which distributions' lists usually do not.

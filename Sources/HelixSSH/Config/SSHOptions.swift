@@ -74,7 +74,7 @@ extension SSHOptions {
   }
 
   /// Sets an option unless it already has a value.
-  mutating func keep<Value>(_ path: WritableKeyPath<SSHOptions, Value?>, _ value: Value) {
+  mutating func setIfUnset<Value>(_ path: WritableKeyPath<SSHOptions, Value?>, _ value: Value) {
     if self[keyPath: path] == nil { self[keyPath: path] = value }
   }
 
@@ -94,7 +94,7 @@ extension SSHOptions {
   }
 
   /// Records an OpenSSH-only option unless its keyword is already set.
-  mutating func keep(_ option: OpenSSHOnlyOption) {
+  mutating func setIfUnset(_ option: OpenSSHOnlyOption) {
     if !openSSHOnlyOptions.contains(where: { $0.keyword == option.keyword }) {
       openSSHOnlyOptions.append(option)
     }

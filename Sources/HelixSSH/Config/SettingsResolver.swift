@@ -55,7 +55,7 @@ struct SettingsResolver {
     var address = call.destination
     if let hostName = evaluator.options.hostName {
       address = try asDiagnostics { () throws(Diagnostic) in
-        try Tokens.fill(hostName: hostName, original: call.destination)
+        try Tokens.expand(hostName: hostName, original: call.destination)
       }
     }
     address = Self.canonical(address)
@@ -142,7 +142,7 @@ extension SettingsResolver {
       local: local, original: call.destination, host: settings.address, port: settings.port,
       user: settings.user, alias: options.hostKeyAlias)
     func file(_ path: Located<String>) throws(Diagnostic) -> String {
-      try tokens.fill(Located(local.expand(path.value), at: path.location), .files)
+      try tokens.expand(Located(local.expand(path.value), at: path.location), .files)
     }
     for identity in options.identityFiles where identity.path.value.lowercased() != "none" {
       let path = try file(identity.path)
@@ -167,7 +167,7 @@ extension SettingsResolver {
       ?? ["/etc/ssh/ssh_known_hosts", "/etc/ssh/ssh_known_hosts2"]
     settings.agentSocket = try agent(options.identityAgent, file)
     if case .command(let command) = options.proxy {
-      settings.proxyCommand = try tokens.fill(command, .proxyCommand)
+      settings.proxyCommand = try tokens.expand(command, .proxyCommand)
     }
   }
 

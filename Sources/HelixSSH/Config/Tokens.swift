@@ -29,16 +29,17 @@ struct Tokens {
   /// Expands all tokens and, in file paths, `${NAME}` environment variables.
   ///
   /// - Throws: a `Diagnostic` for an unsupported token or an unset variable.
-  func fill(_ text: Located<String>, _ allowed: TokenSet) throws(Diagnostic) -> String {
-    try Self.fill(text, allowed, value: value)
+  func expand(_ text: Located<String>, _ allowed: TokenSet) throws(Diagnostic) -> String {
+    try Self.expand(text, allowed, value: value)
   }
 
   /// Expands the tokens in `HostName`, which is resolved before all other options.
-  static func fill(hostName text: Located<String>, original: String) throws(Diagnostic) -> String {
-    try fill(text, .hostName) { _ in original }
+  static func expand(hostName text: Located<String>, original: String) throws(Diagnostic) -> String
+  {
+    try expand(text, .hostName) { _ in original }
   }
 
-  private static func fill(
+  private static func expand(
     _ text: Located<String>, _ allowed: TokenSet, value: (Unicode.Scalar) -> String
   ) throws(Diagnostic) -> String {
     var filled = ""

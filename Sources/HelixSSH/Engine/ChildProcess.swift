@@ -118,14 +118,14 @@ extension ChildProcess {
   }
 
   /// Waits for the process to exit and returns its status, or nil on timeout.
-  func ended(within limit: Duration) async -> Int? {
+  func waitForExit(within limit: Duration) async -> Int? {
     let answer = Promise<Int?>()
     onExit { answer.settle(.success($0)) }
     return try? await answer.value(within: limit, on: loop, otherwise: .success(nil))
   }
 
   /// Sends SIGTERM to the process group, and SIGKILL after the grace period; later calls do nothing.
-  func end() {
+  func terminate() {
     let isFirst = state.withLock { state in
       guard state.status == nil, !state.isTerminating else { return false }
       state.isTerminating = true

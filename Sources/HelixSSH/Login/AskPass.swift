@@ -36,7 +36,7 @@ struct AskPass: Sendable {
   static func run(
     _ program: String, _ question: String, _ stop: CancellationSignal
   ) -> Result<SecretValue, PromptFailure> {
-    guard let pipe = try? LocalPipe() else { return .failure(.nobody) }
+    guard let pipe = try? LocalPipe() else { return .failure(.unavailable) }
     defer { close(pipe.read) }
     let start = ProcessLauncher(
       program: program, arguments: [program, question],
@@ -44,7 +44,7 @@ struct AskPass: Sendable {
       streams: [.nothing, .descriptor(pipe.write), .inherited], hasOwnSession: false)
     let child = try? start.run()
     close(pipe.write)
-    guard let child else { return .failure(.nobody) }
+    guard let child else { return .failure(.unavailable) }
     let line = readLine(from: pipe.read, stop)
     if line == nil { kill(child, SIGTERM) }
     var status: Int32 = 0

@@ -35,7 +35,7 @@ enum Bcrypt {
     var sum = link
     for round in 0..<rounds {
       if round > 0 { _ = helix_sha512(link, link.count, &digest) }
-      helix_bcrypt_hash(start, pass, digest, &link)
+      helix_bcrypt_hash(initialState, pass, digest, &link)
       for place in sum.indices { sum[place] ^= link[place] }
     }
     link.withUnsafeMutableBytes { OPENSSL_cleanse($0.baseAddress, $0.count) }
@@ -43,7 +43,7 @@ enum Bcrypt {
   }
 
   /// Blowfish's initial state: the first 33,344 bits of the fractional part of pi.
-  static let start = Base64.decode(pi) ?? []
+  static let initialState = Base64.decode(pi) ?? []
 
   private static let pi = """
     JD9qiIWjCNMTGYouA3BzRKQJOCIpnzHQCC76mOxObIlFKCHmONATd75UZs806QxswKwpt8l8UN0/hNW1tUcJF5IW1dmJ\

@@ -8,7 +8,7 @@ package struct EncryptionKeys: SSHKeys {
 
   package init() {}
 
-  package func read(_ text: SecretValue) throws(SSHKeyError) -> any SSHKeyText {
+  package func read(_ text: SecretValue) throws(SSHKeyError) -> any ParsedSSHKey {
     let bytes = text.reveal()
     let memory = SecretBuffer(capacity: bytes.count) { memory in
       memory.copyBytes(from: bytes)
@@ -40,14 +40,14 @@ package struct EncryptionKeys: SSHKeys {
   }
 }
 
-private struct EncryptionKeyText: SSHKeyText {
+private struct EncryptionKeyText: ParsedSSHKey {
   let text: KeyText
 
   var publicBlob: [UInt8]? { text.publicKey?.blob }
   var isLocked: Bool { text.isLocked }
 
   func key(passphrase: SecretValue?) throws(SSHKeyError) -> any SSHPrivateKey {
-    do throws(KeyText.Refusal) {
+    do throws(KeyText.DecodingFailure) {
       return try text.key(passphrase: passphrase)
     } catch .problem(let problem) {
       throw problem.refusal

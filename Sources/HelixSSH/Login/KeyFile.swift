@@ -42,7 +42,7 @@ struct KeyFile: Sendable {
       guard !key.isLocked else {
         return .success(file(key.publicKey ?? companionKey, .locked(key)))
       }
-      do throws(KeyText.Refusal) {
+      do throws(KeyText.DecodingFailure) {
         let secret = try key.key(passphrase: nil)
         return .success(file(secret.publicKey, .open(secret)))
       } catch .problem(let problem) {

@@ -89,8 +89,8 @@ extension KeyText {
       } catch {
         return .failure(.encrypted(path: path, error))
       }
-      let opened = await blocking { () -> Result<PrivateKey, KeyText.Refusal> in
-        do throws(KeyText.Refusal) {
+      let opened = await blocking { () -> Result<PrivateKey, KeyText.DecodingFailure> in
+        do throws(KeyText.DecodingFailure) {
           return .success(try self.key(passphrase: passphrase))
         } catch {
           return .failure(error)

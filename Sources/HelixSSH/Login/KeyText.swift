@@ -4,7 +4,7 @@ import HelixModel
 /// A private key file that is parsed but not yet decrypted.
 struct KeyText: Sendable {
   /// The reason that a key cannot be decrypted or decoded.
-  enum Refusal: Error, Hashable {
+  enum DecodingFailure: Error, Hashable {
     case wrongPassphrase
     case problem(KeyFileProblem)
   }
@@ -41,7 +41,7 @@ struct KeyText: Sendable {
   }
 
   /// Returns the private key; decryption is intentionally slow and can take most of a second.
-  func key(passphrase: SecretValue?) throws(Refusal) -> PrivateKey {
+  func key(passphrase: SecretValue?) throws(DecodingFailure) -> PrivateKey {
     let key: PrivateKey
     switch format {
     case .openSSH(let container): key = try open(container, passphrase)
@@ -53,7 +53,7 @@ struct KeyText: Sendable {
     return key
   }
 
-  private func openPEM(_ passphrase: SecretValue?) throws(Refusal) -> PrivateKey {
+  private func openPEM(_ passphrase: SecretValue?) throws(DecodingFailure) -> PrivateKey {
     switch PrivateKey.readPEM(content, passphrase: passphrase?.reveal()) {
     case .key(let key): return key
     case .locked: throw .wrongPassphrase
@@ -65,9 +65,9 @@ struct KeyText: Sendable {
 
   private func open(
     _ container: Container, _ passphrase: SecretValue?
-  ) throws(Refusal) -> PrivateKey {
+  ) throws(DecodingFailure) -> PrivateKey {
     let algorithm = container.publicKey.algorithm
-    guard SigningKey.plain.contains(algorithm) else {
+    guard SigningKey.plainKeyTypes.contains(algorithm) else {
       throw .problem(.unsupported(path: path, algorithm: algorithm))
     }
     guard let cipher = Cipher(container.cipher), container.isOpenable else {
@@ -77,7 +77,7 @@ struct KeyText: Sendable {
       container.decrypt($0, with: cipher, passphrase: passphrase?.reveal() ?? [])
     }
     guard let plain else { throw .wrongPassphrase }
-    let key = plain.withBytes { bytes -> Result<PrivateKey?, Refusal> in
+    let key = plain.withBytes { bytes -> Result<PrivateKey?, DecodingFailure> in
       var reader = SecretReader(bytes)
       guard let check = reader.number(), check == reader.number() else {
         return .failure(.wrongPassphrase)

@@ -19,7 +19,7 @@ package struct LoginKeys: Sendable {
       throw error.diagnostic(settings)
     }
     for candidate in keys.candidates {
-      if case .key(let key) = candidate, let shown = key.shown {
+      if case .key(let key) = candidate, let shown = key.offeredKey {
         blobs.append(Base64.encode(shown.blob))
       } else {
         hasUnknownKeys = true

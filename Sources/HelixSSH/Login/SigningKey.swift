@@ -12,7 +12,7 @@ struct SigningKey: Sendable {
   let name: String
   let signer: Signer
   /// The public key or certificate to offer; nil if the key file must be decrypted first.
-  let shown: HostKey?
+  let offeredKey: HostKey?
   /// The signature algorithm for RSA keys.
   private var rsaSignature = "rsa-sha2-512"
 
@@ -23,20 +23,20 @@ struct SigningKey: Sendable {
       certificate.map { "agent \($0.name)" }
       ?? "agent key \(held.key.typeName) \(held.key.fingerprint)\(comment)"
     signer = .agent(agent, held.key)
-    shown = held.key
+    offeredKey = held.key
   }
 
   init(file: KeyFile) {
     let fingerprint = file.publicKey.map { " (\($0.typeName) \($0.fingerprint))" } ?? ""
     name = "key file \(file.path)\(fingerprint)"
     signer = .file(file)
-    shown = file.publicKey
+    offeredKey = file.publicKey
   }
 
   init(_ certificate: Certificate, signer: Signer) {
     name = certificate.name
     self.signer = signer
-    shown = certificate.shown
+    offeredKey = certificate.encoded
   }
 
   /// Whether signing may require a passphrase prompt.
@@ -48,7 +48,7 @@ struct SigningKey: Sendable {
   ///
   /// libssh2 1.10 ignores the hashes that a server announces, and OpenSSH can announce one that it refuses.
   var withSHA256: SigningKey? {
-    guard shown?.algorithm == "ssh-rsa" else { return nil }
+    guard offeredKey?.algorithm == "ssh-rsa" else { return nil }
     var other = self
     other.rsaSignature = "rsa-sha2-256"
     return other
@@ -80,18 +80,18 @@ extension SigningKey {
   static let library = "libssh2 " + (libssh2_version(0).map { String(cString: $0) } ?? "")
 
   /// The supported key types, excluding certificates and hardware keys.
-  static let plain: Set<String> = [
+  static let plainKeyTypes: Set<String> = [
     "ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "ssh-rsa",
   ]
 
   /// Returns whether libssh2 can authenticate with a key type.
   static func isSupported(_ algorithm: String) -> Bool {
-    if plain.contains(algorithm) { return true }
+    if plainKeyTypes.contains(algorithm) { return true }
     guard algorithm.hasSuffix(Certificate.suffix) else { return false }
     let certified = String(algorithm.dropLast(Certificate.suffix.count))
     // With libssh2 1.11.0, OpenSSH refuses a login with an RSA certificate.
     if certified == "ssh-rsa" { return libssh2_version(0x010b01) != nil }
-    return plain.contains(certified) && (negotiatesRSAHash || certified.hasPrefix("ecdsa-"))
+    return plainKeyTypes.contains(certified) && (negotiatesRSAHash || certified.hasPrefix("ecdsa-"))
   }
 
   /// Returns whether only the system's `ssh` supports a key type.
@@ -161,7 +161,7 @@ final class Signature {
 /// An OpenSSH user certificate: a public key signed by a certificate authority.
 struct Certificate: Hashable, Sendable {
   /// The encoded certificate that is offered to servers.
-  let shown: HostKey
+  let encoded: HostKey
   /// The certified public key.
   let key: HostKey
   /// The certificate's name in error messages.
@@ -180,7 +180,7 @@ struct Certificate: Hashable, Sendable {
       let id = reader.string(), reader.string() != nil, let start = reader.bytes(8),
       let end = reader.bytes(8)
     else { return nil }
-    (self.shown, self.key) = (shown, key)
+    (self.encoded, self.key) = (shown, key)
     let validity = Self.validity(start, end, now: UInt64(max(0, time(nil))))
     let place = path ?? "\(key.typeName) \(key.fingerprint)"
     name = "certificate \"\(printable(id))\" (\(place)\(validity))"

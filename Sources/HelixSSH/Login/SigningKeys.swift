@@ -18,7 +18,7 @@ struct SigningKeys {
   private let agent: AgentConnection?
   private let files: KeyFiles
   private let settings: SSHSettings
-  private var held: [AgentKey] = []
+  private var agentKeys: [AgentKey] = []
   private var addedKeys: Set<HostKey> = []
 
   /// - Throws: an `SSHError` if a required key file cannot be used.
@@ -31,7 +31,7 @@ struct SigningKeys {
     let defaults = settings.identityFiles.isEmpty ? await loadDefaults() : []
     await addCertificates(signedBy: named + defaults)
     for file in named { try addNamed(file) }
-    if !settings.identitiesOnly { for held in held { add(held) } }
+    if !settings.identitiesOnly { for held in agentKeys { add(held) } }
     for file in defaults where !file.isLocked { addDefault(file) }
     for file in defaults where file.isLocked { addDefault(file) }
     for case .key(let key) in candidates {
@@ -49,8 +49,8 @@ extension SigningKeys {
       return
     }
     do {
-      held = try await agent.keys()
-      if held.isEmpty { skipped.append("ssh-agent has no keys") }
+      agentKeys = try await agent.keys()
+      if agentKeys.isEmpty { skipped.append("ssh-agent has no keys") }
     } catch {
       if case .agent(let path, let reason) = error {
         skipped.append("ssh-agent at \(path): \(reason)")
@@ -110,8 +110,8 @@ extension SigningKeys {
   }
 
   private mutating func add(_ certificate: Certificate, _ signer: SigningKey.Signer) {
-    guard addedKeys.insert(certificate.shown).inserted else { return }
-    let algorithm = certificate.shown.algorithm
+    guard addedKeys.insert(certificate.encoded).inserted else { return }
+    let algorithm = certificate.encoded.algorithm
     if SigningKey.isSupported(algorithm) {
       candidates.append(.key(SigningKey(certificate, signer: signer)))
     } else {
@@ -138,7 +138,7 @@ extension SigningKeys {
     }
     switch signer {
     case .agent(_, let key):
-      if let held = held.first(where: { $0.key == key }) { add(held) }
+      if let held = agentKeys.first(where: { $0.key == key }) { add(held) }
     case .file:
       if file.publicKey.map({ addedKeys.insert($0).inserted }) ?? true {
         candidates.append(.key(SigningKey(file: file)))
@@ -174,7 +174,9 @@ extension SigningKeys {
 
   /// Returns the signer for a key, preferring the agent to avoid a passphrase prompt.
   private func signer(for key: HostKey?, _ file: KeyFile?) -> SigningKey.Signer? {
-    if let key, let agent, held.contains(where: { $0.key == key }) { return .agent(agent, key) }
+    if let key, let agent, agentKeys.contains(where: { $0.key == key }) {
+      return .agent(agent, key)
+    }
     switch file?.secret {
     case .open, .locked: return file.map(SigningKey.Signer.file)
     case .hardware, .absent, nil: return nil

@@ -40,7 +40,7 @@ package final class TerminalPrompter: Prompter {
   package func ask(
     _ question: String, isHidden: Bool
   ) async throws(PromptFailure) -> SecretValue {
-    guard let stop = CancellationSignal() else { throw .nobody }
+    guard let stop = CancellationSignal() else { throw .unavailable }
     let answer = await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
         queue.async {
@@ -67,7 +67,7 @@ package final class TerminalPrompter: Prompter {
     if let program = askpass.program(hasTerminal: terminal != nil) {
       return AskPass.run(program, question, stop)
     }
-    guard let terminal else { return .failure(.nobody) }
+    guard let terminal else { return .failure(.unavailable) }
     switch terminal.ask(question, isHidden: isHidden, stop) {
     case .typed(let answer): return .success(answer)
     case .ended: return .failure(.declined)
@@ -123,7 +123,7 @@ package protocol Prompter: Sendable {
 /// The reason that a prompt returned no answer.
 package enum PromptFailure: Error, Hashable, Sendable {
   /// Neither a terminal nor an askpass program is available.
-  case nobody
+  case unavailable
   /// The user dismissed the prompt, or the run was stopped.
   case declined
 }

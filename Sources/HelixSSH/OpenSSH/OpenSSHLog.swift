@@ -122,7 +122,7 @@ extension OpenSSHLog {
   }
 
   /// Returns the error for the loss of an established connection.
-  func loss(_ settings: SSHSettings) -> SSHError {
+  func disconnectError(_ settings: SSHSettings) -> SSHError {
     if find("Timeout, server ") != nil {
       return .keepaliveTimeout(settings.serverAliveInterval * (settings.serverAliveCountMax + 1))
     }
@@ -159,7 +159,7 @@ extension OpenSSHLog {
     let offered = line[end.upperBound...].split(separator: ",").map(String.init)
     return .noCommonAlgorithm(
       AlgorithmMismatch(
-        purpose: purposes[purpose]?.rawValue ?? purpose, offered: offered, ours: nil))
+        purpose: purposes[purpose]?.rawValue ?? purpose, offered: offered, clientAlgorithms: nil))
   }
 
   /// The error parsed from `user@host: Permission denied (publickey,password).`.

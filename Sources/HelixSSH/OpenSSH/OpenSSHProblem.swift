@@ -9,7 +9,7 @@ enum OpenSSHProblem: Hashable, Sendable {
   }
 
   case unknownKey(PresentedKey?)
-  case changedKey(PresentedKey?, known: [KnownHosts.Known])
+  case changedKey(PresentedKey?, known: [KnownHosts.KnownKey])
   case notPinned(PresentedKey?, pinned: HostKey)
   case revokedKey(PresentedKey?, place: String?)
   /// The host certificate is invalid.
@@ -23,7 +23,7 @@ enum OpenSSHProblem: Hashable, Sendable {
 extension OpenSSHProblem {
   /// Returns the problem with details from known_hosts and the pinned key.
   func completed(with check: HostKeyCheck) -> OpenSSHProblem {
-    let answer = check.answer
+    let answer = check.knownEntries
     switch (self, check.pinned) {
     case (.changedKey(let key, _), let pinned?), (.unknownKey(let key), let pinned?):
       return .notPinned(key, pinned: pinned)

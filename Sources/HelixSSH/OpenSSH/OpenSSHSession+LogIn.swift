@@ -94,7 +94,7 @@ extension OpenSSHSession {
     let result = await blocking { () -> Result<PrivateFolder, SystemError> in
       PrivateFolder.make(runtimeFolder: runtimeFolder).flatMap { folder in
         let written = check.pinned.map {
-          folder.write($0, revoking: check.answer.revoked, check.name)
+          folder.write($0, revoking: check.knownEntries.revoked, check.name)
         }
         let result = (written ?? .success(())).flatMap(folder.writeAskPass)
         if case .failure = result { folder.remove() }
@@ -146,7 +146,7 @@ extension OpenSSHSession {
       login?.settle(.success(()))
       return
     }
-    fail(login == nil ? sshLog.loss(settings) : sshLog.error(settings))
+    fail(login == nil ? sshLog.disconnectError(settings) : sshLog.error(settings))
   }
 }
 

@@ -185,7 +185,8 @@ extension OpenSSHSession {
   /// Kills the command's remote processes, using the session slot that is reserved for this purpose.
   private func kill(_ execution: OpenSSHExecution) async {
     guard let process = execution.streams.process else { return }
-    let script = RemoteScript.killer(of: process, escalation: execution.streams.script.escalation)
+    let script = RemoteScript.killScript(
+      of: process, escalation: execution.streams.script.escalation)
     let killer = OpenSSHExecution(script, outputLimit: 0, loop: loop)
     executions[ObjectIdentifier(killer)] = killer
     channels += 1

@@ -94,9 +94,9 @@ extension OpenSSHSession {
     if wasUsable, persistence == nil { await requestMasterExit() }
     releaseLease()
     closeWatchdogPipe()
-    if let master, await master.ended(within: Self.terminationTimeout) == nil {
-      master.end()
-      _ = await master.ended(within: Self.terminationTimeout)
+    if let master, await master.waitForExit(within: Self.terminationTimeout) == nil {
+      master.terminate()
+      _ = await master.waitForExit(within: Self.terminationTimeout)
     }
     if let folder { await blocking { folder.remove() } }
   }
@@ -106,7 +106,7 @@ extension OpenSSHSession {
     guard let folder, let socket = ControlSocket(folder.socket) else { return }
     defer { socket.close() }
     guard socket.send(ControlProtocol.terminateRequest(), streams: []) else { return }
-    _ = await master?.ended(within: Self.terminationTimeout)
+    _ = await master?.waitForExit(within: Self.terminationTimeout)
   }
 
   /// Closes the watchdog pipe, which stops the master as if this process had exited.
@@ -118,7 +118,7 @@ extension OpenSSHSession {
   /// Waits up to one second for the master's exit to be detected.
   func waitForMasterExit() async {
     guard persistence != nil else {
-      _ = await master?.ended(within: .seconds(1))
+      _ = await master?.waitForExit(within: .seconds(1))
       return
     }
     for _ in 0..<100 where failure == nil { try? await Task.sleep(for: .milliseconds(10)) }

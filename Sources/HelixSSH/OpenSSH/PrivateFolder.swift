@@ -37,7 +37,7 @@ struct PrivateFolder: Sendable {
 
   /// Writes a known_hosts file that contains the pinned key and the revoked keys.
   func write(
-    _ key: HostKey, revoking revoked: [KnownHosts.Known], _ name: String
+    _ key: HostKey, revoking revoked: [KnownHosts.KnownKey], _ name: String
   ) -> Result<Void, SystemError> {
     let lines = [("", key)] + revoked.map { ("@revoked ", $0.key) }
     let text = lines.map { "\($0)\(name) \($1.algorithm) \(Base64.encode($1.blob))\n" }

@@ -14,7 +14,7 @@ extension OpenSSHSession {
     let result: OpenSSHLogin??
     var isRemoved = false
     do {
-      result = try await FileLock.holding(master.record, within: Self.startLockTimeout) { file in
+      result = try await FileLock.withLock(master.record, within: Self.startLockTimeout) { file in
         // `connections --close` may have removed the record while this run waited for its lock.
         var status = stat()
         isRemoved = fstat(file, &status) == 0 && status.st_nlink == 0

@@ -41,7 +41,7 @@ struct PersistentMaster: Sendable {
   /// Stops the master and removes its files, unless a run is starting another.
   func remove() async {
     await stop()
-    _ = try? await FileLock.holding(record) { _ in
+    _ = try? await FileLock.withLock(record) { _ in
       guard !ControlSocket.isListening(at: socket) else { return }
       for path in [socket, record] { unlink(path) }
     }

@@ -82,7 +82,7 @@ struct AlgorithmMismatch: Hashable, Sendable {
   let purpose: String
   let offered: [String]
   /// The algorithms that libssh2 offered; nil for the system's `ssh`, which reports only the server's list.
-  let ours: [String]?
+  let clientAlgorithms: [String]?
 }
 
 extension AlgorithmMismatch {
@@ -92,6 +92,8 @@ extension AlgorithmMismatch {
       Set(offer[$0] ?? []).isDisjoint(with: ours[$0] ?? [])
     }
     guard let purpose else { return nil }
-    self.init(purpose: purpose.rawValue, offered: offer[purpose] ?? [], ours: ours[purpose] ?? [])
+    self.init(
+      purpose: purpose.rawValue, offered: offer[purpose] ?? [],
+      clientAlgorithms: ours[purpose] ?? [])
   }
 }

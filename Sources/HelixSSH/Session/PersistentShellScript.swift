@@ -59,7 +59,7 @@ enum PersistentShellScript {
 struct QueryOutputReader: Sendable {
   private(set) var collector: OutputCollector
   /// The text after the end marker on the same line; nil until the marker is received.
-  private(set) var ending: String?
+  private(set) var trailer: String?
   private let pattern: [UInt8]
   /// Buffered bytes that may be the start of the end marker.
   private(set) var held: [UInt8] = []
@@ -72,24 +72,24 @@ struct QueryOutputReader: Sendable {
 
   /// Processes the next bytes of the stream, and discards data after the marker line.
   mutating func take(_ bytes: UnsafeRawBufferPointer) {
-    guard ending == nil else { return }
+    guard trailer == nil else { return }
     held.append(contentsOf: bytes)
     guard let start = markerIndex() else { return release(held.count - pattern.count + 1) }
     release(start)
     guard let end = held.dropFirst(pattern.count).firstIndex(of: UInt8(ascii: "\n")) else {
       // Limit the length of the marker line, which only a malicious host would exceed.
-      if held.count > pattern.count + Self.endingLimit { finishWithoutStatus() }
+      if held.count > pattern.count + Self.trailerLimit { finishWithoutStatus() }
       return
     }
-    ending = printable(held[pattern.count..<end].drop { $0 == UInt8(ascii: " ") })
+    trailer = printable(held[pattern.count..<end].drop { $0 == UInt8(ascii: " ") })
     held = []
   }
 
   /// The maximum number of bytes after the marker, enough for an exit status and a newline.
-  private static let endingLimit = 64
+  private static let trailerLimit = 64
 
   private mutating func finishWithoutStatus() {
-    ending = ""
+    trailer = ""
     held = []
   }
 

@@ -111,7 +111,7 @@ extension SSHSession {
     _ key: SigningKey, _ settings: SSHSettings, _ files: KeyFiles
   ) async throws(SSHError) -> LoginOutcome {
     let shown: HostKey
-    if let known = key.shown {
+    if let known = key.offeredKey {
       shown = known
     } else {
       shown = try await unlock(key, files).publicKey

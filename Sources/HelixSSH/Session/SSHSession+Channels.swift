@@ -127,7 +127,8 @@ extension SSHSession {
   /// Kills the command's remote processes with a second command, because libssh2 1.10 cannot send signals.
   private func kill(_ execution: Execution) async {
     guard let process = execution.streams.process else { return }
-    let script = RemoteScript.killer(of: process, escalation: execution.streams.script.escalation)
+    let script = RemoteScript.killScript(
+      of: process, escalation: execution.streams.script.escalation)
     channels += 1
     // Ignore errors: if the connection is lost, cleanup is left to the host.
     try? await runIgnoringOutput(Execution(script, outputLimit: 0))

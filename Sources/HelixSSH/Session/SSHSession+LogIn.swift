@@ -24,7 +24,7 @@ extension SSHSession {
       let accepted = try await checkHostKey(check, keyStore)
       stage = .logIn
       transport.finishKeyExchange()
-      ours = [:]
+      clientAlgorithms = [:]
       try await authenticate(settings, keyStore.keyFiles)
       stage = .run
       keepAlive(every: settings.serverAliveInterval, maxMissed: settings.serverAliveCountMax)
@@ -53,9 +53,10 @@ extension SSHSession {
       let usable = prefer(settings.algorithms.applied(purpose, to: defaults), for: purpose)
       // With an empty list, libssh2 would fall back to its own defaults.
       guard !usable.isEmpty else {
-        throw .noCommonAlgorithm(.init(purpose: purpose.rawValue, offered: [], ours: []))
+        throw .noCommonAlgorithm(
+          .init(purpose: purpose.rawValue, offered: [], clientAlgorithms: []))
       }
-      ours[purpose] = usable
+      clientAlgorithms[purpose] = usable
     }
     let socket = transport.descriptor
     try await drive("start the session") { handle throws(SSHError) -> Step<Void> in
@@ -163,7 +164,7 @@ struct KeyStore: Sendable {
     let known = try await files.read(settings.userKnownHostsFiles + settings.globalKnownHostsFiles)
     let name = settings.knownHostsName
     return HostKeyCheck(
-      name: name.full, answer: known.answer(for: name.full, portless: name.portless),
+      name: name.full, knownEntries: known.lookUp(for: name.full, portless: name.portless),
       policy: settings.hostKeyPolicy, file: settings.userKnownHostsFiles.first,
       pinned: settings.pinnedKey)
   }

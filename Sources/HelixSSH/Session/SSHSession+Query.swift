@@ -55,7 +55,7 @@ private final class PendingQuery {
 
   /// The result, or nil until both streams have reached the end marker.
   var result: RemoteResult? {
-    guard let ending = output.ending, errors.ending != nil else { return nil }
+    guard let ending = output.trailer, errors.trailer != nil else { return nil }
     return RemoteResult(
       status: Int(ending) ?? 255, output: output.collector, errors: errors.collector)
   }

@@ -15,7 +15,7 @@ actor SSHSession {
   /// The libssh2 session, until it is freed.
   private(set) var handle: OpaquePointer?
   /// The algorithms that the client offered, for negotiation errors.
-  var ours: Greeting.Offer = [:]
+  var clientAlgorithms: Greeting.Offer = [:]
   /// The agent connection during login, kept so that a session failure can abort its requests.
   var agent: AgentConnection?
   /// The running signing task, which may be waiting for a passphrase.
@@ -202,7 +202,7 @@ extension SSHSession {
       while libssh2_session_free(handle) == LIBSSH2_ERROR_EAGAIN, tries < 100 { tries += 1 }
     }
     Glibc.close(transport.descriptor)
-    proxy?.end()
+    proxy?.terminate()
   }
 
   /// Resumes the tasks that are waiting for a channel slot.
@@ -275,7 +275,7 @@ extension SSHSession {
       return .notSSH(serverMessage: serverMessage)
     }
     if let offer = greeting.offer, stage == .greet || stage == .exchangeKeys,
-      let mismatch = AlgorithmMismatch(offer: offer, ours: ours)
+      let mismatch = AlgorithmMismatch(offer: offer, ours: clientAlgorithms)
     {
       return .noCommonAlgorithm(mismatch)
     }

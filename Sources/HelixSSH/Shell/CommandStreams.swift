@@ -45,7 +45,7 @@ struct CommandStreams: Sendable {
   /// - Throws: `missingExitStatus` for a success without that line.
   func result(status: Int) throws(SSHError) -> RemoteResult {
     var errors = errors
-    if let own = errors.removeLine(script.ending).flatMap({ Int($0) }) {
+    if let own = errors.removeLine(script.endMarker).flatMap({ Int($0) }) {
       return RemoteResult(status: own, output: output, errors: errors, script: script)
     }
     let isCertain = status != 0 || errors.isTruncated || output.markerPayload == nil

@@ -190,7 +190,7 @@ extension HostLink {
     guard let proxy, let error = error as? SSHError, error.isMaxStartupsRejection else {
       return error
     }
-    let status = await proxy.ended(within: .seconds(1))
+    let status = await proxy.waitForExit(within: .seconds(1))
     return SSHError.proxyFailed(
       command: settings.proxyCommand ?? "", status: status, lines: proxy.standardErrorTail)
   }

@@ -14,7 +14,7 @@ struct RemoteScript: Sendable {
   /// The sudo password prompt, which is random so that no other output can match it.
   let prompt: String
   /// The end marker, printed on stderr with the exit status when the command finishes.
-  let ending: String
+  let endMarker: String
   /// The command line for the login shell.
   let line: String
 
@@ -26,7 +26,7 @@ struct RemoteScript: Sendable {
     self.escalation = escalation
     marker = "helix-\(nonce)"
     prompt = "password-\(nonce):"
-    ending = "end-\(nonce)"
+    endMarker = "end-\(nonce)"
     // Print the PID so that the command can be killed later: libssh2 1.10 cannot send signals.
     let restore = escalation == nil ? "" : "; \(PrivilegeEscalation.restoreLanguage)"
     let announced = """
@@ -34,7 +34,7 @@ struct RemoteScript: Sendable {
       (
       \(command)
       )
-      helix_status=$?; printf '\\n%s\\n' "\(ending) $helix_status" >&2; exit $helix_status
+      helix_status=$?; printf '\\n%s\\n' "\(endMarker) $helix_status" >&2; exit $helix_status
       """
     let prefix = escalation?.commandPrefix(prompt: prompt) ?? []
     let shell = ["sh", "-c", announced] + (arguments.isEmpty ? [] : ["helix"] + arguments)
@@ -46,7 +46,7 @@ struct RemoteScript: Sendable {
   static func freshNonce() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
 
   /// Returns a script that kills a command's process group.
-  static func killer(of process: Int, escalation: PrivilegeEscalation?) -> RemoteScript {
+  static func killScript(of process: Int, escalation: PrivilegeEscalation?) -> RemoteScript {
     RemoteScript("\(killCommand)\nhelix_kill_command \(process)", escalation: escalation)
   }
 

@@ -10,7 +10,7 @@ struct HostKeyCheck: Sendable {
 
   /// The host's name in known_hosts.
   let name: String
-  let answer: KnownHosts.Answer
+  let knownEntries: KnownHosts.LookupResult
   let policy: HostKeyPolicy
   /// The known_hosts file that new keys are added to.
   let file: String?
@@ -26,7 +26,7 @@ struct HostKeyCheck: Sendable {
     }
     // Like ssh (order_hostkeyalgs in sshconnect2.c), prefer key types without a revoked key, even if the host also
     // has a valid key of the revoked type.
-    let known = answer.keys + answer.portless
+    let known = knownEntries.keys + knownEntries.portless
     let good = signatures(with: known.filter { !isRevoked($0.key) })
     let withRevokedKey = signatures(with: known.filter { isRevoked($0.key) })
     let groups = [
@@ -37,9 +37,9 @@ struct HostKeyCheck: Sendable {
     return .success(groups.flatMap(\.self))
   }
 
-  private func isRevoked(_ key: HostKey) -> Bool { answer.revoked.contains { $0.key == key } }
+  private func isRevoked(_ key: HostKey) -> Bool { knownEntries.revoked.contains { $0.key == key } }
 
-  private func signatures(with keys: [KnownHosts.Known]) -> Set<String> {
+  private func signatures(with keys: [KnownHosts.KnownKey]) -> Set<String> {
     Set(keys.flatMap { Self.signatures(with: $0.key.algorithm) })
   }
 
@@ -52,26 +52,30 @@ struct HostKeyCheck: Sendable {
     if let pinned {
       return isUsable(pinned) ? nil : .pinUnsupported(pinned, name: name)
     }
-    if answer.keys.isEmpty, answer.portless.isEmpty, let place = answer.authorities.first {
+    if knownEntries.keys.isEmpty, knownEntries.portless.isEmpty,
+      let place = knownEntries.authorities.first
+    {
       return .onlyAuthority(name: name, at: place)
     }
     // If all known keys are revoked, connect anyway so that the error names the key that the host presents.
-    let good = answer.keys.filter { !isRevoked($0.key) }
+    let good = knownEntries.keys.filter { !isRevoked($0.key) }
     return good.isEmpty || good.contains { isUsable($0.key) }
       ? nil : .onlyUnsupported(name: name, known: good)
   }
 
   /// Verifies the key that the host presented.
   func verdict(on key: HostKey) -> Verdict {
-    if let revoked = answer.revoked.first(where: { $0.key == key }) {
+    if let revoked = knownEntries.revoked.first(where: { $0.key == key }) {
       return .refused(.revoked(key, at: revoked.place))
     }
     if let pinned {
       return key == pinned ? .trusted : .refused(.notPinned(key, name: name, pinned: pinned))
     }
-    if (answer.keys + answer.portless).contains(where: { $0.key == key }) { return .trusted }
-    guard answer.keys.isEmpty else {
-      return .refused(.changed(key, name: name, known: answer.keys))
+    if (knownEntries.keys + knownEntries.portless).contains(where: { $0.key == key }) {
+      return .trusted
+    }
+    guard knownEntries.keys.isEmpty else {
+      return .refused(.changed(key, name: name, known: knownEntries.keys))
     }
     switch policy {
     case .strict: return .refused(.unknown(key, name: name, file: file))

@@ -11,17 +11,17 @@ struct KnownHosts: Sendable {
   }
 
   /// A known key and the location of its entry.
-  struct Known: Hashable, Sendable {
+  struct KnownKey: Hashable, Sendable {
     let key: HostKey
     let place: Place
   }
 
   /// The entries that match one host.
-  struct Answer: Hashable, Sendable {
-    var keys: [Known] = []
+  struct LookupResult: Hashable, Sendable {
+    var keys: [KnownKey] = []
     /// The keys listed for the hostname without the port; a match is trusted, but a mismatch is not a changed key.
-    var portless: [Known] = []
-    var revoked: [Known] = []
+    var portless: [KnownKey] = []
+    var revoked: [KnownKey] = []
     var authorities: [Place] = []
   }
 
@@ -36,7 +36,7 @@ struct KnownHosts: Sendable {
   private struct Entry {
     let marker: Marker
     let names: Names
-    let known: Known
+    let known: KnownKey
   }
 
   private var entries: [Entry] = []
@@ -53,10 +53,10 @@ struct KnownHosts: Sendable {
   }
 
   /// Returns the entries that match `name`, which is an alias, a hostname or `[host]:port`.
-  func answer(for name: String, portless: String?) -> Answer {
+  func lookUp(for name: String, portless: String?) -> LookupResult {
     let name = name.lowercased()
     let portless = portless?.lowercased()
-    var answer = Answer()
+    var answer = LookupResult()
     for entry in entries {
       let matchesFullName = matches(entry.names, name)
       guard matchesFullName || portless.map({ matches(entry.names, $0) }) == true else { continue }
@@ -98,7 +98,7 @@ extension KnownHosts {
     else { return nil }
     let key = HostKey(blob: blob)
     guard key.algorithm == algorithm else { return nil }
-    return Entry(marker: marker, names: names, known: Known(key: key, place: place))
+    return Entry(marker: marker, names: names, known: KnownKey(key: key, place: place))
   }
 
   private static func names(_ field: Substring) -> Names? {

@@ -40,7 +40,9 @@ extension KeyStore {
   func lacksEntry(for settings: SSHSettings) async -> Bool {
     for hop in settings.jumps + [settings] where hop.hostKeyPolicy == .strict {
       // The login reports an unreadable file.
-      guard hop.pinnedKey == nil, let answer = try? await check(for: hop).answer else { continue }
+      guard hop.pinnedKey == nil, let answer = try? await check(for: hop).knownEntries else {
+        continue
+      }
       if answer.keys.isEmpty, answer.authorities.isEmpty { return true }
     }
     return false
@@ -75,6 +77,6 @@ extension KeyStore {
     await link.retire()
     let stored = try? await files.read([folder.knownHosts])
     await blocking { folder.remove() }
-    return stored?.answer(for: settings.knownHostsName.full, portless: nil).keys.first?.key
+    return stored?.lookUp(for: settings.knownHostsName.full, portless: nil).keys.first?.key
   }
 }

@@ -12,7 +12,7 @@ package struct AtomicFile: Sendable {
   private let mode: mode_t
 
   /// The size limit, which far exceeds any secrets file and guards against a mistaken path.
-  package static let largest = 256 * 1024 * 1024
+  package static let maxSize = 256 * 1024 * 1024
 
   /// - Throws: a `Diagnostic` when there is no such file, or it cannot be read.
   package init(reading path: String) throws(Diagnostic) {
@@ -31,7 +31,7 @@ package struct AtomicFile: Sendable {
     }
     mode = status.st_mode & 0o7777
     do {
-      bytes = try LocalFile.read(descriptor, limit: Self.largest)
+      bytes = try LocalFile.read(descriptor, limit: Self.maxSize)
     } catch {
       throw Self.unreadable(path, code: error.code)
     }
@@ -113,8 +113,8 @@ private struct StagedFile {
     of target: String, _ bytes: [UInt8], mode: mode_t, keepingOld: Bool
   ) throws(Diagnostic) {
     self.target = target
-    path = LocalFile.sibling(of: target, "new")
-    old = keepingOld ? LocalFile.sibling(of: target, "old") : nil
+    path = LocalFile.temporaryPath(of: target, "new")
+    old = keepingOld ? LocalFile.temporaryPath(of: target, "old") : nil
     try NewFile.write(bytes, to: path, mode: mode)
     if let old, link(target, old) != 0 {
       let code = errno

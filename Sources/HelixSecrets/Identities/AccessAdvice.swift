@@ -8,11 +8,11 @@ package enum AccessAdvice {
     let personal = findings.filter { !$0.isConfigured }.flatMap(\.recipients)
       .first { $0.hasPrefix("age1") }
     return "if you have a key for this project, set SOPS_AGE_KEY_FILE to its file; otherwise, "
-      + (personal.map(request) ?? generation)
+      + (personal.map(request) ?? keygenAdvice)
   }
 
-  package static var generation: String {
-    "generate a personal key: helix-infra secrets keygen -o \(shellQuoted(IdentitySources.usualFile))"
+  package static var keygenAdvice: String {
+    "generate a personal key: helix-infra secrets keygen -o \(shellQuoted(IdentitySources.defaultKeyFile))"
   }
 
   package static func request(for recipient: String) -> String {

@@ -70,6 +70,6 @@ package struct ClusterAgeIdentities: Sendable {
         ? "no identity is configured, and none was found in the default locations"
         : "no AGE-SECRET-KEY in \(sources) is named by a creation rule or an encrypted file",
       remedy: "set secrets.identity in cluster.yaml to the key file, or add your public key to"
-        + " .sops.yaml; to " + AccessAdvice.generation)
+        + " .sops.yaml; to " + AccessAdvice.keygenAdvice)
   }
 }

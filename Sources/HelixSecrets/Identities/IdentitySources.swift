@@ -68,7 +68,7 @@ package struct IdentitySources: Sendable {
         file($0, as: "SOPS_AGE_KEY_FILE (\($0))", isFromEnvironment: true)
       },
       program("SOPS_AGE_KEY_CMD"),
-      existingPath(usualFile).map { file($0, as: $0) },
+      existingPath(defaultKeyFile).map { file($0, as: $0) },
       variable("SOPS_AGE_SSH_PRIVATE_KEY_FILE").map {
         file($0, as: "SOPS_AGE_SSH_PRIVATE_KEY_FILE (\($0))", isFromEnvironment: true)
       },
@@ -79,14 +79,14 @@ package struct IdentitySources: Sendable {
   }
 
   /// The default SOPS age key file.
-  package var usualFile: String { Self.usualFile(environment: environment, home: home) }
+  package var defaultKeyFile: String { Self.defaultKeyFile(environment: environment, home: home) }
 
   /// The default SOPS age key file for this process's environment.
-  package static var usualFile: String {
-    usualFile(environment: ProcessInfo.processInfo.environment, home: HomeDirectory.path)
+  package static var defaultKeyFile: String {
+    defaultKeyFile(environment: ProcessInfo.processInfo.environment, home: HomeDirectory.path)
   }
 
-  private static func usualFile(environment: [String: String], home: String) -> String {
+  private static func defaultKeyFile(environment: [String: String], home: String) -> String {
     let folder =
       environment["XDG_CONFIG_HOME"].flatMap { $0.isEmpty ? nil : $0 } ?? "\(home)/.config"
     return "\(folder)/sops/age/keys.txt"

@@ -4,12 +4,12 @@ package import HelixSOPS
 
 /// Verifies that the identities for a cluster decrypt its files, before the cluster gets them.
 package struct IdentityVerification {
-  private let text: ClusterAgeIdentities
+  private let clusterIdentities: ClusterAgeIdentities
   private let scan: RepositoryScan
   private let config: SOPSConfig?
 
   package init(_ text: ClusterAgeIdentities, scan: RepositoryScan, config: SOPSConfig?) {
-    self.text = text
+    self.clusterIdentities = text
     self.scan = scan
     self.config = config
   }
@@ -24,21 +24,23 @@ package struct IdentityVerification {
         result[fingerprints.fingerprint(ofValue: key.reveal())] = identity.recipients.first
       }
     }
-    let isBroken = text.findings.contains { $0.isConfigured && !$0.isAbsent && $0.problem != nil }
-    let hasProjectKey = text.isConfigured || isBroken
+    let isBroken = clusterIdentities.findings.contains {
+      $0.isConfigured && !$0.isAbsent && $0.problem != nil
+    }
+    let hasProjectKey = clusterIdentities.isConfigured || isBroken
     var check = IdentityCheck(recipients: [])
     do throws(Diagnostic) {
-      check = try proof()
+      check = try verify()
     } catch {
       guard !hasProjectKey else { throw error }
       // Not fatal: no identity is needed if another operator has already installed the Secret.
       check.problems = [error]
     }
-    check.fingerprints = Set(recipients(of: text.identities).keys)
+    check.fingerprints = Set(recipients(of: clusterIdentities.identities).keys)
     if !hasProjectKey {
       check.personal = IdentityCheck.Personal(
-        source: text.source, files: scan.filesByAgeRecipient(config),
-        recipients: recipients(of: text.findings.flatMap(\.identities)))
+        source: clusterIdentities.source, files: scan.filesByAgeRecipient(config),
+        recipients: recipients(of: clusterIdentities.findings.flatMap(\.identities)))
     }
     return check
   }
@@ -46,17 +48,18 @@ package struct IdentityVerification {
   /// Checks that the rules and files list the identities' public keys, and decrypts one file per rule.
   ///
   /// - Throws: a `Diagnostic` when there is no identity at all.
-  package func proof() throws(Diagnostic) -> IdentityCheck {
-    _ = try text.text()
-    var proof = IdentityCheck(recipients: text.identities.flatMap(\.recipients))
+  package func verify() throws(Diagnostic) -> IdentityCheck {
+    _ = try clusterIdentities.text()
+    var proof = IdentityCheck(recipients: clusterIdentities.identities.flatMap(\.recipients))
     let clusterRecipients = Set(proof.recipients)
     proof.problems += missingRuleErrors(clusterRecipients)
     var verifiedRules: Set<Int> = []
-    proof.closedFiles = scan.sealed.filter { _, document in
+    proof.closedFiles = scan.encryptedFiles.filter { _, document in
       let keys = document.recipients.flatMap(\.keys)
       return keys.contains { $0.kind == "age" } && !isEncryptedForAny(document, clusterRecipients)
     }.map(\.file.path)
-    for (file, document) in scan.sealed where isMeantForCluster(file, document, clusterRecipients) {
+    for (file, document) in scan.encryptedFiles
+    where isMeantForCluster(file, document, clusterRecipients) {
       guard isEncryptedForAny(document, clusterRecipients) else {
         proof.problems.append(missingRecipientError(file, clusterRecipients))
         continue
@@ -107,7 +110,7 @@ package struct IdentityVerification {
         reason: "the cluster would be unable to decrypt files encrypted with these rules",
         remedy:
           "add the public key to the rules and run helix-infra secrets check, which prints the"
-          + " command that updates each file; or set secrets.identity to the correct key file (currently \(text.source ?? "none"))"
+          + " command that updates each file; or set secrets.identity to the correct key file (currently \(clusterIdentities.source ?? "none"))"
       )
     ]
   }
@@ -117,7 +120,7 @@ package struct IdentityVerification {
       "cannot verify the cluster's age identities: no file here is encrypted for them",
       reason: "none of the \(scan.count) files is encrypted for"
         + " \(clusterRecipients.sorted().joined(separator: ", "))"
-        + " (from \(text.source ?? "an unknown source"))",
+        + " (from \(clusterIdentities.source ?? "an unknown source"))",
       remedy: "run the command in the repository that Flux reads, or first encrypt a file for"
         + " these identities")
   }
@@ -136,7 +139,7 @@ package struct IdentityVerification {
 
   private func problem(decrypting document: EncryptedDocument) -> Diagnostic? {
     do throws(SOPSProblem) {
-      _ = try SOPSDocument.open(document, with: Keyring(identities: text.identities))
+      _ = try SOPSDocument.open(document, with: Keyring(identities: clusterIdentities.identities))
       return nil
     } catch {
       return error.diagnostics.first

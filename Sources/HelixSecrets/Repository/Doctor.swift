@@ -95,7 +95,7 @@ extension DoctorInput {
   private var needsAge: Bool {
     let groups =
       (config?.rules ?? []).flatMap(\.keyGroups)
-      + scan.sealed.flatMap(\.document.recipients)
+      + scan.encryptedFiles.flatMap(\.document.recipients)
     return groups.isEmpty || groups.contains { $0.keys.contains { $0.kind == "age" } }
   }
 
@@ -104,9 +104,9 @@ extension DoctorInput {
     let set = findings.filter { $0.isFromEnvironment && !$0.identities.isEmpty }
     return set.compactMap { finding in
       let isUsed = finding.recipients.contains { recipient in
-        scan.sealed.contains { $0.document.isWrapped(for: .age(recipient)) }
+        scan.encryptedFiles.contains { $0.document.isWrapped(for: .age(recipient)) }
       }
-      guard !isUsed, !scan.sealed.isEmpty else { return nil }
+      guard !isUsed, !scan.encryptedFiles.isEmpty else { return nil }
       return Diagnostic(
         "the identity from \(finding.source) cannot decrypt any file in this repository",
         reason: "the environment variable may be meant for another repository, but other tools may"
@@ -167,7 +167,7 @@ extension DoctorInput {
   /// Reports files that this machine can decrypt but the cluster cannot.
   private func undecryptableFileErrors(_ cluster: Set<String>, _ unknown: Int) -> [Diagnostic] {
     guard unknown == 0 else { return [] }
-    let undecryptable = scan.sealed.filter { _, document in
+    let undecryptable = scan.encryptedFiles.filter { _, document in
       recipients.contains { document.isWrapped(for: .age($0)) }
         && !cluster.contains { document.isWrapped(for: .age($0)) }
     }

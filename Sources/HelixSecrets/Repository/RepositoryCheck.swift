@@ -28,7 +28,7 @@ package enum RepositoryCheck {
     case .fingerprintKey: [fingerprintKey(file.path)]
     case .broken(let problem): problem.diagnostics
     case .plain(let places): places.first.map { [plain(file, $0, places.count)] } ?? []
-    case .sealed(let document): findings(file, document)
+    case .encrypted(let document): findings(file, document)
     }
   }
 

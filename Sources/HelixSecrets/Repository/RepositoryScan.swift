@@ -19,7 +19,7 @@ package struct RepositoryScan: Sendable {
 
   /// The classification of a file.
   package enum Content: Sendable {
-    case sealed(EncryptedDocument)
+    case encrypted(EncryptedDocument)
     /// A file that may contain secrets but cannot be read or parsed.
     case broken(SOPSProblem)
     /// A file with plaintext values that its rule would encrypt.
@@ -67,13 +67,13 @@ package struct RepositoryScan: Sendable {
   /// Returns the files that are encrypted for each age recipient that a rule or a file names.
   package func filesByAgeRecipient(_ config: SOPSConfig?) -> [String: [String]] {
     func recipients(_ groups: [KeyGroup]) -> [String] {
-      groups.flatMap(\.keys).filter { $0.kind == "age" }.map { $0.name.trimmingBlanks }
+      groups.flatMap(\.keys).filter { $0.kind == "age" }.map { $0.name.trimmingWhitespace }
     }
     var paths: [String: [String]] = [:]
     for recipient in recipients((config?.rules ?? []).flatMap(\.keyGroups)) {
       paths[recipient] = []
     }
-    for (file, document) in sealed {
+    for (file, document) in encryptedFiles {
       for recipient in recipients(document.recipients) {
         paths[recipient, default: []].append(file.path)
       }
@@ -82,9 +82,9 @@ package struct RepositoryScan: Sendable {
   }
 
   /// The encrypted files.
-  package var sealed: [(file: File, document: EncryptedDocument)] {
+  package var encryptedFiles: [(file: File, document: EncryptedDocument)] {
     files.compactMap { file in
-      if case .sealed(let document) = file.content { (file, document) } else { nil }
+      if case .encrypted(let document) = file.content { (file, document) } else { nil }
     }
   }
 }
@@ -154,7 +154,7 @@ private struct FileScanner: Sendable {
     let format = SOPSFormat(path: path)
     if containsText(bytes, "ENC[AES256_GCM,data:") {
       do throws(SOPSProblem) {
-        return .sealed(try EncryptedDocument(bytes, format: format, file: path))
+        return .encrypted(try EncryptedDocument(bytes, format: format, file: path))
       } catch {
         guard case .notEncrypted = error else { return .broken(error) }
       }
@@ -168,7 +168,9 @@ private struct FileScanner: Sendable {
       return places.isEmpty ? (format == .binary ? secret : nil) : .plain(places)
     } catch {
       // SOPS cannot encrypt a top-level list, such as a playbook, so a rule that selects keys does not apply.
-      if rule.selectionRule.namesSecrets, error.reason == SOPSText.noMap { return nil }
+      if rule.selectionRule.encryptsMatches, error.reason == SOPSText.nonMappingRootReason {
+        return nil
+      }
       if containsText(bytes, "{{"), isInHelmTemplates(path) { return secret }
       // An unparsable file may contain values that the rule would encrypt.
       return .broken(.text(error))

@@ -26,7 +26,7 @@ package final class CombinedSecretStore: SecretStore {
   }
 
   package func value(of name: SecretName) throws(Diagnostic) -> SecretValue {
-    if name.uncoded != nil { return try fill("\(secret: name)").value }
+    if name.splitAtLastCoding != nil { return try fill("\(secret: name)").value }
     if name == .ageIdentities { return try identities.text() }
     if name.isVaulted, let vaultedValues {
       do {

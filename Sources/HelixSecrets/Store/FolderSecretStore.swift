@@ -50,7 +50,7 @@ package final class FolderSecretStore: SecretStore {
     } catch {
       throw PrivateFile.diagnostic(for: error, at: path)
     }
-    for file in Set(["\(root)/\(name.rawValue)", target]) where GitIndex.names(file) {
+    for file in Set(["\(root)/\(name.rawValue)", target]) where GitIndex.isTracked(file) {
       throw trackedError(path)
     }
     return SecretValue(try checked(bytes, path: path))

@@ -5,7 +5,7 @@ internal import Foundation
 /// The check is best effort. Index version 4 compresses paths and is not supported, so tracked files may be missed.
 enum GitIndex {
   /// Whether the enclosing repository's index contains `path`, which must be absolute.
-  static func names(_ path: String) -> Bool {
+  static func isTracked(_ path: String) -> Bool {
     guard let (root, index) = repository(around: path),
       let data = try? Data(contentsOf: URL(fileURLWithPath: index), options: .mappedIfSafe)
     else { return false }

@@ -103,7 +103,7 @@ package struct FingerprintKeyFile: Sendable {
     if !folder.isEmpty, mkdir(folder, 0o700) != 0, errno != EEXIST {
       throw saveError("cannot create the directory", code: errno)
     }
-    let temporaryPath = LocalFile.sibling(of: path, "new")
+    let temporaryPath = LocalFile.temporaryPath(of: path, "new")
     do {
       try LocalFile.create(temporaryPath, newKey())
     } catch {

@@ -14,7 +14,7 @@ enum PrivateFile {
   }
 
   /// The size limit, which far exceeds any secret used in a config file or environment variable.
-  static let largest = 65_536
+  static let maxSize = 65_536
 
   /// The bytes of a regular file of mode 0600 or stricter.
   static func read(_ path: String) throws(Problem) -> [UInt8] {
@@ -27,7 +27,7 @@ enum PrivateFile {
     guard status.st_mode & S_IFMT == S_IFREG else { throw .notRegular }
     guard status.st_mode & 0o077 == 0 else { throw .shared(mode: Int(status.st_mode & 0o777)) }
     do {
-      return try LocalFile.read(descriptor, limit: largest)
+      return try LocalFile.read(descriptor, limit: maxSize)
     } catch {
       throw error.code == EFBIG ? .tooLarge : .failed(error.code)
     }
@@ -60,7 +60,7 @@ extension PrivateFile {
         remedy: "chmod 600 \(shellQuoted(path))")
     case .tooLarge:
       Diagnostic(
-        "\(path) is larger than \(largest / 1024) KiB",
+        "\(path) is larger than \(maxSize / 1024) KiB",
         reason: "that is too large for a token or password; it may be the wrong file",
         remedy: "store only the secret's value in the file")
     case .failed(let code):

@@ -68,7 +68,7 @@ package final class AnsibleVault: Sendable {
 
   private var sources: [VaultSource] {
     let named = settings.identities + (settings.passwordFile.map { [labelled($0)] } ?? [])
-    return (named + (settings.asks ? [labelled(VaultSettings.prompts[1])] : [])).map {
+    return (named + (settings.promptsForPassword ? [labelled(VaultSettings.prompts[1])] : [])).map {
       VaultSource($0, defaultLabel: settings.defaultLabel)
     }
   }

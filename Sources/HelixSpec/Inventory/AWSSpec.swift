@@ -45,7 +45,7 @@ package struct AWSSpec: Sendable {
     package var checks: [Located<String>] = []
     package var dns: DNSRecord?
     /// The `namespace/name` of deployments that a drill does not start, in addition to the built-in list.
-    package var quiet: [Located<String>] = []
+    package var stoppedInDrills: [Located<String>] = []
     /// The restore settings for node-bound volumes; nil if their data does not move with the cluster.
     package var restore: Restore?
     /// The limits of the elastic group; nil if there is none.

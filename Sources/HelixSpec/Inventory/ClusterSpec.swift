@@ -31,7 +31,7 @@ package struct K3sSpec: Sendable {
   /// Registration address: virtual IP, DNS name or load balancer.
   package var endpoint: Located<String>?
   /// Whether the endpoint is a virtual IP that the servers hold themselves.
-  package var holdsEndpoint = false
+  package var usesVirtualIP = false
   package var token: Located<SecretName>
   /// Every node's config.yaml.
   package var config = Mapping()

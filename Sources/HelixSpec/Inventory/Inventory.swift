@@ -47,7 +47,7 @@ package struct Inventory: Sendable {
   /// Returns the inventory without the given nodes, which are marked as permanently lost.
   ///
   /// Each node is given by its node name or its host name.
-  package func losing(_ nodes: [String]) -> Inventory {
+  package func markingLost(_ nodes: [String]) -> Inventory {
     var inventory = self
     let k3s = cluster?.k3s
     let names = Set(nodes.map { k3s?.nodeName(forArgument: $0) ?? $0.lowercased() })

@@ -104,7 +104,7 @@ package struct ManifestObject: Hashable, Sendable {
   package var isSecret: Bool { group.isEmpty && kind == "Secret" }
 
   /// The kind that a CustomResourceDefinition defines; nil for any other object.
-  package var defined: (group: String, kind: String)? {
+  package var definedKind: (group: String, kind: String)? {
     guard group == "apiextensions.k8s.io", kind == "CustomResourceDefinition",
       let spec = body["spec"]?.mapping, let group = spec["group"]?.text,
       let kind = spec["names"]?.mapping?["kind"]?.text
@@ -122,7 +122,7 @@ package struct ManifestsSpec: Sendable {
   /// Whether previously applied objects are deleted when they are removed from the files.
   package var prune: Bool
   /// The errors of directories that could not be built.
-  package var unbuilt: [Diagnostic] = []
+  package var buildErrors: [Diagnostic] = []
   package var location: SourceLocation
 
   package init(phases: [ManifestPhase], prune: Bool = Self.defaultPrune, location: SourceLocation) {
@@ -143,7 +143,7 @@ package struct ManifestPhase: Sendable, Hashable {
   /// Additional readiness checks.
   package var checks: [ReadyCheck] = []
   /// Whether the objects are no longer managed once they are ready.
-  package var isOnce = false
+  package var isAppliedOnce = false
   /// Seconds until the phase counts as failed.
   package var timeout = 600
 
@@ -165,7 +165,7 @@ package enum ReadyCheck: Sendable, Hashable {
 package enum KindScope: Sendable, Hashable {
   case cluster, namespaced, unknown
 
-  private static let ofCluster: Set<String> = [
+  private static let clusterScopedKinds: Set<String> = [
     "/Namespace", "/Node", "/PersistentVolume", "/ComponentStatus",
     "apiextensions.k8s.io/CustomResourceDefinition", "apiregistration.k8s.io/APIService",
     "rbac.authorization.k8s.io/ClusterRole", "rbac.authorization.k8s.io/ClusterRoleBinding",
@@ -189,7 +189,7 @@ package enum KindScope: Sendable, Hashable {
 
   /// Returns the scope of a kind that every k3s cluster has, and `unknown` for custom kinds.
   package static func of(group: String, kind: String) -> KindScope {
-    if ofCluster.contains("\(group)/\(kind)") { return .cluster }
+    if clusterScopedKinds.contains("\(group)/\(kind)") { return .cluster }
     return knownGroups.contains(group) ? .namespaced : .unknown
   }
 }

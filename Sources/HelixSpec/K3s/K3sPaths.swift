@@ -1,7 +1,7 @@
 /// The paths that k3s and its official installer use, so that either tool can adopt a node from the other.
 package enum K3sPaths {
   /// The marker that a failover writes, which names the active site.
-  package static let moved = "/etc/rancher/helix-moved"
+  package static let movedMarker = "/etc/rancher/helix-moved"
   package static let binary = "/usr/local/bin/k3s"
   /// The tokens that the cluster has had since its first rotation, kept to decrypt older snapshots.
   package static let keptTokens = "/var/lib/helix-infra/k3s-tokens"
@@ -27,7 +27,7 @@ package enum K3sPaths {
   package static let killScript = "/usr/local/bin/k3s-killall.sh"
 
   /// Returns the path at which a new version of a file is staged until k3s restarts.
-  package static func next(_ path: String) -> String { "\(path).next" }
+  package static func stagedPath(_ path: String) -> String { "\(path).next" }
 
   package static func unit(_ role: K3sNodeRole) -> String {
     "/etc/systemd/system/\(role.service).service"

@@ -15,7 +15,7 @@ struct ComponentState: Sendable, Hashable {
   var reason: String
   var message: String
   /// The keys of the components that must be ready first.
-  var needs: [String]
+  var dependencies: [String]
   /// The applied revision, or the available revision for a source.
   var revision: String?
   /// The number of restarts of its installer.
@@ -97,22 +97,23 @@ struct ComponentState: Sendable, Hashable {
     message = cells[19...].joined(separator: " ")
     revision = cells[13].isEmpty ? nil : cells[13]
     let defaultNamespace = namespace
-    needs = cells[9].split(separator: " ").map { other in
+    dependencies = cells[9].split(separator: " ").map { other in
       let parts = other.split(separator: "/", omittingEmptySubsequences: false)
       return Self.key(
         cells[0], parts[0].isEmpty ? defaultNamespace[...] : parts[0], parts.last ?? "")
     }
     if !cells[12].isEmpty {
-      needs.append(Self.key(cells[10], cells[11].isEmpty ? defaultNamespace : cells[11], cells[12]))
+      dependencies.append(
+        Self.key(cells[10], cells[11].isEmpty ? defaultNamespace : cells[11], cells[12]))
     }
     // The HelmChart that Flux creates for a HelmRelease, as `namespace/name`.
-    if !cells[18].isEmpty { needs.append("HelmChart/\(cells[18])") }
+    if !cells[18].isEmpty { dependencies.append("HelmChart/\(cells[18])") }
     // An object depends on what it has applied only during health checks, not when its build fails.
     guard ["HealthCheckFailed", "Progressing", "ProgressingWithRetry", ""].contains(reason) else {
       return
     }
     // Entries of Flux's inventory are `namespace_name_group_kind`; only those that are components matter.
-    needs += cells[14].split(separator: " ").compactMap { id in
+    dependencies += cells[14].split(separator: " ").compactMap { id in
       let parts = id.split(separator: "_", omittingEmptySubsequences: false)
       guard parts.count == 4 else { return nil }
       return Self.key(parts[2] == Self.k3sGroup ? parts[2] : parts[3], parts[0], parts[1])

@@ -14,7 +14,7 @@ enum EndpointRequest: Sendable, Hashable {
   /// Returns whether the results show that the endpoint serves no requests.
   ///
   /// A single response rules out an outage, because some load balancers do not route a client to itself.
-  static func showOutage(_ results: [EndpointRequest]) -> Bool {
+  static func indicatesOutage(_ results: [EndpointRequest]) -> Bool {
     results.contains(.failed) && !results.contains(.served) && !results.contains(.rejected)
   }
 

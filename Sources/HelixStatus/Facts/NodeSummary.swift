@@ -9,7 +9,7 @@ struct NodeSummary: Sendable, Hashable {
   var isServer: Bool
   var isCordoned: Bool
   /// The purpose for which helix-infra cordoned the node, such as `upgrade`; nil if helix-infra did not cordon it.
-  var cordonNote: String?
+  var cordonPurpose: String?
   /// The abnormal conditions that are true, such as `DiskPressure`.
   var pressures: [String]
   /// The hash that each UpgradePlan has left on the node, by the plan's name.
@@ -24,7 +24,7 @@ struct NodeSummary: Sendable, Hashable {
 
   static let template =
     #"{range .items[?(@.kind=="Node")]}node{"\t"}{.metadata.name}{"\t"}{.spec.unschedulable}{"\t"}"#
-    + #"{.metadata.labels}{"\t"}{.metadata.annotations.\#(CordonMark.path)}{"\t"}"#
+    + #"{.metadata.labels}{"\t"}{.metadata.annotations.\#(CordonAnnotation.path)}{"\t"}"#
     + pressureTypes.map { #"{.status.conditions[?(@.type=="\#($0)")].status}{"\t"}"# }.joined()
     + #"{.status.conditions[?(@.type=="Ready")].reason}{"\t"}"#
     + #"{.status.conditions[?(@.type=="Ready")].message}{"\n"}{end}"#
@@ -36,7 +36,7 @@ struct NodeSummary: Sendable, Hashable {
       let rest = row[(6 + pressureTypes.count)...]
       conditions[String(row[2])] = NodeSummary(
         isServer: row[1] == "server", isCordoned: row[3] == "true",
-        cordonNote: row[5].isEmpty ? nil : String(row[5]), pressures: pressures,
+        cordonPurpose: row[5].isEmpty ? nil : String(row[5]), pressures: pressures,
         planHashes: hashes(row[4]), reason: String(rest.first ?? ""),
         message: rest.dropFirst().joined(separator: " "))
     }

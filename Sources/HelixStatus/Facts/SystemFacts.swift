@@ -63,7 +63,7 @@ extension SystemFacts {
   }
 
   private static func text(_ value: String?) -> String? {
-    (value?.trimmingBlanks).flatMap { $0.isEmpty ? nil : $0 }
+    (value?.trimmingWhitespace).flatMap { $0.isEmpty ? nil : $0 }
   }
 
   // The summary omits uptime, free space and pod addresses, which change constantly.

@@ -45,7 +45,7 @@ extension Evaluation {
 
   /// Evaluates `base[key]`.
   func item(_ key: Value, of base: Operand, at span: Span) throws(Diagnostic) -> Operand {
-    try placed(span) { () throws(TemplateError) in try SecretText.refuse([key]) }
+    try withLocation(span) { () throws(TemplateError) in try SecretText.refuse([key]) }
     switch base {
     case .undefined: return base
     case .scope(let inner): return try entry(key, of: inner, at: span)
@@ -82,7 +82,7 @@ extension Evaluation {
   ) throws(Diagnostic) -> Element {
     switch (container, key) {
     case (.sensitive, .integer):
-      try placed(span) { () throws(TemplateError) in try SecretText.refuse([container]) }
+      try withLocation(span) { () throws(TemplateError) in try SecretText.refuse([container]) }
       return found(nil, .member("", of: container.typeName), at: span)
     case (.mapping(let mapping), _):
       let name = PythonText.string(of: key)

@@ -46,19 +46,19 @@ struct Evaluation {
       return try isTrue(first, at: left.span) ? first : try value(of: right)
     case .sign(let inner, let negative):
       let number = try value(of: inner)
-      return try placed(span) { () throws(TemplateError) in
+      return try withLocation(span) { () throws(TemplateError) in
         try Operators.signed(number, negative: negative)
       }
     case .arithmetic(let operation, let left, let right):
       let (first, second) = (try value(of: left), try value(of: right))
-      return try placed(span) { () throws(TemplateError) in
+      return try withLocation(span) { () throws(TemplateError) in
         try Operators.apply(operation, first, second)
       }
     case .joined(let parts):
       let texts = try parts.map { part throws(Diagnostic) in
-        try written(value(of: part), at: part.span)
+        try outputText(value(of: part), at: part.span)
       }
-      return try placed(span) { () throws(TemplateError) in try SecretText.joined(texts) }
+      return try withLocation(span) { () throws(TemplateError) in try SecretText.joined(texts) }
     case .comparison(let first, let rest):
       return .bool(try comparison(first, rest, at: span))
     default: return try value(of: expression)
@@ -71,7 +71,7 @@ struct Evaluation {
     var left = try value(of: first)
     for (comparison, expression) in rest {
       let right = try value(of: expression)
-      let holds = try placed(span) { () throws(TemplateError) in
+      let holds = try withLocation(span) { () throws(TemplateError) in
         try Operators.compare(left, comparison, right)
       }
       guard holds else { return false }
@@ -85,12 +85,12 @@ struct Evaluation {
   }
 
   private func isTrue(_ value: Value, at span: Span) throws(Diagnostic) -> Bool {
-    try placed(span) { () throws(TemplateError) in try Operators.isTrue(value) }
+    try withLocation(span) { () throws(TemplateError) in try Operators.isTrue(value) }
   }
 
   /// Converts a value to template output.
-  func written(_ value: Value, at span: Span) throws(Diagnostic) -> TemplateText {
-    try placed(span) { () throws(TemplateError) in try SecretText.text(of: value) }
+  func outputText(_ value: Value, at span: Span) throws(Diagnostic) -> TemplateText {
+    try withLocation(span) { () throws(TemplateError) in try SecretText.text(of: value) }
   }
 
   // MARK: - Collections
@@ -103,7 +103,8 @@ struct Evaluation {
     var mapping = Mapping()
     for pair in pairs {
       let written = try value(of: pair.key)
-      try placed(pair.key.span) { () throws(TemplateError) in try SecretText.refuse([written]) }
+      try withLocation(pair.key.span) { () throws(TemplateError) in try SecretText.refuse([written])
+      }
       guard case .text(let key) = written else {
         let error = TemplateError(
           "a key must be a string", remedy: "quote the key", at: pair.key.span)
@@ -129,9 +130,9 @@ struct Evaluation {
     let arguments = try call.arguments.map { argument throws(Diagnostic) in
       try argument.map { one throws(Diagnostic) in try value(of: one) }
     }
-    let use = Filter.Use(value: input, arguments: arguments, location: source.origin.start)
+    let use = Filter.Invocation(value: input, arguments: arguments, location: source.origin.start)
     return .value(
-      try placed(call.span) { () throws(TemplateError) in try call.filter.applied(use) })
+      try withLocation(call.span) { () throws(TemplateError) in try call.filter.applied(use) })
   }
 
   private func fallback(
@@ -164,7 +165,7 @@ struct Evaluation {
   }
 
   /// Runs `work` and adds a source location to any error that it throws.
-  func placed<Result>(
+  func withLocation<Result>(
     _ span: Span, _ work: () throws(TemplateError) -> Result
   ) throws(Diagnostic) -> Result {
     do { return try work() } catch { throw source.diagnostic(error, at: span) }

@@ -42,15 +42,15 @@ enum Operators {
   ) throws(TemplateError) -> Value {
     switch (number(left), number(right)) {
     case (.integer(let first), .integer(let second)):
-      return try whole(operation, first, second)
+      return try integerResult(operation, first, second)
     case (.integer(let first), .number(let second)):
-      return try fraction(operation, Double(first), second)
+      return try floatResult(operation, Double(first), second)
     case (.number(let first), .integer(let second)):
-      return try fraction(operation, first, Double(second))
+      return try floatResult(operation, first, Double(second))
     case (.number(let first), .number(let second)):
-      return try fraction(operation, first, second)
+      return try floatResult(operation, first, second)
     default:
-      guard !left.holdsSecret, !right.holdsSecret else {
+      guard !left.containsSecret, !right.containsSecret else {
         return try joined(operation, left, right)
       }
       return try collection(operation, left, right)
@@ -62,7 +62,7 @@ enum Operators {
     if case .bool(let flag) = value { .integer(flag ? 1 : 0) } else { value }
   }
 
-  private static func whole(
+  private static func integerResult(
     _ operation: Arithmetic, _ left: Int, _ right: Int
   ) throws(TemplateError) -> Value {
     let result: (partialValue: Int, overflow: Bool)
@@ -73,7 +73,7 @@ enum Operators {
     case .divide:
       guard right != 0 else { throw divisionByZero() }
       return .number(Double(left) / Double(right))
-    case .divideWhole, .remainder:
+    case .floorDivide, .remainder:
       guard right != 0 else { throw divisionByZero() }
       let (quotient, overflow) = left.dividedReportingOverflow(by: right)
       guard !overflow else { throw tooLarge() }
@@ -89,7 +89,7 @@ enum Operators {
   }
 
   private static func power(_ base: Int, _ exponent: Int) throws(TemplateError) -> Int {
-    guard exponent >= 0 else { throw noPower() }
+    guard exponent >= 0 else { throw unsupportedPower() }
     if base == 0 || base == 1 { return exponent == 0 ? 1 : base }
     if base == -1 { return exponent.isMultiple(of: 2) ? 1 : -1 }
     guard exponent < Int.bitWidth else { throw tooLarge() }
@@ -102,15 +102,15 @@ enum Operators {
     return result
   }
 
-  private static func fraction(
+  private static func floatResult(
     _ operation: Arithmetic, _ left: Double, _ right: Double
   ) throws(TemplateError) -> Value {
     switch operation {
     case .add: return .number(left + right)
     case .subtract: return .number(left - right)
     case .multiply: return .number(left * right)
-    case .power: throw noPower()
-    case .divide, .divideWhole, .remainder:
+    case .power: throw unsupportedPower()
+    case .divide, .floorDivide, .remainder:
       guard right != 0 else { throw divisionByZero() }
       if operation == .divide { return .number(left / right) }
       let rest = left.truncatingRemainder(dividingBy: right)
@@ -157,7 +157,7 @@ enum Operators {
       "the result is out of the supported numeric range", remedy: "specify the value as a string")
   }
 
-  private static func noPower() -> TemplateError {
+  private static func unsupportedPower() -> TemplateError {
     TemplateError(
       "\"**\" with floats or negative exponents is not supported",
       remedy: "set the result in a variable"

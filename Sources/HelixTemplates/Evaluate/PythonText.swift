@@ -5,7 +5,7 @@ enum PythonText {
   /// Python's `str()`.
   static func string(of value: Value) -> String {
     if case .text(let text) = value { return text }
-    if case .sensitive(let text) = value { return text.shown }
+    if case .sensitive(let text) = value { return text.displayText }
     return representation(of: value)
   }
 
@@ -18,7 +18,7 @@ enum PythonText {
     case .number(let number): number.description
     case .text(let text): quoted(text)
     // For display only; `SecretText` rejects this case in template output.
-    case .sensitive(let text): text.shown
+    case .sensitive(let text): text.displayText
     case .list(let nodes):
       "[" + nodes.map { representation(of: $0.value) }.joined(separator: ", ") + "]"
     case .mapping(let mapping):

@@ -99,9 +99,9 @@ package final class Renderer {
     if case .output(let expression)? = template.parts.first, template.parts.count == 1 {
       let value = try evaluation.value(of: expression)
       switch value {
-      case .text, .sensitive: return template.endingLines(value)
+      case .text, .sensitive: return template.restoringTrailingNewlines(value)
       default:
-        try evaluation.placed(expression.span) { () throws(TemplateError) in
+        try evaluation.withLocation(expression.span) { () throws(TemplateError) in
           try TemplateLimit.check(value)
         }
         return value
@@ -115,13 +115,13 @@ package final class Renderer {
         let value = try evaluation.value(of: expression)
         // As in Ansible, null renders as an empty string, not as "None".
         guard value != .null else { continue }
-        whole.append(try evaluation.written(value, at: expression.span))
+        whole.append(try evaluation.outputText(value, at: expression.span))
       }
     }
-    let joined = try evaluation.placed(Span(start: 0, end: 1)) { () throws(TemplateError) in
+    let joined = try evaluation.withLocation(Span(start: 0, end: 1)) { () throws(TemplateError) in
       try SecretText.joined(whole)
     }
-    return template.endingLines(joined)
+    return template.restoringTrailingNewlines(joined)
   }
 
   private func template(of node: YAMLNode) throws(Diagnostic) -> TemplatedNode {

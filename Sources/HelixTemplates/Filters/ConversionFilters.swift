@@ -64,7 +64,7 @@ extension Filter {
 
   /// Parses an integer like Python's `int(text, base)`.
   private static func digits(_ text: String, base: Int) -> Int? {
-    var body = text.trimmingBlanks
+    var body = text.trimmingWhitespace
     let sign = body.first == "-" ? "-" : ""
     if body.first == "-" || body.first == "+" { body.removeFirst() }
     let prefixes = [16: "0x", 8: "0o", 2: "0b"]
@@ -81,7 +81,7 @@ extension Filter {
     case .integer(let number): return Double(number)
     case .number(let number): return number
     case .text(let text):
-      let body = text.trimmingBlanks
+      let body = text.trimmingWhitespace
       // Swift parses hexadecimal floats, but Python does not.
       return body.lowercased().contains("x") ? nil : Double(body)
     default: return nil

@@ -3,7 +3,7 @@ internal import HelixModel
 /// A Jinja2 filter: `value | name(arguments)`.
 struct Filter: Sendable {
   /// The input and arguments of a filter call.
-  struct Use {
+  struct Invocation {
     var value: Value
     /// The arguments in parameter order; nil for an omitted argument.
     var arguments: [Value?]
@@ -18,11 +18,11 @@ struct Filter: Sendable {
   var required = 0
   /// Whether the filter accepts secret references; if so, it must reject unsupported uses itself.
   var takesSecrets = false
-  private var apply: @Sendable (Use) throws(TemplateError) -> Value
+  private var apply: @Sendable (Invocation) throws(TemplateError) -> Value
 
   init(
     _ name: String, _ parameters: [String] = [], required: Int = 0, takesSecrets: Bool = false,
-    apply: @escaping @Sendable (Use) throws(TemplateError) -> Value
+    apply: @escaping @Sendable (Invocation) throws(TemplateError) -> Value
   ) {
     self.name = name
     self.parameters = parameters
@@ -32,7 +32,7 @@ struct Filter: Sendable {
   }
 
   /// Applies the filter, rejecting secrets unless it supports them.
-  func applied(_ use: Use) throws(TemplateError) -> Value {
+  func applied(_ use: Invocation) throws(TemplateError) -> Value {
     if !takesSecrets { try SecretText.refuse([use.value] + use.arguments) }
     return try apply(use)
   }
@@ -114,7 +114,7 @@ extension Filter {
   }
 }
 
-extension Filter.Use {
+extension Filter.Invocation {
   /// The input, converted like Python's `str()`.
   var text: String { PythonText.string(of: value) }
 

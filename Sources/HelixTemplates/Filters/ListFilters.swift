@@ -10,7 +10,7 @@ extension Filter {
     Filter("sort", ["reverse", "case_sensitive"]) { use throws(TemplateError) in try sorted(use) },
   ]
 
-  private static func joined(_ use: Use) throws(TemplateError) -> Value {
+  private static func joined(_ use: Invocation) throws(TemplateError) -> Value {
     let separator = try SecretText.text(of: use.arguments[0] ?? .text(""))
     var texts: [TemplateText] = []
     for element in try use.elements() {
@@ -20,7 +20,7 @@ extension Filter {
     return try SecretText.joined(texts)
   }
 
-  private static func count(_ use: Use) throws(TemplateError) -> Int {
+  private static func count(_ use: Invocation) throws(TemplateError) -> Int {
     switch use.value {
     case .list(let list): return list.count
     case .mapping(let mapping): return mapping.entries.count
@@ -33,7 +33,7 @@ extension Filter {
   }
 
   private static func end(
-    _ use: Use, _ choose: ([Value]) -> Value?
+    _ use: Invocation, _ choose: ([Value]) -> Value?
   ) throws(TemplateError) -> Value {
     guard let element = choose(try use.elements()) else {
       throw TemplateError(
@@ -42,7 +42,7 @@ extension Filter {
     return element
   }
 
-  private static func unique(_ use: Use) throws(TemplateError) -> Value {
+  private static func unique(_ use: Invocation) throws(TemplateError) -> Value {
     // Bucket by hash to avoid a quadratic number of comparisons.
     var seen: [Int: [Value]] = [:]
     var kept: [Value] = []
@@ -58,7 +58,7 @@ extension Filter {
   }
 
   /// A stable merge sort, as Python's is stable and the standard library's may not throw.
-  private static func sorted(_ use: Use) throws(TemplateError) -> Value {
+  private static func sorted(_ use: Invocation) throws(TemplateError) -> Value {
     let caseSensitive = try use.isTrue(1)
     var pairs: [(key: Value, value: Value)] = try use.elements().map {
       (folded($0, caseSensitive: caseSensitive), $0)
@@ -99,7 +99,7 @@ extension Filter {
   }
 }
 
-extension Filter.Use {
+extension Filter.Invocation {
   fileprivate func list(_ values: [Value]) -> Value {
     .list(values.map { YAMLNode($0, at: location) })
   }

@@ -70,7 +70,7 @@ enum Arithmetic: String, Sendable {
   case subtract = "-"
   case multiply = "*"
   case divide = "/"
-  case divideWhole = "//"
+  case floorDivide = "//"
   case remainder = "%"
   case power = "**"
 }

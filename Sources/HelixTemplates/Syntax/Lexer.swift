@@ -99,7 +99,7 @@ struct Lexer {
     }
     guard last.form == .symbol(opening) else {
       throw TemplateError(
-        "\"\(symbol)\" does not match the opening \(last.shown)",
+        "\"\(symbol)\" does not match the opening \(last.displayText)",
         remedy: "close the innermost bracket first",
         at: token.span)
     }
@@ -259,7 +259,7 @@ struct Token: Sendable {
   var span: Span
 
   /// A description of the token for error messages.
-  var shown: String {
+  var displayText: String {
     switch form {
     case .name(let name): "\"\(name)\""
     case .text: "a string"

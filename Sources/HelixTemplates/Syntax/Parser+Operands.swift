@@ -132,7 +132,7 @@ extension Parser {
       return Expression(form: .item(base, key), span: base.span...token.span)
     default:
       throw TemplateError(
-        "\(token.shown) is not expected here", reason: "expected a name after the dot",
+        "\(token.displayText) is not expected here", reason: "expected a name after the dot",
         remedy: "correct the expression", at: token.span)
     }
   }

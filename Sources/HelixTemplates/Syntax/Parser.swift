@@ -50,7 +50,7 @@ struct Parser {
 
   func unexpected(wanted: String) -> TemplateError {
     TemplateError(
-      "\(current.shown) is not expected here", reason: "expected \(wanted)",
+      "\(current.displayText) is not expected here", reason: "expected \(wanted)",
       remedy: "correct the expression", at: current.span)
   }
 

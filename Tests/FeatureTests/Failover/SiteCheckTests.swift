@@ -44,8 +44,8 @@ struct SiteCheckTests {
   private func run(_ original: String) throws -> ProcessResult {
     var script = original
     for (path, name) in [
-      (SiteCheckFiles.generation, "generation"), (SiteCheckFiles.answer, "answer"),
-      (HostPaths.state, "state"), (K3sPaths.moved, "moved"), (K3sPaths.binary, "k3s"),
+      (SiteCheckFiles.generation, "generation"), (SiteCheckFiles.resultFile, "answer"),
+      (HostPaths.state, "state"), (K3sPaths.movedMarker, "moved"), (K3sPaths.binary, "k3s"),
       (K3sPaths.killScript, "none"),
     ] {
       script = script.replacing(path, with: folder.file(name))

@@ -81,7 +81,7 @@ struct TargetMachinesTests: AWSShell {
     for instruction in change.steps.flatMap(\.instructions) {
       switch instruction {
       case .run(let script): try succeed(script)
-      case .feed(let feed): try succeed(feed.script, input: feed.input.shown)
+      case .feed(let feed): try succeed(feed.script, input: feed.input.displayText)
       case .wait(let wait) where waits: try poll(wait.script)
       default: return
       }

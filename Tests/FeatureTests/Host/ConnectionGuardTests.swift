@@ -101,7 +101,9 @@ struct ConnectionGuardTests {
   }
 
   private func confirm() throws -> Int32 {
-    try host.apply(try #require(RollbackTimer().confirming(on: "node-1").last?.script)).status
+    try host.apply(
+      try #require(RollbackTimer().confirmationInstructions(on: "node-1").last?.script)
+    ).status
   }
 
   @Test("a failed change immediately restores the files and then the unit")

@@ -8,9 +8,9 @@ import Testing
 
 @Suite("tasks that depend on earlier tasks")
 struct EarlierTaskTests {
-  private static let nothing = "sort nothing\n"
+  private static let missingFile = "sort nothing\n"
   private static let noUnit = "Id rpcbind.service\nLoadState not-found\nActiveState inactive\n"
-  private static let running =
+  private static let runningUnit =
     "Id ssh.service\nLoadState loaded\nActiveState active\nUnitFileState enabled\n"
 
   /// Plans consecutive tasks; `answers` contains the host's output by fact name.
@@ -34,7 +34,7 @@ struct EarlierTaskTests {
     let stages = try declared.joining([
       Stage(title: "play", items: resources.map { Stage.Item(resources: [$0]) })
     ])
-    #expect(declared.findContradictions() == [])
+    #expect(declared.findConflicts() == [])
     let desired = DesiredState(stages: stages)
     let known = (desired.requiredFacts[TaskCall.testHost] ?? []).map { request in
       let name = String(request.id.rawValue.prefix { $0 != ":" })
@@ -44,7 +44,7 @@ struct EarlierTaskTests {
       desired,
       observation: Observation(
         hosts: [TaskCall.testHost: .answered(Dictionary(uniqueKeysWithValues: known))]),
-      fingerprints: TrueDigests())
+      fingerprints: SHA256Digests())
   }
 
   private func change(_ kind: String, _ plan: Plan) throws -> Change {
@@ -77,10 +77,10 @@ struct EarlierTaskTests {
       "copy",
       ["dest": .text("/etc/chrony/chrony.keys"), "content": .text("1"), "group": .text("x")]
     )
-    let combined = try plan([chrony, file], ["file": Self.nothing])
+    let combined = try plan([chrony, file], ["file": Self.missingFile])
     #expect(try change("file", combined).reason.contains("package:chrony"))
     #expect(writes(combined).map(\.keeping) == [[.mode, .owner]])
-    let alone = try plan([file], ["file": Self.nothing])
+    let alone = try plan([file], ["file": Self.missingFile])
     #expect(writes(alone).map(\.keeping) == [nil])
   }
 
@@ -95,7 +95,7 @@ struct EarlierTaskTests {
     let file: (String, [String: Value]) = (
       "copy", ["dest": .text("/etc/x"), "content": .text("1"), "mode": .text("g+r")]
     )
-    let combined = try plan([chrony, file], ["file": Self.nothing])
+    let combined = try plan([chrony, file], ["file": Self.missingFile])
     #expect(writes(combined).map(\.mode) == ["0644 g+r"])
     #expect(writes(combined).map(\.keeping) == [[.mode, .owner, .group]])
   }
@@ -107,7 +107,7 @@ struct EarlierTaskTests {
     )
     let plan = try plan(
       [chrony, service],
-      ["package": "package installed chrony 4\nautomatic chrony\n", "unit": Self.running])
+      ["package": "package installed chrony 4\nautomatic chrony\n", "unit": Self.runningUnit])
     #expect(plan.pending.map(\.address.kind) == ["package"])
   }
 
@@ -131,7 +131,7 @@ struct EarlierTaskTests {
       try systemctlCalls(change("service", restartPlan), restartPlan).contains(
         "restart -- real.service"))
     let alone = try plan([service], ["unit": Self.noUnit])
-    #expect(alone.leftOut.map(\.reason) == ["unit rpcbind.service does not exist on node-1"])
+    #expect(alone.deferredScopes.map(\.reason) == ["unit rpcbind.service does not exist on node-1"])
   }
 
   @Test("plans the removal of files and packages that an earlier package may install")
@@ -142,10 +142,10 @@ struct EarlierTaskTests {
     let package: (String, [String: Value]) = (
       "apt", ["name": .text("ntp"), "state": .text("absent")]
     )
-    let combined = try plan([chrony, file, package], ["file-attributes": Self.nothing])
+    let combined = try plan([chrony, file, package], ["file-attributes": Self.missingFile])
     #expect(try change("file", combined).action == .delete)
     #expect(try change("package", combined).action == .delete)
-    let before = try plan([file, package, chrony], ["file-attributes": Self.nothing])
+    let before = try plan([file, package, chrony], ["file-attributes": Self.missingFile])
     #expect(before.pending.map(\.address.name) == ["chrony"])
   }
 
@@ -158,7 +158,7 @@ struct EarlierTaskTests {
     let service: (String, [String: Value]) = (
       "systemd", ["name": .text("ssh"), "state": .text("started"), "daemon_reload": .bool(true)]
     )
-    let answers = ["file": Self.nothing, "unit": Self.running]
+    let answers = ["file": Self.missingFile, "unit": Self.runningUnit]
     let combined = try plan([dropIn, service], answers)
     #expect(try systemctlCalls(change("service", combined), combined) == ["daemon-reload"])
     #expect(try change("service", plan([service, dropIn], answers)).action == .none)
@@ -178,18 +178,19 @@ struct EarlierTaskTests {
     let existingFile =
       "sort file\nmode 644\nowner root\nuid 0\ngroup root\ngid 0\nsize 0\n"
       + "sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
-    let changing = try plan([file, service], ["file": Self.nothing, "unit": Self.running])
+    let changing = try plan([file, service], ["file": Self.missingFile, "unit": Self.runningUnit])
     let restart = try change("service", changing)
     #expect(restart.disruption == "restarts ssh.service on node-1")
     #expect(try systemctlCalls(restart, changing).contains("restart -- ssh.service"))
     let stale = try plan(
       [file, service],
       [
-        "file": existingFile, "unit": Self.running,
+        "file": existingFile, "unit": Self.runningUnit,
         "unit-files": "loaded Sat 2026-12-26 09:33:31 UTC\nmodified 1798277612 /etc/ssh/x.conf\n",
       ])
     #expect(stale.pending.map(\.address.kind) == ["service"])
-    #expect(try plan([file, service], ["file": existingFile, "unit": Self.running]).pending == [])
+    #expect(
+      try plan([file, service], ["file": existingFile, "unit": Self.runningUnit]).pending == [])
   }
 
   @Test("always writes a file below a new symlink, even if its current content matches")
@@ -203,7 +204,7 @@ struct EarlierTaskTests {
     let existingFile =
       "sort file\nmode 644\nowner root\nuid 0\ngroup root\ngid 0\nsize 0\n"
       + "sha256 e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855\n\n"
-    let plan = try plan([link, file], ["file": existingFile, "file-attributes": Self.nothing])
+    let plan = try plan([link, file], ["file": existingFile, "file-attributes": Self.missingFile])
     #expect(plan.pending.map(\.address.name) == ["/srv/now", "/srv/now/a"])
   }
 
@@ -217,7 +218,8 @@ struct EarlierTaskTests {
         chrony,
         ("file", ["path": .text("/srv/a"), "owner": .text("games")]),
         ("service", ["name": .text("ssh"), "state": .text("stopped")]),
-      ], ["file": Self.nothing, "followed-attributes": Self.nothing, "unit": Self.running])
+      ],
+      ["file": Self.missingFile, "followed-attributes": Self.missingFile, "unit": Self.runningUnit])
     #expect(plan.changes.map(\.address.kind) == ["file", "package", "permissions", "service"])
     #expect(try change("permissions", plan).reason == "path will be created by file:/srv/a")
     #expect(try change("service", plan).fields.map(\.after) == ["stopped"])
@@ -232,7 +234,7 @@ struct EarlierTaskTests {
       [
         ("file", folder), ("copy", ["dest": .text("/srv/a/b"), "content": .text("b")]),
         ("file", folder.merging(["recurse": .bool(true), "owner": .text("x")]) { $1 }),
-      ], ["file": Self.nothing, "followed-attributes": Self.nothing])
+      ], ["file": Self.missingFile, "followed-attributes": Self.missingFile])
     #expect(
       plan.changes.map(\.address.onHost) == [
         "file:/srv/a", "file:/srv/a/b", "permissions-below:/srv/a",
@@ -248,7 +250,7 @@ struct EarlierTaskTests {
       let call = TaskCall("apt", mapping: arguments)
       declared.add(call, try NativeModules.resource(for: call).address)
     }
-    #expect(declared.findContradictions().count == 1)
+    #expect(declared.findConflicts().count == 1)
   }
 
   @Test("a task with only update_cache makes later installations refresh the package lists")

@@ -18,7 +18,7 @@ struct FileComparisonTests {
   private static let setgid = "chgrp 33 .; chmod 2775 ."
 
   /// Test cases: a script that prepares a directory, and tasks in which `@` is a placeholder for that directory.
-  private static let matching: [(setup: String, tasks: [String])] = [
+  private static let comparisonCases: [(setup: String, tasks: [String])] = [
     ("mkdir d", ["copy: { src: one.conf, dest: @/d }"]),
     ("mkdir d", ["template: { src: sum, dest: @/d, force: false }"]),
     ("mkdir d; ln -s d l", ["copy: { src: one.conf, dest: @/l }"]),
@@ -66,7 +66,7 @@ struct FileComparisonTests {
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"))
   func values() async throws {
     try await compare { root in
-      let cases = Self.matching.enumerated().map { (path: "\(root)/\($0)", case: $1) }
+      let cases = Self.comparisonCases.enumerated().map { (path: "\(root)/\($0)", case: $1) }
       return (
         cases.map { "mkdir -p \($0.path); cd \($0.path); \($0.case.setup)\n" }.joined(),
         Self.playbook(
@@ -121,7 +121,7 @@ struct FileComparisonTests {
     try #require(try run(script: "cd \(root); \(setup)").status == 0)
     let desired = try compile(Self.playbook([task.replacing("@", with: root)])).desired
     let plan = try await runner.plan(desired)
-    #expect(plan.leftOut.map { $0.reason?.contains(reason) } == [true], "\(plan.changes)")
+    #expect(plan.deferredScopes.map { $0.reason?.contains(reason) } == [true], "\(plan.changes)")
   }
 
   @Test(
@@ -179,9 +179,9 @@ struct FileComparisonTests {
     let plan = try Planner.plan(
       desired,
       observation: Observation(hosts: [TaskCall.testHost: .answered(Dictionary(answers) { $1 })]),
-      fingerprints: TrueDigests())
+      fingerprints: SHA256Digests())
     #expect(plan.pending.map(\.address.kind) == ["file", "service"])
-    #expect(plan.leftOut.map(\.reason) == ["/etc/ssh is a directory"])
+    #expect(plan.deferredScopes.map(\.reason) == ["/etc/ssh is a directory"])
   }
 
   /// ansible-core 2.19 reports no change, and 2.22 fails (`get_state` in modules/file.py); both keep the file.
@@ -191,7 +191,7 @@ struct FileComparisonTests {
     let native = try compile(Self.playbook(["file: { path: \(file)/, state: absent }"]))
     try #require(!isDelegated(native.plays))
     let plan = try await runner.plan(native.desired)
-    #expect(plan.pending.isEmpty && plan.leftOut.isEmpty)
+    #expect(plan.pending.isEmpty && plan.deferredScopes.isEmpty)
   }
 
   @Test("an empty src is an error, and does not copy the files directory")
@@ -234,7 +234,7 @@ struct FileComparisonTests {
     for root in [ours, theirs] {
       let again = try await runner.plan(compile(make(root).playbook).desired)
       #expect(again.pending.map(\.address) == [])
-      #expect(again.leftOut.map(\.reason) == [])
+      #expect(again.deferredScopes.map(\.reason) == [])
     }
   }
 

@@ -24,7 +24,7 @@ struct FilePermissionsTests {
       cases.append(
         (
           String(Int.random(in: 0...0o7777, using: &random), radix: 8),
-          Bool.random(using: &random), Self.word(&random)
+          Bool.random(using: &random), Self.randomSymbolicMode(&random)
         ))
     }
     let script = """
@@ -56,12 +56,14 @@ struct FilePermissionsTests {
     var script = "cd \(folder.path); umask 077; mkdir d; touch f\n"
     var cases: [(mode: String, description: String)] = []
     while cases.count < 300 {
-      let text = Self.word(&random)
-      guard let permissions = FilePermissions(text), !permissions.mixesCopies else { continue }
+      let text = Self.randomSymbolicMode(&random)
+      guard let permissions = FilePermissions(text), !permissions.mixesClassesAndPermissions else {
+        continue
+      }
       let mode = String(Int.random(in: 0...0o7777, using: &random), radix: 8)
       let name = Bool.random(using: &random) ? "d" : "f"
       script +=
-        "chmod 0000\(mode) \(name); chmod \(permissions.word) \(name); stat -c %04a \(name)\n"
+        "chmod 0000\(mode) \(name); chmod \(permissions.chmodArgument) \(name); stat -c %04a \(name)\n"
       cases.append(
         (permissions.applied(to: mode, isDirectory: name == "d"), "\(name) \(mode) \(text)"))
     }
@@ -73,7 +75,7 @@ struct FilePermissionsTests {
     }
   }
 
-  private static func word(_ random: inout SeededGenerator) -> String {
+  private static func randomSymbolicMode(_ random: inout SeededGenerator) -> String {
     (0..<Int.random(in: 1...3, using: &random)).map { _ in
       let users = ["", "a", "u", "g", "o", "ug", "go", "ugo"].randomElement(using: &random) ?? ""
       let operations = (0..<Int.random(in: 1...2, using: &random)).map { _ in

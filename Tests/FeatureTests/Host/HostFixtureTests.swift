@@ -48,7 +48,7 @@ struct HostFixtureTests {
   @Test("fact and step scripts are valid sh", arguments: HostCase.all)
   func scriptsAreShell(_ fixture: HostCase) throws {
     guard let resource = try? NativeModules.resource(for: fixture.call()) else { return }
-    let plan = try planOf(resource, fixture.observation(of: resource))
+    let plan = try planResource(resource, fixture.observation(of: resource))
     var scripts = resource.requiredFacts.map(\.request.command)
     for case .run(let script) in plan.graph.steps.flatMap(\.instructions) { scripts.append(script) }
     for script in scripts {
@@ -59,11 +59,11 @@ struct HostFixtureTests {
   private func outcome(of fixture: HostCase) throws -> Result<Plan, Diagnostics> {
     let resource: any Resource
     do throws(Diagnostics) {
-      resource = try NativeModules.resource(for: fixture.demandOrRecord())
+      resource = try NativeModules.resource(for: fixture.callOrRecordIssue())
     } catch {
       return .failure(error)
     }
-    let plan = try planOf(resource, fixture.observation(of: resource))
+    let plan = try planResource(resource, fixture.observation(of: resource))
     let deferrals = plan.changes.compactMap { change -> Diagnostic? in
       if case .deferred(let why) = change.status { why } else { nil }
     }
@@ -84,7 +84,7 @@ struct HostFixtureTests {
 
 extension HostCase {
   /// Returns the task; if the fixture is unreadable, fails the test and returns a placeholder.
-  fileprivate func demandOrRecord() -> TaskCall {
+  fileprivate func callOrRecordIssue() -> TaskCall {
     do { return try call() } catch {
       Issue.record(error, "\(testDescription)")
       return TaskCall("nothing", mapping: Mapping())

@@ -39,7 +39,7 @@ enum HostPlanText {
       case .run(let script): "run:\n\(indented(abridged(script), by: "    | "))"
       case .write(let file):
         "write \(file.path) \(file.mode) \(file.owner):\(file.group):\n"
-          + indented(file.content.shown, by: "    | ")
+          + indented(file.content.displayText, by: "    | ")
       default: "\(instruction)"
       }
     }
@@ -54,11 +54,11 @@ enum HostPlanText {
 
   private static func indented(_ text: String, by margin: String) -> String {
     text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-      .map { margin + shown(Substring($0)) }.joined(separator: "\n")
+      .map { margin + escapingCarriageReturns(Substring($0)) }.joined(separator: "\n")
   }
 
   /// Replaces carriage returns with `␍`, so that editors do not strip them.
-  private static func shown(_ line: Substring) -> String {
+  private static func escapingCarriageReturns(_ line: Substring) -> String {
     String(
       line.unicodeScalars.flatMap { $0 == "\r" ? Array("␍".unicodeScalars) : [$0] }
         .map(Character.init))

@@ -22,7 +22,7 @@ struct HostScriptTests {
       let output = try answer ?? host.run(script: request.command).output
       answers[request.id] = FactAnswer(status: 0, output: output)
     }
-    return try planOf(resource, Observation(hosts: [TaskCall.testHost: .answered(answers)]))
+    return try planResource(resource, Observation(hosts: [TaskCall.testHost: .answered(answers)]))
   }
 
   private func apply(_ plan: Plan) throws -> ProcessResult {

@@ -61,10 +61,10 @@ struct HostSettingTests {
     for (name, reload) in [("a", "false"), ("b", "true")] {
       let call = TaskCall(
         "sysctl", strings: ["name": "net.\(name)", "value": "1", "reload": reload])
-      #expect(declared.findContradictions().isEmpty)
+      #expect(declared.findConflicts().isEmpty)
       declared.add(call, try NativeModules.resource(for: call).address)
     }
-    #expect(declared.findContradictions().map(\.delegation) == [.always])
+    #expect(declared.findConflicts().map(\.delegation) == [.always])
   }
 
   @Test(
@@ -79,7 +79,7 @@ struct HostSettingTests {
       let call = TaskCall(module, strings: arguments)
       declared.add(call, try NativeModules.resource(for: call).address)
     }
-    #expect(declared.findContradictions().count == conflicts)
+    #expect(declared.findConflicts().count == conflicts)
   }
 
   @Test(
@@ -135,7 +135,7 @@ struct HostSettingTests {
 
   @Test("recognizes a loaded kernel module by its alias")
   func moduleAlias() throws {
-    let loaded = try host.apply("ls /sys/module | head -n 1").output.trimmingBlanks
+    let loaded = try host.apply("ls /sys/module | head -n 1").output.trimmingWhitespace
     try host.stub("modprobe", "echo \(loaded)")
     #expect(try host.plan([("modprobe", ["name": "an-alias"])]).pending.isEmpty)
   }
@@ -152,7 +152,7 @@ struct HostSettingTests {
     let plan = try host.plan(
       [("apt", ["name": "tzdata-legacy"]), ("timezone", ["name": "No/Such"])],
       answers: ["package": ""])
-    #expect(plan.leftOut.isEmpty)
+    #expect(plan.deferredScopes.isEmpty)
     let script = try #require(
       plan.graph.steps.last { $0.title.contains("zone") }?.instructions.first?.script)
     #expect(try host.apply(script).all.contains("No/Such is not a time zone file"))

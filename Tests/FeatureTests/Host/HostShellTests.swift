@@ -7,9 +7,9 @@ import Testing
 @Suite("host resources: on a real shell")
 struct HostShellTests {
   private let runner = LocalTaskRunner()
-  private let folder: AwkwardFolder
+  private let folder: SpecialCharacterFolder
 
-  init() throws { folder = try AwkwardFolder() }
+  init() throws { folder = try SpecialCharacterFolder() }
 
   @Test(
     "creates a file with arbitrary content idempotently", .needsRootOrUserNamespace,

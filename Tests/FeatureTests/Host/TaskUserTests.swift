@@ -43,10 +43,10 @@ private struct MultiUserShell: Shell, ShellProvider {
   "file tasks run as the user that Ansible would use", .enabled(if: geteuid() == 0, "needs root"))
 struct TaskUserTests {
   /// A root-owned directory that contains `home`, owned by the login user, and `app`, owned by `daemon`.
-  private let directory: AwkwardFolder
+  private let directory: SpecialCharacterFolder
 
   init() throws {
-    directory = try AwkwardFolder()
+    directory = try SpecialCharacterFolder()
     try shell("chmod 755 . ..; mkdir -m 755 home app; chown 65534:65534 home; chown 1:1 app")
   }
 
@@ -115,7 +115,7 @@ struct TaskUserTests {
     #expect(try state("app/f") == ["1:1 644"])
     let plan = try await LocalTaskRunner(remote: MultiUserShell())
       .plan([task("copy", "app/g", as: .user("missing"))])
-    #expect(plan.leftOut.map(\.reason) == ["unknown user missing"])
+    #expect(plan.deferredScopes.map(\.reason) == ["unknown user missing"])
   }
 
   @Test("root uses its own umask")
@@ -141,7 +141,8 @@ struct TaskUserTests {
     try shell("mkdir -m 700 private; touch private/f")
     let plan = try await LocalTaskRunner(remote: MultiUserShell(hasSudo: false))
       .plan([task("file", "private/f", ["state": "absent"])])
-    #expect(plan.leftOut.map(\.reason) == ["cannot manage \(directory("private/f")) without root"])
+    #expect(
+      plan.deferredScopes.map(\.reason) == ["cannot manage \(directory("private/f")) without root"])
   }
 
   @Test("existing files keep their owner and mode, and only root sets another owner")

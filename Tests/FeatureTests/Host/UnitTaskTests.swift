@@ -38,7 +38,7 @@ struct UnitTaskTests {
   /// Plans and applies a task, and returns the systemctl commands that it ran.
   private func commands(_ arguments: [String: String]) throws -> [String] {
     let plan = try host.plan([("systemd", ["name": "a"].merging(arguments) { $1 })])
-    #expect(plan.leftOut.isEmpty)
+    #expect(plan.deferredScopes.isEmpty)
     try host.apply(plan)
     return try host.calls
   }
@@ -136,14 +136,14 @@ struct UnitTaskTests {
     arguments: [("09:33:30", 1), ("09:33:31", 0), ("10:00:00", 0)])
   func startTime(time: String, restarts: Int) throws {
     let plan = try restart(startedAt: "Sat 2026-12-26 \(time) UTC")
-    #expect(plan.leftOut.isEmpty)
+    #expect(plan.deferredScopes.isEmpty)
     #expect(plan.pending.count { $0.address.kind == "service" } == restarts)
   }
 
   @Test("reports a start time that it cannot parse")
   func unknownStartTime() throws {
     #expect(
-      try restart(startedAt: "yesterday").leftOut.map(\.reason)
+      try restart(startedAt: "yesterday").deferredScopes.map(\.reason)
         == ["cannot determine whether a.service has loaded its current files"])
   }
 }

@@ -82,9 +82,9 @@ struct AdoptionPlanTests {
     let plan = try scenario.plan()
     #expect(plan.restartedHosts == ["worker-1"])
     #expect(
-      try scenario.written(dropIn("k3s-node"), on: "worker-1")?
+      try scenario.writtenContent(dropIn("k3s-node"), on: "worker-1")?
         .hasSuffix("ExecStart=\nExecStart=/usr/local/bin/k3s agent\n") == true)
-    #expect(try scenario.written(K3sPaths.unit(.agent), on: "worker-1") == nil)
+    #expect(try scenario.writtenContent(K3sPaths.unit(.agent), on: "worker-1") == nil)
     let restart = try #require(
       plan.graph.steps.first { $0.id.name == "restart" }?.instructions.first?.script)
     let files = [K3sPaths.token, K3sPaths.config, dropIn("k3s-node")].joined(separator: " ")
@@ -126,7 +126,7 @@ struct AdoptionPlanTests {
     #expect(try scenario.plan().restartedHosts == ["master-1", "worker-1"])
     #expect(
       try scenario.writtenConfig(on: "master-1")?["disable"]?.texts == ["traefik", "servicelb"])
-    #expect(try scenario.written(dropIn("k3s"), on: "master-1") != nil)
+    #expect(try scenario.writtenContent(dropIn("k3s"), on: "master-1") != nil)
   }
 
   @Test("the removal of a server warns about a node whose unit has that server's address")
@@ -202,7 +202,8 @@ struct AdoptionPlanTests {
       + unit.summary(server.makeHost().ask(unit))
     // Test fingerprints contain the plain value, so remove them before checking for leaks.
     #expect(
-      !shown.replacing("\(CredentialPatterns.hiddenMark)fp-\(url)", with: "").contains(":canary@"))
+      !shown.replacing("\(CredentialPatterns.fingerprintPrefix)fp-\(url)", with: "").contains(
+        ":canary@"))
   }
 
   @Test(
@@ -216,7 +217,7 @@ struct AdoptionPlanTests {
       words.map { "argument \($0)\n" }.joined() + (try K3sScenario.profile("server", "k3s-unit"))
     let plan = try scenario.plan()
     #expect(plan.refusals == [] && plan.restartedHosts == (extraLines.isEmpty ? [] : ["master-1"]))
-    #expect(try scenario.written(dropIn("k3s"), on: "master-1") == nil)
+    #expect(try scenario.writtenContent(dropIn("k3s"), on: "master-1") == nil)
   }
 
   @Test("a saved plan detects changed flags in a variable or a drop-in")

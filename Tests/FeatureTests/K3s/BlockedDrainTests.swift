@@ -46,7 +46,7 @@ struct BlockedDrainTests {
     var walk = GraphWalk(plan.graph)
     while true {
       let batch = walk.begin(atMost: 1)
-      let steps = batch.begun + batch.undone.map(\.step)
+      let steps = batch.started + batch.rollbacks.map(\.step)
       if steps.isEmpty { return walk.outcomes.filter { $0.outcome == .done }.map(\.step) }
       for step in steps {
         _ = walk.end(step.id, step.id == first && status != 0 ? .failed(failure) : .done)

@@ -37,7 +37,7 @@ struct ComponentArgumentsTests {
     try host.write(Self.program, to: "var/lib/rancher/k3s/data/current/bin/k3s")
     try host.write("kubelet-arg:\n  - known-before=1\n", to: "etc/rancher/k3s/config.yaml")
     let arguments = try arguments("config kubelet-arg [\(argument)]")
-    let found = try host.ask(#require(arguments.unknown))
+    let found = try host.ask(#require(arguments.unknownFlagsFact))
     #expect(found == expected)
     let warning = arguments.warning(found)
     #expect((warning == nil) == expected.isEmpty)
@@ -45,7 +45,7 @@ struct ComponentArgumentsTests {
       #expect(warning?.remedy == "did you mean \(suggestion)?")
     }
     // A host without k3s has no binary to search.
-    #expect(try ShellHost().ask(#require(arguments.unknown)).isEmpty)
+    #expect(try ShellHost().ask(#require(arguments.unknownFlagsFact)).isEmpty)
   }
 
   @Test(
@@ -64,7 +64,7 @@ struct ComponentArgumentsTests {
     }
     let arguments = try arguments(
       "server-config kube-apiserver-arg [\(list(after).joined(separator: ","))]")
-    let refusal = try arguments.needsStages(
+    let refusal = try arguments.stagedChangeRefusal(
       from: K3sSettings(["kube-apiserver-arg": .list(list(before))]), PlainFingerprints())
     #expect((refusal == nil) == isAllowed, "\(String(describing: refusal))")
   }
@@ -74,10 +74,10 @@ struct ComponentArgumentsTests {
     let encrypted = try arguments(
       "server-config kube-apiserver-arg [encryption-provider-config=/etc/keys.yaml]")
     #expect(
-      try encrypted.needsStages(from: K3sSettings(), PlainFingerprints())?.remedy?.contains(
+      try encrypted.stagedChangeRefusal(from: K3sSettings(), PlainFingerprints())?.remedy?.contains(
         "encrypt-data") == true)
     let pinned = try arguments("config kubelet-arg [cpu-manager-policy=static]", .agent)
-    #expect(try pinned.needsStages(from: K3sSettings(), PlainFingerprints()) == nil)
+    #expect(try pinned.stagedChangeRefusal(from: K3sSettings(), PlainFingerprints()) == nil)
     #expect(
       try pinned.warnings(from: K3sSettings(), PlainFingerprints()).first?.remedy?.contains(
         "cpu_manager_state") == true)

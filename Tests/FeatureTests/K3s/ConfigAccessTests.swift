@@ -66,7 +66,7 @@ struct ConfigAccessTests {
     setMode(mode, in: &scenario)
     #expect(try write(scenario)?.mode == "0\(mode)")
     try scenario.setConfigFile(
-      of: "master-1", to: #require(try scenario.written(K3sPaths.config, on: "master-1")))
+      of: "master-1", to: #require(try scenario.writtenContent(K3sPaths.config, on: "master-1")))
     setMode(mode, in: &scenario)
     #expect(try !scenario.plan().changedAddresses.contains("master-1/k3s-config"))
   }

@@ -46,7 +46,7 @@ struct ConfigFileTests {
     let (config, raw) = try host.askRaw(InstalledConfig.fact)
     #expect(config.settings == nil && !raw.contains("canary"))
     #expect(
-      config.unreadable(on: "a", at: .host("a", address: nil)).summary
+      config.parseError(on: "a", at: .host("a", address: nil)).summary
         == "cannot parse \(K3sPaths.config):3 on a")
     #expect(try host.ask(K3sHostState.fact).dataDirectory.path == "/srv/k3s")
   }
@@ -71,7 +71,7 @@ struct ConfigFileTests {
       "ab1 =,:#'\"\\$-[]{}&*!|>%\n\té😀\u{85}\u{1}".map { String($0) } + [" #", ": ", "word "]
     let lists = (0..<tries(60)).map { _ in
       (0..<3).map { _ in
-        (0..<8).compactMap { _ in pieces.randomElement(using: &random) }.joined().trimmingBlanks
+        (0..<8).compactMap { _ in pieces.randomElement(using: &random) }.joined().trimmingWhitespace
           + "z"
       }
     }

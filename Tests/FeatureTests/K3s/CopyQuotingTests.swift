@@ -11,7 +11,7 @@ struct CopyQuotingTests {
   )
   func files() async throws {
     let host = LocalTaskRunner()
-    let folder = try AwkwardFolder()
+    let folder = try SpecialCharacterFolder()
     let names = awkwardTexts(40, seed: 2, without: ["/", "\n", "\r"])
     for (number, text) in awkwardTexts(40, seed: 3).enumerated() {
       let path = folder("\(number)\(names[number])")

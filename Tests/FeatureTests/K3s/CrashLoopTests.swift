@@ -150,13 +150,13 @@ struct CrashLoopTests {
     try setUp(Self.twoActiveRuns, state: "running", now: 65, output: line)
     let output = try host.run(.run(script: JoinDiagnosis.diagnosis.script)).output
     var policy = WaitPolicy(interval: .seconds(1), backsOff: false)
-    policy.diagnosed(output, by: JoinDiagnosis.diagnosis)
+    policy.recordDiagnosis(output, by: JoinDiagnosis.diagnosis)
     let finding = policy.takeUrgentFinding()
     #expect(finding?.line == "k3s is in a crash loop: \(line)")
-    #expect(finding?.sign.remedy(on: "master-1").contains(remedy) == true)
-    policy.diagnosed(output, by: JoinDiagnosis.diagnosis)
+    #expect(finding?.knownError.remedy(on: "master-1").contains(remedy) == true)
+    policy.recordDiagnosis(output, by: JoinDiagnosis.diagnosis)
     let repeated = policy.takeUrgentFinding()
-    #expect(policy.isHopeless == isFatal && repeated == nil)
+    #expect(policy.hasPermanentError == isFatal && repeated == nil)
   }
 
   @Test(

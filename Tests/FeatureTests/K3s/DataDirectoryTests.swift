@@ -70,7 +70,7 @@ struct DataDirectoryTests {
     #expect(try scenario.plan().refusals == [])
     #expect(try scenario.writtenConfig(on: "master-1")?["data-dir"]?.texts == ["/srv/k3s"])
     for script in [K3sPaths.killScript, K3sPaths.uninstallScript(.server)] {
-      #expect(try scenario.written(script, on: "master-1")?.contains("/srv/k3s") == true)
+      #expect(try scenario.writtenContent(script, on: "master-1")?.contains("/srv/k3s") == true)
     }
   }
 

@@ -29,8 +29,8 @@ struct DisruptionBudgetFactTests {
     let view = try #require(try host.ask(DisruptionBudgets.fact))
     // Longhorn's budget is ignored because Longhorn deletes it during the drain.
     #expect(view.budgets.map(\.name).sorted() == ["db", "fresh"])
-    #expect(view.obstacles(on: "worker-1").map(\.budget) == ["shop/db"])
-    #expect(view.obstacles(on: "worker-2").isEmpty)
+    #expect(view.blockingBudgets(on: "worker-1").map(\.budget) == ["shop/db"])
+    #expect(view.blockingBudgets(on: "worker-2").isEmpty)
     // A partial pod list is discarded, because it could hide a pod that makes the drain time out.
     for failing in ["new", "shop"] {
       try host.program(
@@ -70,7 +70,7 @@ struct DisruptionBudgetFactTests {
       """
     let view = try #require(
       try DisruptionBudgets.fact.parse(FactAnswer(status: 0, output: answer)))
-    #expect(view.obstacles(on: "worker-1").isEmpty != covers)
-    #expect(view.obstacles(on: "worker-2").isEmpty)
+    #expect(view.blockingBudgets(on: "worker-1").isEmpty != covers)
+    #expect(view.blockingBudgets(on: "worker-2").isEmpty)
   }
 }

@@ -92,7 +92,7 @@ struct EtcdAPITests {
     let server = try Server(variant)
     try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
     for _ in 1...2 {
-      let result = try server.run(EtcdAPI.removal(ofMember: "master-3"))
+      let result = try server.run(EtcdAPI.removalScript(ofMember: "master-3"))
       #expect(result.status == 0, "\(result.all)")
       #expect(try server.host.read("etcd/\(Self.list)").contains(Self.master3) == false)
     }
@@ -103,7 +103,7 @@ struct EtcdAPITests {
   func runningMember(_ variant: Variant) throws {
     let server = try Server(variant)
     for name in ["master-1", "master-2"] {
-      let result = try server.run(EtcdAPI.removal(ofMember: name))
+      let result = try server.run(EtcdAPI.removalScript(ofMember: name))
       #expect(
         result.status == 1 && result.errors.contains("k3s is running on its host"), "\(result.all)")
     }
@@ -112,7 +112,7 @@ struct EtcdAPITests {
 
   @Test("a removal fails if the member is still listed afterwards")
   func ineffectiveRemoval() throws {
-    let result = try Server().run(EtcdAPI.removal(ofMember: "master-3"))
+    let result = try Server().run(EtcdAPI.removalScript(ofMember: "master-3"))
     #expect(result.status == 1 && result.errors.contains("still an etcd member"), "\(result.all)")
   }
 
@@ -122,7 +122,7 @@ struct EtcdAPITests {
     try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
     try FileManager.default.removeItem(atPath: server.host.path("etcd/cluster-member-remove"))
     try server.host.program("sleep", #"echo '{}' >"$ROOT/etcd/cluster-member-remove""#)
-    let result = try server.run(EtcdAPI.removal(ofMember: "master-3"))
+    let result = try server.run(EtcdAPI.removalScript(ofMember: "master-3"))
     #expect(result.status == 0, "\(result.all)")
   }
 
@@ -130,14 +130,14 @@ struct EtcdAPITests {
   func unreadableMembers() throws {
     let server = try Server()
     try server.host.write("{}", to: "etcd/\(Self.list)")
-    #expect(try server.run(EtcdAPI.removal(ofMember: "master-3")).status == 1)
+    #expect(try server.run(EtcdAPI.removalScript(ofMember: "master-3")).status == 1)
   }
 
   @Test("transfers leadership to another member", arguments: Variant.allCases)
   func leadership(_ variant: Variant) throws {
     let server = try Server(variant)
     try server.metrics(leader: 0, after: "maintenance-transfer-leadership")
-    #expect(try server.run(EtcdLeadership.handOver).status == 0)
+    #expect(try server.run(EtcdLeadership.transferScript).status == 0)
     #expect(try server.host.read("etcd/metrics").contains("is_leader 0"))
     #expect(try server.calls(with: Self.master2) == 0 && !server.has(Self.leaderMarker))
   }
@@ -145,7 +145,7 @@ struct EtcdAPITests {
   @Test("if every leadership transfer fails, the member records that it is still the leader")
   func ineffectiveTransfer() throws {
     let server = try Server()
-    #expect(try server.run(EtcdLeadership.handOver).status == 0)
+    #expect(try server.run(EtcdLeadership.transferScript).status == 0)
     #expect(try server.calls(with: "transfer-leadership") == 2 && server.has(Self.leaderMarker))
   }
 
@@ -153,7 +153,7 @@ struct EtcdAPITests {
   func leaderWithoutAPI() throws {
     let server = try Server()
     try server.host.remove("etcd/\(Self.list)")
-    #expect(try server.run(EtcdLeadership.handOver).status == 0)
+    #expect(try server.run(EtcdLeadership.transferScript).status == 0)
     #expect(server.has(Self.leaderMarker))
   }
 

@@ -25,6 +25,6 @@ struct EvictionRulesTests {
     try host.program(
       "k3s", #"case "$*" in *' get pods '*) cat "$ROOT/pods" ;; *) cat "$ROOT/budgets" ;; esac"#)
     let budgets = try #require(try host.ask(DisruptionBudgets.fact))
-    #expect(budgets.obstacles(on: "worker-1").flatMap(\.pods) == expected)
+    #expect(budgets.blockingBudgets(on: "worker-1").flatMap(\.pods) == expected)
   }
 }

@@ -65,7 +65,7 @@ struct FirewallTests {
   func fix(name: String) throws {
     func plan(_ state: String) throws -> Plan {
       var scenario = try scenario("endpoint 192.0.2.10\n\(Self.nodes)", "\(name)-\(state)")
-      scenario.cluster.holdsEndpoint = name != "ufw"
+      scenario.cluster.usesVirtualIP = name != "ufw"
       return try scenario.plan()
     }
     let remedy = try plan("default").preflightRemedy
@@ -92,7 +92,7 @@ struct FirewallTests {
   @Test("blocked VRRP is a warning")
   func vrrp() throws {
     var scenario = try scenario("endpoint 192.0.2.10\n\(Self.nodes)", "ufw-fixed")
-    scenario.cluster.holdsEndpoint = true
+    scenario.cluster.usesVirtualIP = true
     #expect(try scenario.plan().preflight == ["warning: ufw on master-1 blocks VRRP from master-2"])
   }
 

@@ -10,7 +10,7 @@ struct HookShellTests {
   func setsAnnotation(status: Int) throws {
     let host = try ShellHost()
     try host.program("k3s", "exit \(status)")
-    #expect(try host.run(HookMark.all.set("owed", on: ["master-1"])).status == status)
+    #expect(try host.run(HookAnnotation.all.set("owed", on: ["master-1"])).status == status)
   }
 
   @Test(

@@ -37,7 +37,8 @@ struct K3sEnvironmentTests {
 
   private func value(_ name: String, _ scenario: K3sScenario) throws -> String {
     let host = try ShellHost()
-    try host.write(try #require(try scenario.written(Self.path, on: "worker-1")), to: Self.path)
+    try host.write(
+      try #require(try scenario.writtenContent(Self.path, on: "worker-1")), to: Self.path)
     let script = "\(ScriptLibrary.k3sEnvironment)\nhelix_with_environment printenv \(name)"
     return String(try host.run(.run(script: script)).output.unicodeScalars.dropLast())
   }
@@ -58,7 +59,7 @@ struct K3sEnvironmentTests {
     #expect(!plan.changedAddresses.contains("worker-1/k3s-unit"))
     let dropIn = K3sPaths.environmentDropIn("k3s-agent")
     #expect(try restartScript(plan).contains("\nfiles='\(Self.path) \(dropIn)'\n"))
-    #expect(try scenario.written(Self.path, on: "worker-1")?.contains("NO_PROXY") == false)
+    #expect(try scenario.writtenContent(Self.path, on: "worker-1")?.contains("NO_PROXY") == false)
   }
 
   @Test("an installed environment file is unchanged when a node is added")
@@ -68,7 +69,7 @@ struct K3sEnvironmentTests {
     for (name, service) in [("master-1", "k3s"), ("worker-1", "k3s-agent")] {
       let host = try ShellHost()
       for path in [Self.path, K3sPaths.environmentDropIn(service)] {
-        try host.write(try #require(try first.written(path, on: HostName(name))), to: path)
+        try host.write(try #require(try first.writtenContent(path, on: HostName(name))), to: path)
       }
       try host.program("stat", "echo 'mode 600 root'")
       next.answers["\(name)/k3s-environment"] = try host.run(
@@ -219,5 +220,5 @@ private struct ContentDigests: Fingerprinter {
   func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {
     throw Diagnostic("unexpected secret argument")
   }
-  func digest(of bytes: [UInt8]) -> String { TrueDigests().digest(of: bytes) }
+  func digest(of bytes: [UInt8]) -> String { SHA256Digests().digest(of: bytes) }
 }

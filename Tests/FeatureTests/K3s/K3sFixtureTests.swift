@@ -39,7 +39,7 @@ struct K3sFixtureTests {
     let steps = try Self.plans.values.flatMap { try $0.get().graph.steps }
     let scripts = steps.flatMap { $0.instructions + $0.undo }.compactMap(\.script)
     #expect(scripts.count > 1000)
-    #expect(try unreadable(scripts) == "")
+    #expect(try syntaxErrors(scripts) == "")
   }
 
   @Test("finds the fixture directories")

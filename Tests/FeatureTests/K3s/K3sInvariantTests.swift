@@ -124,7 +124,7 @@ extension Step {
   fileprivate var writesClusterInit: Bool {
     instructions.contains { instruction in
       guard case .write(let file) = instruction else { return false }
-      return file.content.shown.contains("cluster-init: true")
+      return file.content.displayText.contains("cluster-init: true")
     }
   }
 

@@ -283,9 +283,10 @@ struct K3sRestartTests {
   @Test("diagnoses an exec format error in k3s binaries, but not in containers")
   func truncatedBinaries() {
     let line = "exec /var/lib/rancher/k3s/data/9de9bfcf/bin/k3s-server failed: exec format error"
-    #expect(JoinDiagnosis.diagnosis.newestSign(in: [line])?.sign.isFatal == true)
+    #expect(JoinDiagnosis.diagnosis.latestFinding(in: [line])?.knownError.isFatal == true)
     #expect(
-      JoinDiagnosis.diagnosis.newestSign(in: ["exec /app: exec format error"])?.sign.cause == nil)
+      JoinDiagnosis.diagnosis.latestFinding(in: ["exec /app: exec format error"])?.knownError.cause
+        == nil)
   }
 
   @Test("rolls back an unhealthy upgrade without expecting the new version from the old binary")
@@ -322,7 +323,7 @@ struct K3sRestartTests {
     try makeServer()
     let (node, release) = (try node(role), version.flatMap { K3sVersion($0) })
     let gate = HealthGate(node: node, release: release)
-    #expect(try host.apply(gate.onNode.map { .wait($0) }).status == 0)
+    #expect(try host.apply(gate.localChecks.map { .wait($0) }).status == 0)
     let expected = try actions
     try host.remove("calls")
     #expect(try run(restart(node, with: [:], release: release)).status == 0)

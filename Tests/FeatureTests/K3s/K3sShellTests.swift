@@ -26,10 +26,10 @@ struct K3sShellTests {
     #expect(try host.ask(InstalledUnit.fact(.server)).text == nil)
     #expect(try host.ask(K3sHostState.fact).serverCA == nil)
     #expect(try host.ask(NodeList.fact) == nil)
-    #expect(try !host.ask(MachineFacts.fact).machine.isEmpty)
+    #expect(try !host.ask(MachineFacts.fact).architecture.isEmpty)
     #expect(try host.ask(ClockReading.fact).host > 1_700_000_000)
-    #expect(try host.ask(TakenPort.fact([1])) == [])
-    #expect(try host.ask(EndpointProbe.fact(["127.0.0.1:1"])) == ["127.0.0.1:1": .nothing])
+    #expect(try host.ask(PortInUse.fact([1])) == [])
+    #expect(try host.ask(EndpointProbe.fact(["127.0.0.1:1"])) == ["127.0.0.1:1": .noCluster])
   }
 
   @Test(
@@ -52,7 +52,7 @@ struct K3sShellTests {
     try host.root.folder("var/lib/rancher")
     let machine = try host.ask(MachineFacts.fact, after: disks, in: shell)
     #expect(machine.data.free == 300_000 && machine.binary.free == 900_000)
-    #expect(machine.obstacle(to: .install) != nil && machine.obstacle(to: .upgrade) == nil)
+    #expect(machine.diskProblem(to: .install) != nil && machine.diskProblem(to: .upgrade) == nil)
   }
 
   @Test("a node password is rejected only if the journal reports it", arguments: ["", "0123"])
@@ -82,13 +82,14 @@ struct K3sShellTests {
     let state = try host.ask(K3sHostState.fact, after: stubs, in: shell)
     // `systemctl is-enabled` takes precedence over the cached UnitFileState.
     #expect(
-      state.unit(.server) == K3sHostState.Unit(name: "k3s", activity: "failed", isEnabled: false))
+      state.unit(.server) == K3sHostState.Unit(name: "k3s", activeState: "failed", isEnabled: false)
+    )
     #expect(
       state.unit(.agent)
-        == K3sHostState.Unit(name: "k3s-agent", activity: "inactive", isEnabled: false))
+        == K3sHostState.Unit(name: "k3s-agent", activeState: "inactive", isEnabled: false))
     let withoutSystemd = try host.ask(
       K3sHostState.fact, after: "systemctl() { return 1; }", in: shell)
-    #expect(withoutSystemd.unit(.server).activity == "unknown")
+    #expect(withoutSystemd.unit(.server).activeState == "unknown")
   }
 
   @Test(
@@ -183,8 +184,8 @@ struct K3sShellTests {
       let name = try String(contentsOfFile: "/proc/self/comm", encoding: .utf8)
         .trimmingCharacters(in: .newlines)
       #expect(
-        try host.ask(TakenPort.fact([listener.port])) == [
-          TakenPort(port: listener.port, process: name)
+        try host.ask(PortInUse.fact([listener.port])) == [
+          PortInUse(port: listener.port, process: name)
         ])
     }
   #endif
@@ -197,7 +198,7 @@ struct K3sShellTests {
       try host.write(config.replacing("\n", with: lineEnd), to: "etc/rancher/k3s/config.yaml")
       try host.write(
         registries.replacing("\n", with: lineEnd), to: "etc/rancher/k3s/registries.yaml")
-      let shown = try #require(try host.ask(InstalledRegistries.fact)).shown.description
+      let shown = try #require(try host.ask(InstalledRegistries.fact)).redactedText.description
       #expect(shown.contains("endpoint: [https://mirror.example]"))
       return try host.ask(InstalledConfig.fact).settings
     }
@@ -248,7 +249,7 @@ struct K3sShellTests {
     for key in ["token", "agent-token", "etcd-s3-access-key", "vpn-auth"] {
       #expect(settings[key]?.words == [.hidden(fingerprint)], "\(key)")
     }
-    #expect(answer.overlays == ["a.yaml node-label+ token"])
+    #expect(answer.dropInSummaries == ["a.yaml node-label+ token"])
     for variant in [
       "\u{FEFF}token: \(canary)", "  token: \(canary)", "server: x # token: \(canary)",
     ] {

@@ -42,12 +42,12 @@ struct KubeconfigRewriteTests {
     #expect(!text.contains("default") && !text.contains("127.0.0.1"))
     #expect(text.contains("server: https://192.0.2.10:6443\n  name: helix\n"))
     #expect(text.contains("- name: helix\n") && text.contains("current-context: helix\n"))
-    let served = try #require(try host.ask(KubeconfigContent.served(rewrite)))
+    let served = try #require(try host.ask(KubeconfigContent.serverFact(rewrite)))
     try host.write(text, to: "kept")
     let path = host.path("kept")
-    let kept = try #require(try host.ask(KubeconfigContent.kept(at: path, name: "helix")))
+    let kept = try #require(try host.ask(KubeconfigContent.localFact(at: path, name: "helix")))
     #expect(kept.values == served.values && kept.values.count == 3)
-    #expect(kept.hasOwnEntry && kept.clusters == 1)
+    #expect(kept.hasOwnEntry && kept.clusterCount == 1)
   }
 
   @Test(
@@ -82,7 +82,7 @@ struct KubeconfigRewriteTests {
       "/usr/bin/env", ["kubectl", "config", "--kubeconfig", path, "view", "--minify", "-o", "json"])
     #expect(result.status == 0, "\(result.errors)")
     #expect(result.output.contains(#""current-context": "\#(name)""#))
-    let kept = try host.ask(KubeconfigContent.kept(at: path, name: name))
+    let kept = try host.ask(KubeconfigContent.localFact(at: path, name: name))
     #expect(kept?.hasOwnEntry == true)
   }
 }

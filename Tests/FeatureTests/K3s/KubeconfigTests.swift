@@ -59,8 +59,8 @@ struct KubeconfigTests {
       """)
     let rewrite = KubeconfigRewrite(server: Self.address, name: "helix")
     let answers = [
-      "k3s-kubeconfig": try host.askRaw(KubeconfigContent.served(rewrite)).1,
-      "kubeconfig": try host.askRaw(KubeconfigContent.kept(at: path, name: "helix")).1,
+      "k3s-kubeconfig": try host.askRaw(KubeconfigContent.serverFact(rewrite)).1,
+      "kubeconfig": try host.askRaw(KubeconfigContent.localFact(at: path, name: "helix")).1,
     ]
     let plan = try planCluster(
       cluster, cluster.observation { _, fact in answers[fact.rawValue] })

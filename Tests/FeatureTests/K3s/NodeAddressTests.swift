@@ -58,7 +58,8 @@ struct NodeAddressTests {
         try #require(declared.inventory.cluster), inventory: declared.inventory, managed: []),
       pool: declared.pools[0], mirror: "", installs: [], token: "token")
     #expect(
-      script.userData(of: declared.pools[0]).shown.contains("\nsets_node_ip=\(setting.isEmpty)\n"))
+      script.userData(of: declared.pools[0]).displayText.contains(
+        "\nsets_node_ip=\(setting.isEmpty)\n"))
   }
 
   @Test(

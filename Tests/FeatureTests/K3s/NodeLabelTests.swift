@@ -20,9 +20,9 @@ struct NodeLabelTests {
     for host in hosts {
       #expect(
         try scenario.writtenConfig(on: host)?["node-label"]?.texts == ["rack=a1", "disk=ssd"])
-      let text = try #require(try scenario.written(K3sPaths.config, on: host))
+      let text = try #require(try scenario.writtenContent(K3sPaths.config, on: host))
       try scenario.setConfigFile(of: host.rawValue, to: text)
-      #expect(try scenario.written(K3sPaths.config, on: host) == nil)
+      #expect(try scenario.writtenContent(K3sPaths.config, on: host) == nil)
     }
   }
 
@@ -70,7 +70,7 @@ struct NodeLabelTests {
     // Released versions computed the digest from the unsplit item.
     #expect(try split.digest != template("config node-label [rack=a1,disk=ssd]").digest)
     let role = try template("config node-label node-role.kubernetes.io/worker")
-    #expect(!role.script.settings.rendered.shown.contains("node-role"))
+    #expect(!role.script.settings.rendered.displayText.contains("node-role"))
     #expect(try role.digest == template("").digest)
   }
 

@@ -22,7 +22,7 @@ struct NodeScriptsTests {
       NodeScripts.kill, NodeScripts.uninstall(.server), NodeScripts.uninstall(.agent),
       JoinDiagnosis.diagnosis.script, K3sQuorum.script,
     ]
-    #expect(try unreadable(scripts) == "")
+    #expect(try syntaxErrors(scripts) == "")
   }
 
   @Test("recognizes the unit and scripts that helix-infra installed")
@@ -30,7 +30,7 @@ struct NodeScriptsTests {
     try host.write(NodeScripts.unit(.agent), to: "etc/systemd/system/k3s-agent.service")
     try host.write(NodeScripts.kill, to: "usr/local/bin/k3s-killall.sh")
     let answer = try host.ask(InstalledUnit.fact(.agent))
-    #expect(answer.isOurs)
+    #expect(answer.isManaged)
     #expect(answer.scripts.count == 1 && answer.scripts.values.first?.count == 64)
   }
 }

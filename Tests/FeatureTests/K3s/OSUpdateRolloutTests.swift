@@ -35,7 +35,7 @@ struct OSUpdateRolloutTests {
         .init(name: "linux-image-6.1.0-27-amd64", before: nil, after: "6.1.115-1"),
       ])
     #expect(packages.removals == ["old-thing"])
-    #expect(packages.asksForReboot && !packages.rebootIsRequired && packages.newerKernel == nil)
+    #expect(packages.needsReboot && !packages.rebootIsRequired && packages.newerKernel == nil)
     #expect(
       try host.calls.filter { $0.contains("upgrade") } == [
         "-qq -o APT::Cmd::Pattern-Only=true -s dist-upgrade"
@@ -45,12 +45,12 @@ struct OSUpdateRolloutTests {
   @Test("a required reboot or a kernel installed since the boot is reported")
   func reboots() throws {
     try host.program("apt-get", "true")
-    #expect(try host.ask(PendingPackages.fact)?.asksForReboot == false)
+    #expect(try host.ask(PendingPackages.fact)?.needsReboot == false)
     // The host would not boot an older kernel or a kernel of another flavor.
     try host.write("", to: "boot/vmlinuz-6.1.0-27-cloud")
     try host.write("", to: "boot/vmlinuz-6.1.0-9-amd64")
     try host.write("", to: "boot/vmlinuz-6.1.0-26-amd64")
-    #expect(try host.ask(PendingPackages.fact)?.asksForReboot == false)
+    #expect(try host.ask(PendingPackages.fact)?.needsReboot == false)
     try host.write("", to: "boot/vmlinuz-6.1.0-27-amd64")
     #expect(try host.ask(PendingPackages.fact)?.newerKernel == "6.1.0-27-amd64")
     try host.write("", to: "run/reboot-required")

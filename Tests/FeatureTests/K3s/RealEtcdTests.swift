@@ -57,7 +57,7 @@ struct RealEtcdTests {
   func leadership() throws {
     let result = try runWithThreeMembers(
       """
-      (\(withTestPorts(EtcdLeadership.handOver))
+      (\(withTestPorts(EtcdLeadership.transferScript))
       )
       second=$(leader "$@")
       [ -n "$first" ] && [ -n "$second" ] && [ "$first" != "$second" ] && echo moved
@@ -89,7 +89,7 @@ struct RealEtcdTests {
   )
   func members() throws {
     let removals = ["a", "b", "c"].map { name in
-      "(\(withTestPorts(EtcdAPI.removal(ofMember: name)))\n) 2>&1"
+      "(\(withTestPorts(EtcdAPI.removalScript(ofMember: name)))\n) 2>&1"
     }.joined(separator: "\n")
     let result = try runWithThreeMembers(
       """

@@ -123,8 +123,8 @@ struct RecordingTests {
   /// Returns the cause that a wait derives from the output of its diagnosis script.
   private func diagnosedCause(_ output: String, _ diagnosis: TimeoutDiagnosis) -> String {
     var policy = WaitPolicy(interval: .seconds(1), backsOff: false)
-    policy.diagnosed(output, by: diagnosis)
-    guard let knownError = policy.finding?.sign else { return "no fault" }
+    policy.recordDiagnosis(output, by: diagnosis)
+    guard let knownError = policy.finding?.knownError else { return "no fault" }
     return knownError.cause + (knownError.isFatal ? "; waiting is in vain" : "")
   }
 
@@ -168,7 +168,7 @@ struct RecordingTests {
       *' pods '*) \(printed(rows)) ;;
       esac
       """)
-    let pods = try #require(try host.ask(ClusterMessages.fact).pods)
+    let pods = try #require(try host.ask(ClusterAPIFacts.fact).pods)
     return pods.count == 0 ? "none is in trouble" : "\(pods.count) are in trouble"
   }
 
@@ -197,7 +197,7 @@ struct RecordingTests {
   private func node(_ object: [String: String]) throws -> String {
     try stubKubectl("nodes", object)
     let live = try #require(try host.ask(NodeList.fact)?.nodes.values.first)
-    let condition = try #require(try host.ask(ClusterMessages.fact).conditions?.values.first)
+    let condition = try #require(try host.ask(ClusterAPIFacts.fact).conditions?.values.first)
     let membership = live.isVoter.map { $0 ? "a voter" : "a learner" } ?? "no member of etcd"
     let health = live.isReady ? "ready" : live.isReporting ? "heard and not ready" : "not heard"
     return [
@@ -222,7 +222,7 @@ struct RecordingTests {
       """)
     let status = EtcdStatus(try host.run(.run(script: K3sQuorum.script)).output)
     var tracker = QuorumTracker(seats: [QuorumCheck.Server(host: "server-9", node: "server-9")])
-    tracker.take(["server-9": try #require(status)], at: .zero)
+    tracker.record(["server-9": try #require(status)], at: .zero)
     return tracker.votes.voters.contains("server-1") ? "a voter" : "no member of etcd"
   }
 
@@ -293,7 +293,7 @@ struct RecordingTests {
       ("dial tcp 192.0.2.11:6443: connect: connection refused", "6443/tcp"),
     ])
   func remedies(_ line: String, _ keyword: String) throws {
-    let remedy = try #require(JoinDiagnosis.diagnosis.newestSign(in: [line])).sign.remedy
+    let remedy = try #require(JoinDiagnosis.diagnosis.latestFinding(in: [line])).knownError.remedy
     #expect(remedy.contains(keyword) && !remedy.contains("reset"))
   }
 }

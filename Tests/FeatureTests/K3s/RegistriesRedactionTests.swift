@@ -42,7 +42,7 @@ struct RegistriesRedactionTests {
       """, to: "etc/rancher/k3s/registries.yaml")
     let (installed, raw) = try host.askRaw(InstalledRegistries.fact)
     #expect(!raw.contains(canary), "\(raw)")
-    let shown = try #require(installed?.shown.description)
+    let shown = try #require(installed?.redactedText.description)
     #expect(shown.contains("    endpoint:\n      - \"https://…@mirror.example.org\"\n"))
     #expect(shown.contains("      - https://plain.example.org"))
     #expect(shown.contains("endpoint: [\"https://…@quay.example.org\"]"))

@@ -58,7 +58,7 @@ struct ReleasedClusterTests {
       }
       #expect(try scenario.plan().restartedHosts == ["master-1", "master-2", "worker-1"])
       let server = try scenario.writtenConfig(on: "master-2")
-      let token = try scenario.written(K3sPaths.token, on: "worker-1")
+      let token = try scenario.writtenContent(K3sPaths.token, on: "worker-1")
       switch name {
       case "dns-names": #expect(server?["tls-san"]?.texts == ["master-2.example.org"])
       case "nat": #expect(server?["tls-san"]?.texts == ["203.0.113.10", "203.0.113.12"])
@@ -70,8 +70,9 @@ struct ReleasedClusterTests {
       var next = scenario
       for host in scenario.cluster.hosts.map(\.name) {
         try next.setConfigFile(
-          of: host.rawValue, to: try #require(try scenario.written(K3sPaths.config, on: host)))
-        if let token = try scenario.written(K3sPaths.token, on: host) {
+          of: host.rawValue,
+          to: try #require(try scenario.writtenContent(K3sPaths.config, on: host)))
+        if let token = try scenario.writtenContent(K3sPaths.token, on: host) {
           try next.setTokenFile(of: host.rawValue, to: token)
         }
       }

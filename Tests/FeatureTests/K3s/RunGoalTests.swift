@@ -31,10 +31,11 @@ struct RunGoalTests {
     let steps = plan.graph.steps
     let stop = steps.firstIndex { isStop($0.id) } ?? steps.count
     let ends = steps.enumerated().map {
-      RunSummary.End(step: $1.id, title: "", host: $1.host, outcome: $0 < stop ? .done : .notBegun)
+      RunSummary.StepResult(
+        step: $1.id, title: "", host: $1.host, outcome: $0 < stop ? .done : .notStarted)
     }
     let outcome = RunOutcome(
-      plan: plan, summary: ends.isEmpty ? nil : RunSummary(ends: ends, seconds: 1))
+      plan: plan, summary: ends.isEmpty ? nil : RunSummary(stepResults: ends, seconds: 1))
     return plan.notes.goals.flatMap { goal in
       [outcome.sentence(for: goal), outcome.isReached(goal) ? goal.next : nil].compactMap(\.self)
     }.joined(separator: " ")

@@ -119,7 +119,7 @@ struct SettingsRedactionTests {
     try scenario.setConfig(of: "master-1", adding: "kubelet-arg: id=it's")
     #expect(try scenario.plan().changedAddresses == ["master-1/k3s-config"])
     try scenario.setConfigFile(
-      of: "master-1", to: #require(try scenario.written(K3sPaths.config, on: "master-1")))
+      of: "master-1", to: #require(try scenario.writtenContent(K3sPaths.config, on: "master-1")))
     #expect(try scenario.plan().changedAddresses == [])
   }
 

@@ -34,12 +34,12 @@ struct SimulatedServerFailureTests {
             faults: [SimulatedFault(failure.kind, host: host, step: step.id)])
           let result = simulation.run()
           #expect(result.violations == [], "\(host) at \(step.id), seed \(seed)")
-          if result.ends.allSatisfy({ $0.outcome == .done }) {
+          if result.outcomes.allSatisfy({ $0.outcome == .done }) {
             completed += 1
           } else {
             stopped += 1
           }
-          for case (_, .failed(let diagnostic)) in result.ends
+          for case (_, .failed(let diagnostic)) in result.outcomes
           where diagnostic.reason?.contains("quorum") ?? false {
             refused += 1
           }

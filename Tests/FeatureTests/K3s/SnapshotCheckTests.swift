@@ -61,7 +61,7 @@ struct SnapshotCheckTests {
     var settings = K3sSettings()
     for (suffix, value) in values { settings["etcd-s3\(suffix)"] = .text(value) }
     let config = try #require(SnapshotBucket(settings)).curlConfig(for: "name", options: [])
-    #expect(config.shown.hasSuffix(#"user = "a:b\"c\\d""# + "\n"))
+    #expect(config.displayText.hasSuffix(#"user = "a:b\"c\\d""# + "\n"))
   }
 
   /// Runs the check, and expects that it leaves no file and puts no secret into an argument.

@@ -165,14 +165,14 @@ struct SnapshotShellTests {
       object("second", in: location, second: 3, error: "Access Denied."),
       object("first", in: location, second: 2, error: "timed out"),
       object("second", in: "file:///snapshots", second: 4))
-    #expect(try host.askRaw(CopiedSnapshot.fact).1 == "saved 1\nfailed 3 Access Denied.\n")
+    #expect(try host.askRaw(SnapshotUploadStatus.fact).1 == "saved 1\nfailed 3 Access Denied.\n")
   }
 
   @Test("status distinguishes a failed snapshot query from an empty list")
   func failedSnapshotQuery() throws {
     try installK3s()
     try host.program("k3s", "exit 1")
-    #expect(try host.askRaw(CopiedSnapshot.fact).1 == "unread\n")
+    #expect(try host.askRaw(SnapshotUploadStatus.fact).1 == "unread\n")
   }
 
   @Test("lists S3 snapshots only if etcd-s3 is enabled", arguments: [true, false])

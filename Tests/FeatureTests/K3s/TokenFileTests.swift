@@ -26,9 +26,11 @@ struct TokenFileTests {
     let scenario = try K3sScenario(
       Self.agentToken, "server master-1 fresh", "server master-2 fresh", "agent worker-1 fresh")
     #expect(
-      try scenario.written(K3sPaths.token, on: "worker-1") == "\(Self.prefix)node:agent-secret\n")
+      try scenario.writtenContent(K3sPaths.token, on: "worker-1")
+        == "\(Self.prefix)node:agent-secret\n")
     #expect(
-      try scenario.written(K3sPaths.token, on: "master-2") == "\(Self.prefix)server:k3s-token\n")
+      try scenario.writtenContent(K3sPaths.token, on: "master-2")
+        == "\(Self.prefix)server:k3s-token\n")
   }
 
   @Test(
@@ -39,7 +41,7 @@ struct TokenFileTests {
     scenario.secrets["k3s-token"] = "new"
     try scenario.setTokenFile(of: "worker-1", to: "\(Self.prefix)\(credentials)\n")
     #expect(try scenario.plan().restartedHosts == ["master-1"])
-    #expect(try scenario.written(K3sPaths.token, on: "worker-1") == nil)
+    #expect(try scenario.writtenContent(K3sPaths.token, on: "worker-1") == nil)
   }
 
   @Test("refuses to change the agent token of a running server, even if it is the only server")
@@ -105,8 +107,10 @@ struct TokenFileTests {
   func trimmed() throws {
     var scenario = try K3sScenario("server master-1 fresh", "agent worker-1 fresh")
     scenario.secrets["k3s-token"] = " pasted \t"
-    #expect(try scenario.written(K3sPaths.token, on: "master-1") == "pasted\n")
-    #expect(try scenario.written(K3sPaths.token, on: "worker-1") == "\(Self.prefix)server:pasted\n")
+    #expect(try scenario.writtenContent(K3sPaths.token, on: "master-1") == "pasted\n")
+    #expect(
+      try scenario.writtenContent(K3sPaths.token, on: "worker-1") == "\(Self.prefix)server:pasted\n"
+    )
   }
 
   @Test(

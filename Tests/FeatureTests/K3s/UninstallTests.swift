@@ -106,7 +106,7 @@ struct UninstallTests {
     var scenario = try K3sScenario("server master-1 server", "config docker true")
     try scenario.setConfig(of: "master-1", adding: "docker: true")
     #expect(try scenario.plan().changedAddresses == ["master-1/k3s-unit"])
-    let script = try #require(try scenario.written(K3sPaths.killScript, on: "master-1"))
+    let script = try #require(try scenario.writtenContent(K3sPaths.killScript, on: "master-1"))
     try host.install(script, at: K3sPaths.killScript)
     #expect(try killedContainers(by: K3sPaths.killScript) == "pod\n")
   }

@@ -9,7 +9,7 @@ import Testing
 struct UnitCacheTests {
   private static let requests = [
     K3sHostState.fact.request, InstalledUnit.fact(.agent).request,
-    InstalledUnit.fact(.server).request, CertificateExpiries.renewed.request,
+    InstalledUnit.fact(.server).request, CertificateExpiries.sampleFact.request,
   ]
 
   private func output(of script: String, on host: ShellHost) throws -> [Substring] {
@@ -47,7 +47,8 @@ struct UnitCacheTests {
   func noRepeatedQueries() throws {
     let host = try K3sInstallation(command: "server --data-dir /srv/k3s").makeHost()
     let setup = K3sHostState.fact.request.setup.joined(separator: "\n")
-    let commands = [K3sHostState.fact.request, CertificateExpiries.renewed.request].map(\.command)
+    let commands = [K3sHostState.fact.request, CertificateExpiries.sampleFact.request].map(
+      \.command)
     let script = "\(setup)\nrm \"$ROOT/calls\"\n\(commands.joined(separator: "\n"))"
     #expect(try output(of: script, on: host).contains("data-dir /srv/k3s"))
     #expect(try host.calls.filter { $0.contains("ExecStart ") } == [])

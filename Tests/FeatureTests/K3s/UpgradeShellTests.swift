@@ -160,8 +160,10 @@ struct UpgradeShellTests {
     let wanted = try #require(K3sVersion("v1.32.1+k3s1"))
     let apis = try host.ask(DeprecatedAPIs.fact(wanted))
     #expect(
-      apis.missing(in: wanted).map(\.name) == ["flowcontrol.apiserver.k8s.io/v1beta3 flowschemas"])
-    #expect(try apis.missing(in: #require(K3sVersion("v1.31.9+k3s1"))).isEmpty)
+      apis.removedAPIs(in: wanted).map(\.name) == [
+        "flowcontrol.apiserver.k8s.io/v1beta3 flowschemas"
+      ])
+    #expect(try apis.removedAPIs(in: #require(K3sVersion("v1.31.9+k3s1"))).isEmpty)
     // API server metrics are many megabytes, so a patch upgrade does not fetch them.
     let same = try #require(K3sVersion("v1.29.20+k3s1"))
     #expect(try host.ask(DeprecatedAPIs.fact(same)).apis.isEmpty)

@@ -16,7 +16,7 @@ struct VirtualIPTests {
     var cluster = try K3sCaseCluster(
       (1...3).map { "server master-\($0) \(profile)" }.joined(separator: "\n"))
     cluster.endpoint = Self.address
-    cluster.holdsEndpoint = true
+    cluster.usesVirtualIP = true
     let observation = try cluster.observation { host, fact in
       guard "\(fact)".hasPrefix("shared-address") else { return nil }
       return "\(answers[host] ?? Self.unassigned)whole\n"
@@ -151,11 +151,11 @@ struct VirtualIPTests {
     var cluster = try K3sCaseCluster(
       "server master-1 fresh\nserver master-2 fresh\nconfig data-dir /srv/k3s")
     cluster.endpoint = "2001:db8::100"
-    cluster.holdsEndpoint = true
+    cluster.usesVirtualIP = true
     let k3s = try K3sCluster(
       #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
     let resource = VirtualIP(
-      cluster: k3s, member: k3s.servers[0], value: "2001:db8::100", location: cluster.here)
+      cluster: k3s, member: k3s.servers[0], ipAddress: "2001:db8::100", location: cluster.here)
     var observation = Observation()
     for (index, query) in resource.requiredFacts.enumerated() {
       let output = "source 2001:db8::\(index + 1)\ninterface eth0\nwhole\n"
@@ -187,7 +187,7 @@ struct VirtualIPTests {
         esac
         """)
       let holder = try host.ask(VirtualIPState.fact(Self.address))
-      #expect(holder.holds == holds && holder.isAnswered == !holds && holder.isActive)
+      #expect(holder.hasVirtualIP == holds && holder.isInUseElsewhere == !holds && holder.isActive)
       #expect(holder.source == "192.0.2.1" && holder.interface == "eth0" && !holder.isBehindRouter)
     }
   }
@@ -207,7 +207,7 @@ struct VirtualIPTests {
       'neighbour show \(Self.address)') cat "$ROOT/neighbours" ;;
       esac
       """)
-    #expect(try !host.ask(VirtualIPState.fact(Self.address)).isAnswered)
+    #expect(try !host.ask(VirtualIPState.fact(Self.address)).isInUseElsewhere)
   }
 
   @Test("the plan shows the keepalived configuration as a diff")
@@ -245,7 +245,8 @@ struct VirtualIPTests {
     try host.stub("systemctl", "exit 3")
     let fact = VirtualIPState.fact(Self.address)
     let answer = try host.run(script: isolated + fact.request.command).output
-    #expect(try fact.parse(FactAnswer(status: 0, output: answer)).isUninstallable == (call == nil))
+    #expect(
+      try fact.parse(FactAnswer(status: 0, output: answer)).cannotInstallPackages == (call == nil))
     let step = try #require(try plan([:]).graph.steps.first { $0.id.name == "keepalived" })
     guard case .run(let script) = step.instructions[0] else { throw Diagnostic("no script") }
     #expect(try host.apply(isolated + script).status == (call == nil ? 1 : 0))

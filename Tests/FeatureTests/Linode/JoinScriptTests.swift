@@ -40,7 +40,7 @@ struct JoinScriptTests {
       "systemctl": "echo \"$*\" >>\(host.path("systemctl.log"))",
     ]
     for (name, body) in stubs { try host.stub(name, body) }
-    return try host.run(script: join.script.shown)
+    return try host.run(script: join.script.displayText)
   }
 
   @Test(
@@ -73,7 +73,7 @@ struct JoinScriptTests {
   func size() throws {
     let scripts =
       [NodeScripts.kill, MetadataRules.text].map(JoinScript.compact) + [try join().program]
-    #expect(try unreadable(scripts) == "")
+    #expect(try syntaxErrors(scripts) == "")
     // If these scripts grow, the user data of existing pools could exceed the size limit.
     #expect(scripts.joined().utf8.count <= 4695)
   }

@@ -52,7 +52,7 @@ struct ApplyScriptTests {
   func unmanagedChart() throws {
     let objects = try ["helm.cattle.io/v1 HelmChart", "v1 Pod"].map { try WaitCase.manifest($0) }
     try kubectl.answer("get", "found")
-    let script = try #require(PhaseRecord.end("network", leaving: objects).script)
+    let script = try #require(PhaseRecord.markReady("network", leaving: objects).script)
     #expect(try kubectl.perform(script).status == 0)
     let changes = kubectl.calls.filter { !$0.contains(" get ") }
     try #require(changes.count == 2)

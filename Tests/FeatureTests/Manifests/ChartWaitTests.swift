@@ -58,9 +58,11 @@ struct ChartWaitTests {
 
   @Test("reports a controller that does not create or replace the Job")
   func controller() throws {
-    #expect(try cluster.diagnose(update()).finding?.sign.cause.contains("helm-controller") == true)
+    #expect(
+      try cluster.diagnose(update()).finding?.knownError.cause.contains("helm-controller") == true)
     try cluster.state(["created": Self.before, "complete": "True"])
-    #expect(try cluster.diagnose(update()).finding?.sign.cause.contains("helm-controller") == true)
+    #expect(
+      try cluster.diagnose(update()).finding?.knownError.cause.contains("helm-controller") == true)
   }
 
   @Test(
@@ -84,8 +86,8 @@ struct ChartWaitTests {
     let evidence = diagnosis.evidence.joined(separator: "\n")
     #expect(evidence.contains(error) && !evidence.contains("hunter2"))
     #expect(evidence.contains("kubectl -n shop logs job/helm-install-web"))
-    #expect(diagnosis.finding?.sign.cause.contains("Helm") == true)
-    #expect(diagnosis.finding?.sign.isFatal == isFatal)
+    #expect(diagnosis.finding?.knownError.cause.contains("Helm") == true)
+    #expect(diagnosis.finding?.knownError.isFatal == isFatal)
   }
 
   @Test("diagnoses the pods of the release once the Job is complete")
@@ -95,7 +97,7 @@ struct ChartWaitTests {
     try cluster.answer("pods", "api-776447f6-xvq8j\t ImagePullBackOff\t ")
     try cluster.answer("log", "Error: an attempt before the one that succeeded")
     #expect(try cluster.outcome(of: update()).state == "waiting")
-    #expect(try cluster.diagnose(update()).finding?.sign.cause == "an image cannot be pulled")
+    #expect(try cluster.diagnose(update()).finding?.knownError.cause == "an image cannot be pulled")
   }
 
   @Test("the next apply waits again for a chart that is not installed")

@@ -30,7 +30,7 @@ struct ClusterObjectShellTests {
         body: body, location: inventory.here))
   }
 
-  private let nasty = #"""
+  private let specialCharacterManifest = #"""
     {"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"web","annotations":
     {"helix.infra/wait":"false"}},"data":{"a":"it's $HOME `id` $(id) \\ \" \n\nHELIX_MANIFEST\nend"}}
     """#
@@ -40,7 +40,7 @@ struct ClusterObjectShellTests {
     arguments: shells)
   func sendsManifestUnchanged(shell: String) throws {
     let kubectl = try #require(kubectl)
-    let object = try object(nasty)
+    let object = try object(specialCharacterManifest)
     try kubectl.answer("dry-run", Self.live)
     #expect(try kubectl.ask(LiveObject.fact(object), in: shell) == .absent(.nothing))
     for verb in ["get", "dry-run"] {
@@ -76,7 +76,7 @@ struct ClusterObjectShellTests {
     let kubectl = try #require(kubectl)
     try kubectl.answer("get", "{\n  \"kind\": \"ConfigMap\"\n}\n")
     try kubectl.answer("dry-run", "", failing: "error: Apply failed\n- .data.a\n")
-    let answer = try kubectl.ask(LiveObject.fact(object(nasty)), in: shell)
+    let answer = try kubectl.ask(LiveObject.fact(object(specialCharacterManifest)), in: shell)
     guard case .refused(let live, let message) = answer else {
       Issue.record("\(answer)")
       return
@@ -102,7 +102,7 @@ struct ClusterObjectShellTests {
     try kubectl.answer("get", Self.list(of: objectManaging(#""f:a":{}"#)))
     try kubectl.answer("dry-run", "", failing: refusal)
     try kubectl.answer("forced-dry-run", objectManaging(""))
-    let object = try object(nasty)
+    let object = try object(specialCharacterManifest)
     let answer = try kubectl.ask(LiveObject.fact(object), in: shell)
     guard case .present(let live, let after, _) = answer else {
       Issue.record("\(answer)")
@@ -144,7 +144,7 @@ struct ClusterObjectShellTests {
   @Test("a missing kind or namespace is distinguished from an error")
   func missingKindOrNamespace() throws {
     let kubectl = try #require(kubectl)
-    let object = try object(nasty)
+    let object = try object(specialCharacterManifest)
     try kubectl.answer(
       "dry-run", "", failing: "Error from server (NotFound): namespaces \"shop\" not found\n")
     #expect(try kubectl.ask(LiveObject.fact(object)) == .absent(.namespace))
@@ -156,7 +156,7 @@ struct ClusterObjectShellTests {
   @Test("a stopped server is not queried")
   func stoppedServer() throws {
     let kubectl = try #require(kubectl)
-    let object = try object(nasty)
+    let object = try object(specialCharacterManifest)
     #expect(throws: Diagnostic.self) {
       try kubectl.ask(LiveObject.fact(object), served: false)
     }

@@ -8,8 +8,8 @@ import Testing
 struct HandedOverObjectsTests {
   private static let chart = "cluster/object:helmchart.helm.cattle.io/kube-system/cilium"
   private static let entry = "helmchart.helm.cattle.io__kube-system__cilium"
-  private static let hers = live("kustomize-controller", version: "2.0.0")
-  private static let ours = live("helix-infra", version: "2.0.0")
+  private static let managedByFlux = live("kustomize-controller", version: "2.0.0")
+  private static let managedByHelix = live("helix-infra", version: "2.0.0")
 
   private static func live(_ manager: String, version: String) -> String {
     #"{"apiVersion":"helm.cattle.io/v1","kind":"HelmChart","metadata":{"name":"cilium","#
@@ -53,8 +53,11 @@ struct HandedOverObjectsTests {
     arguments: [
       // An earlier run handed the chart over, which still applies after the phases are removed.
       ("same", "left \(entry)\n", [[String]]()),
-      ("live\n\(hers)\nafter\n\(ours)", "", [["network", "1", "once"]]),
-      ("live\n\(hers)\nrefused\nApply failed with 1 conflict", "", [["network", "1", "once"]]),
+      ("live\n\(managedByFlux)\nafter\n\(managedByHelix)", "", [["network", "1", "once"]]),
+      (
+        "live\n\(managedByFlux)\nrefused\nApply failed with 1 conflict", "",
+        [["network", "1", "once"]]
+      ),
       ("absent", "release kube-system/cilium\n", [["network", "1", "once"]]),
     ])
   func skipsComparison(object: String, phases: String, phase: [[String]]) throws {
@@ -65,7 +68,7 @@ struct HandedOverObjectsTests {
   @Test("keeps managing a chart whose installation by helix-infra failed")
   func failedInstall() throws {
     let reasons = try reasons(
-      object: "live\n\(Self.ours)\nafter\n\(Self.live("helix-infra", version: "1.0.0"))",
+      object: "live\n\(Self.managedByHelix)\nafter\n\(Self.live("helix-infra", version: "1.0.0"))",
       phases: "release kube-system/cilium\n", phase: [["network", "1", "once"]])
     #expect(reasons[Self.chart] == "object differs from the manifest")
   }

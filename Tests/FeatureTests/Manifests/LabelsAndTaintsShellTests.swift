@@ -11,7 +11,7 @@ import Testing
 struct LabelsAndTaintsShellTests {
   private let kubectl = try? FakeKubectl()
 
-  private func marks(_ name: String) throws -> [String] {
+  private func fixtureScripts(_ name: String) throws -> [String] {
     let fixture = try #require(K3sCase.all.first { $0.name == name })
     let plan = try planCluster(fixture.cluster, fixture.observation())
     return plan.graph.steps.filter { $0.id.address.kind == K3sLabelsAndTaints.kind }
@@ -26,7 +26,7 @@ struct LabelsAndTaintsShellTests {
   func order(shell: String) throws {
     let kubectl = try #require(kubectl)
     try kubectl.answer("get", "node.kubernetes.io/unreachable:NoExecute\ngone:NoSchedule\n")
-    let script = try #require(try marks("node-marks-differ").first)
+    let script = try #require(try fixtureScripts("node-marks-differ").first)
     let result = try kubectl.perform(script, in: shell)
     #expect(result.status == 0, "\(result.errors)")
     #expect(
@@ -45,7 +45,7 @@ struct LabelsAndTaintsShellTests {
   func taintGone() throws {
     let kubectl = try #require(kubectl)
     try kubectl.answer("get", "node.kubernetes.io/unreachable:NoExecute\n")
-    let result = try kubectl.perform(try #require(try marks("node-marks-differ").first))
+    let result = try kubectl.perform(try #require(try fixtureScripts("node-marks-differ").first))
     #expect(result.status == 0)
     #expect(!kubectl.calls.contains { $0.hasSuffix("gone:NoSchedule-") })
   }
@@ -53,7 +53,7 @@ struct LabelsAndTaintsShellTests {
   @Test("removing the last label also removes the tracking annotation")
   func removesLastLabel() throws {
     let kubectl = try #require(kubectl)
-    _ = try kubectl.perform(try #require(try marks("node-marks-no-longer-said").first))
+    _ = try kubectl.perform(try #require(try fixtureScripts("node-marks-no-longer-said").first))
     #expect(
       kubectl.calls == [
         "label node worker-1 --overwrite zone-",
@@ -85,8 +85,8 @@ struct LabelsAndTaintsShellTests {
     let read = try fact.parse(
       FactAnswer(status: 0, output: "\(row)\n\(other)\nanswered\n"))
     #expect(read?.keys.sorted() == ["n"])
-    #expect(read?["n"]?.marks.labels == ["a": "0", "b": "2"])
-    #expect(read?["n"]?.marks.taints == [:])
+    #expect(read?["n"]?.managed.labels == ["a": "0", "b": "2"])
+    #expect(read?["n"]?.managed.taints == [:])
     #expect(try fact.parse(FactAnswer(status: 0, output: "silent\n")) == nil)
     #expect(throws: Diagnostic.self) { try fact.parse(FactAnswer(status: 0, output: row + "\n")) }
   }

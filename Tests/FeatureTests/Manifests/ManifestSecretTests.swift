@@ -101,7 +101,9 @@ struct ManifestSecretTests {
     let decoded = SecretName("a").coded(.decodedFromBase64)
     cluster.objects?[0].secret?.data = [.init(key: "a", value: "\(secret: decoded)")]
     #expect(
-      Set(KnownSecrets.names(usedBy: cluster.inventory)).isSuperset(of: [decoded, decoded.bare]))
+      Set(KnownSecrets.names(usedBy: cluster.inventory)).isSuperset(of: [
+        decoded, decoded.withoutCodings,
+      ]))
   }
 
   @Test("shows the image of a new workload, and each tracked object")

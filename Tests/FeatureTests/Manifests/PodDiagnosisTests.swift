@@ -32,7 +32,7 @@ struct PodDiagnosisTests {
     ])
   func events(object: String, event: String, cause: String) throws {
     try cluster.answer("events", "\(object)\tWarning\t\(event)", "webhook\tWarning\tFailedMount: x")
-    #expect(try cluster.diagnose(wait).finding?.sign.cause.contains(cause) == true)
+    #expect(try cluster.diagnose(wait).finding?.knownError.cause.contains(cause) == true)
   }
 
   @Test(
@@ -41,7 +41,7 @@ struct PodDiagnosisTests {
   func exits(terminated: String, cause: String) throws {
     try cluster.answer("events", "\(Self.pod)\tWarning\tUnhealthy: Readiness probe failed: EOF")
     try cluster.answer("pods", "\(Self.pod)\t \t\(terminated)")
-    #expect(try cluster.diagnose(wait).finding?.sign.cause.contains(cause) == true)
+    #expect(try cluster.diagnose(wait).finding?.knownError.cause.contains(cause) == true)
   }
 
   @Test("prints a message once when it repeats for several pods")

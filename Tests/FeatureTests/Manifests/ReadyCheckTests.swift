@@ -16,7 +16,8 @@ struct ReadyCheckTests {
       ("helmcharts", "is installed and ready"),
     ])
   func kinds(type: String, condition: String) {
-    #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == condition)
+    #expect(
+      ObjectRollout(type: type, namespace: "shop", name: "web").check.awaitedState == condition)
   }
 
   @Test("an API error fails the check, even if the output contains the expected text")

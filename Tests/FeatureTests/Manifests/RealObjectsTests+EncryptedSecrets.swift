@@ -18,8 +18,8 @@ extension RealObjectsTests {
   func encryptedSecret(version: String) throws {
     let api = try RealAPI(version)
     let project = try EncryptedProject(api)
-    try project.forgetObjects()
-    defer { try? project.forgetObjects() }
+    try project.deleteAppliedObjectsRecord()
+    defer { try? project.deleteAppliedObjectsRecord() }
     let head =
       "apiVersion: v1\nkind: Secret\nmetadata:\n  name: db\n  namespace: \(api.namespace)\n"
     let read = {
@@ -43,8 +43,8 @@ extension RealObjectsTests {
   func prunedClaim(version: String) throws {
     let api = try RealAPI(version)
     let project = try EncryptedProject(api)
-    try project.forgetObjects()
-    defer { try? project.forgetObjects() }
+    try project.deleteAppliedObjectsRecord()
+    defer { try? project.deleteAppliedObjectsRecord() }
     let (name, modes) = (api.namespace, #""accessModes":["ReadWriteOnce"]"#)
     let claim = try api.object(
       Self.manifest(
@@ -79,7 +79,7 @@ private struct EncryptedProject {
   }
 
   /// Deletes the record of applied objects, which the tests of the suite share.
-  func forgetObjects() throws {
+  func deleteAppliedObjectsRecord() throws {
     try api.perform(
       .run(
         script: """

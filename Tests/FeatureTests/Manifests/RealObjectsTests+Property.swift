@@ -56,7 +56,8 @@ extension RealObjectsTests {
   private func check(_ objects: [ClusterObject], coOwned: [String], on api: RealAPI) throws {
     let read = {
       let list = try api.kubectl("get -o json -f -", input: objects.map(\.manifest.stub).joined())
-      return try #require(try JSONReader.read(list).mapping?["items"]?.list).map(Leaves.init)
+      return try #require(try JSONReader.read(list).mapping?["items"]?.list).map(
+        FlattenedObject.init)
     }
     let before = try read()
     let plan = try api.plan(objects)
@@ -91,7 +92,7 @@ extension RealObjectsTests {
 }
 
 /// An object's leaf values by path, for a diff that is independent of the code under test.
-private struct Leaves {
+private struct FlattenedObject {
   /// The fields that the API server and its controllers maintain.
   private static let ignored = [
     "status", "metadata.generation", "metadata.resourceVersion",
@@ -121,7 +122,7 @@ private struct Leaves {
     }
   }
 
-  func changes(to new: Leaves) -> [String: (before: String?, after: String?)] {
+  func changes(to new: FlattenedObject) -> [String: (before: String?, after: String?)] {
     var changes: [String: (before: String?, after: String?)] = [:]
     for path in Set(values.keys).union(new.values.keys) where values[path] != new.values[path] {
       changes[path] = (values[path], new.values[path])
@@ -167,8 +168,8 @@ private struct RandomManifests {
   }
 
   mutating func manifest(_ slot: Slot, annotations: [String] = []) -> String {
-    let labels = some([#""tier":"t%""#, #""example.org/team":"t%""#])
-    let annotationFields = some([#""note":"n%""#], and: annotations)
+    let labels = randomFragments([#""tier":"t%""#, #""example.org/team":"t%""#])
+    let annotationFields = randomFragments([#""note":"n%""#], and: annotations)
     let metadata = #","labels":{\#(labels)},"annotations":{\#(annotationFields)}"#
     let (version, fields) =
       switch slot.kind {
@@ -180,34 +181,39 @@ private struct RandomManifests {
       "\(version) \(slot.kind)", slot.name, fields, metadata: metadata)
   }
 
-  private mutating func data() -> String { some([#""a":"%""#, #""b":"%""#, #""c.conf":"%""#]) }
+  private mutating func data() -> String {
+    randomFragments([#""a":"%""#, #""b":"%""#, #""c.conf":"%""#])
+  }
 
   private mutating func service() -> String {
-    let ports = some(
+    let ports = randomFragments(
       [#"{"name":"admin","port":81,"targetPort":900%}"#], and: [#"{"name":"http","port":80}"#])
     let type = one(of: ["ClusterIP", "NodePort", "LoadBalancer"])
-    return some(
+    return randomFragments(
       [#""type":"\#(type)""#, #""selector":{"app":"a%"}"#, #""publishNotReadyAddresses":true"#],
       and: [#""ports":[\#(ports)]"#])
   }
 
   private mutating func workload(_ slot: Slot) -> String {
-    let variables = some([#"{"name":"DB","value":"v%"}"#, #"{"name":"LOG","value":"v%"}"#])
-    let container = some(
+    let variables = randomFragments([
+      #"{"name":"DB","value":"v%"}"#, #"{"name":"LOG","value":"v%"}"#,
+    ])
+    let container = randomFragments(
       [
         #""env":[\#(variables)]"#, #""args":["-v","l%"]"#,
         #""resources":{"limits":{"cpu":"%000m"}}"#,
         #""readinessProbe":{"httpGet":{"port":808%}}"#,
       ], and: [#""name":"app","image":"app:\#(one(of: ["1", "2"]))""#])
-    let containers = some([#"{"name":"sidecar","image":"sidecar:%"}"#], and: ["{\(container)}"])
-    let pod = some(
+    let containers = randomFragments(
+      [#"{"name":"sidecar","image":"sidecar:%"}"#], and: ["{\(container)}"])
+    let pod = randomFragments(
       [#""nodeSelector":{"disk":"d%"}"#, #""tolerations":[{"key":"k%","operator":"Exists"}]"#],
       and: [#""containers":[\#(containers)]"#])
     let (key, other) =
       slot.kind == "Deployment" ? ("strategy", "Recreate") : ("updateStrategy", "OnDelete")
     let strategy = #""\#(key)":{"type":"\#(one(of: ["RollingUpdate", other]))"}"#
     let labels = #"{"app":"\#(slot.name)"}"#
-    return some(
+    return randomFragments(
       [strategy, #""minReadySeconds":%"#] + (slot.kind == "DaemonSet" ? [] : [#""replicas":%"#]),
       and: [
         #""selector":{"matchLabels":\#(labels)}"#,
@@ -216,7 +222,8 @@ private struct RandomManifests {
   }
 
   /// Joins the required JSON fragments and some optional ones, in which `%` becomes 1 or 2.
-  private mutating func some(_ optional: [String], and required: [String] = []) -> String {
+  private mutating func randomFragments(_ optional: [String], and required: [String] = []) -> String
+  {
     var chosen = required
     for fragment in optional where isChosen(3, of: 5) {
       chosen.append(fragment.replacingOccurrences(of: "%", with: one(of: ["1", "2"])))

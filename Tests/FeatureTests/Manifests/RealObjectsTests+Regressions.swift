@@ -138,7 +138,7 @@ extension RealObjectsTests {
     let job = try api.object(Self.job())
     let plan = try api.plan([job])
     try api.apply(plan)
-    #expect(try waited { try api.kubectl("get jobs -o name").isEmpty })
+    #expect(try pollBlocking { try api.kubectl("get jobs -o name").isEmpty })
     let phase = ManifestPhase(name: api.namespace, objects: [job.manifest])
     let gate = PhaseGate(api: api.api, phase: phase, objects: [job], after: [], location: nil)
     let second = try api.plan([job, gate])
@@ -210,7 +210,7 @@ extension RealObjectsTests {
     let reopen = try #require(PhaseRecord.reopen(api.namespace).script)
     #expect(try api.server.perform(reopen).status == 0)
     #expect(try api.server.perform(wait.script, stopping: false).status != 0)
-    let end = try #require(PhaseRecord.end(api.namespace).script)
+    let end = try #require(PhaseRecord.markReady(api.namespace).script)
     #expect(try api.server.perform("\(end)\n\(reopen)").status == 0)
     #expect(try api.plan([gate]).pending.count == 1)
     #expect(try api.server.perform(wait.script, stopping: false).status == 0)
@@ -228,7 +228,7 @@ extension RealObjectsTests {
         #""aggregationRule":{"clusterRoleSelectors":[\#(selector)]},"rules":[]"#))
     try api.apply(api.plan([role]))
     #expect(
-      try waited {
+      try pollBlocking {
         try api.kubectl("get clusterrole \(api.namespace) -o jsonpath={.rules}").contains("verbs")
       })
     try expectEmptyPlan([role], on: api)
@@ -262,7 +262,7 @@ extension RealObjectsTests {
               "v1 Service", "a", #""spec":{"clusterIP":"10.43.0.1\#(value)","ports":[{"port":1}]}"#),
           ])
     }
-    #expect(try waited { try api.attempt("kubectl get serviceaccount default").status == 0 })
+    #expect(try pollBlocking { try api.attempt("kubectl get serviceaccount default").status == 0 })
     try api.kubectl(
       "apply --server-side --field-manager=helix-infra -f -", input: manifests(1).joined())
     for change in try api.plan(manifests(2).map(api.object)).changes {

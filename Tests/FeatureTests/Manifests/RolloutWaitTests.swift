@@ -33,7 +33,8 @@ struct RolloutWaitTests {
     #expect(ObjectRollout(of: try WaitCase.manifest("\(group)/v1beta3 \(kind)")) == nil)
     #expect(ObjectRollout(of: try WaitCase.manifest("\(group)/v1 Receiver")) != nil)
     for type in [kind, "\(kind)s.\(group)"] {
-      #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == "exists")
+      #expect(
+        ObjectRollout(type: type, namespace: "shop", name: "web").check.awaitedState == "exists")
     }
   }
 
@@ -45,7 +46,8 @@ struct RolloutWaitTests {
       #expect(try cluster.outcome(of: repository.instructions("it", within: 10)).state == expected)
     }
     let type = "helmcharts.source.toolkit.fluxcd.io"
-    #expect(ObjectRollout(type: type, namespace: "shop", name: "web").check.end == "is ready")
+    #expect(
+      ObjectRollout(type: type, namespace: "shop", name: "web").check.awaitedState == "is ready")
   }
 
   @Test(
@@ -77,8 +79,9 @@ struct RolloutWaitTests {
   @Test("a saved plan depends on which Jobs have completed")
   func summary() {
     #expect(
-      PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], left: ["b"])) == "handed over b, ready a")
-    #expect(PhaseRecord.fact.summary(PhaseRecord(done: ["job 1"])) == "done job 1")
+      PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], handedOverKeys: ["b"]))
+        == "handed over b, ready a")
+    #expect(PhaseRecord.fact.summary(PhaseRecord(completedJobs: ["job 1"])) == "done job 1")
   }
 
   @Test("a phase that is not ready waits for a rollout that an earlier run left unfinished")

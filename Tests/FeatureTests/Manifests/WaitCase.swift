@@ -41,7 +41,7 @@ struct WaitCase {
     try host.write(lines.map { $0 + "\n" }.joined(), to: name)
   }
 
-  /// Sets the values that kubectl returns for the `ObjectRollout.states` query.
+  /// Sets the values that kubectl returns for the `ObjectRollout.stateJSONPath` query.
   func state(_ values: [String: String]) throws {
     let cells = ObjectRollout.cells.map { values[$0.name] ?? "" }
     try answer("state", (["Kind/shop/web"] + cells).joined(separator: "|"))
@@ -110,7 +110,7 @@ struct WaitCase {
       }
       let result = try host.run(.run(script: diagnosis.script(of: wait.subject)))
       #expect(result.errors.isEmpty)
-      policy.diagnosed(result.output, by: diagnosis)
+      policy.recordDiagnosis(result.output, by: diagnosis)
       break
     }
     return policy

@@ -72,7 +72,7 @@ struct AptTaskTests {
     let refused = try host.apply(combinedScript(of: earlier.graph.steps))
     #expect(refused.status == 1 && refused.all.contains("would also remove these packages: bb\n"))
     #expect(try host.packages() == ["aa=1", "bb=1"])
-    #expect(try host.plan(apt: [task]).leftOut.count == 1)
+    #expect(try host.plan(apt: [task]).deferredScopes.count == 1)
   }
 
   @Test("a held package is present, is marked as manual, and is not upgraded")

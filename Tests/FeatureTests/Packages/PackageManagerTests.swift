@@ -20,7 +20,7 @@ struct PackageManagerTests {
       cluster, cluster.observation { _, fact in fact == "os-packages" ? answer : nil })
   }
 
-  private func lists(_ host: ShellHost) throws -> PendingPackages.Lists? {
+  private func lists(_ host: ShellHost) throws -> PendingPackages.ListStatus? {
     try PendingPackages.fact.parse(host.answer(to: PendingPackages.fact.request))?.lists
   }
 

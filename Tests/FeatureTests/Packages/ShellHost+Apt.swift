@@ -91,7 +91,7 @@ extension ShellHost {
       """
     let holder = try RunningProcess(
       "python3", ["-c", program, path], in: URL(filePath: root.path))
-    try #require(waited { FileManager.default.fileExists(atPath: root.file("held")) })
+    try #require(pollBlocking { FileManager.default.fileExists(atPath: root.file("held")) })
     return holder
   }
 }

@@ -18,7 +18,7 @@ struct RealStatusTests {
     "reads nodes, pods, UpgradePlans, Flux's objects and k3s's charts", arguments: RealAPI.versions)
   func cluster(version: String) throws {
     let api = try RealAPI(version)
-    #expect(try api.server.ask(ClusterMessages.fact).conditions != nil)
+    #expect(try api.server.ask(ClusterAPIFacts.fact).conditions != nil)
     try populate(api)
     defer { _ = try? api.kubectl("delete node status-server status-agent") }
     try expectNodes(on: api)
@@ -41,11 +41,11 @@ struct RealStatusTests {
     #expect(api.server.calls.count == before + 1)
     let nodes = try #require(try NodeList.fact.parse(answers[0])).nodes
     #expect(nodes["status-server"]?.isVoter == true && nodes["status-agent"]?.isCordoned == true)
-    #expect(try marks.parse(answers[1])?["status-agent"]?.marks.labels == ["zone": "a"])
+    #expect(try marks.parse(answers[1])?["status-agent"]?.managed.labels == ["zone": "a"])
   }
 
   private func expectObjects(on api: RealAPI) throws {
-    let messages = try api.server.ask(ClusterMessages.fact)
+    let messages = try api.server.ask(ClusterAPIFacts.fact)
     let agent = try #require(messages.conditions?["status-agent"])
     #expect(agent.isCordoned && agent.message == "no network")
     #expect(agent.planHashes == [UpgradePlanObject.agentsName: "abc"])
@@ -71,7 +71,7 @@ struct RealStatusTests {
     let script = wait.script.replacing(ControllerObjects.namespace, with: api.namespace)
     let done = try api.server.perform(script, stopping: false)
     #expect(done.status == 0 && done.output.contains("label abc, cordoned=true"), "\(done.all)")
-    try api.kubectl("annotate node status-agent \(NodeLabels.before)=open")
+    try api.kubectl("annotate node status-agent \(NodeLabels.preUpgradeState)=open")
     #expect(try api.server.perform(script, stopping: false).status == 1)
   }
 
@@ -106,7 +106,8 @@ struct RealStatusTests {
       "clientConfig":{"url":"https://127.0.0.1:1"}}}}}
       """
     try api.kubectl("patch crd \(type) --type=merge -p '\(conversion)'")
-    try #require(try waited { try api.attempt("kubectl get \(type)").errors.contains("webhook") })
+    try #require(
+      try pollBlocking { try api.attempt("kubectl get \(type)").errors.contains("webhook") })
   }
 
   /// Creates a CRD without a schema or a status subresource; the first version is the stored one.
@@ -130,7 +131,7 @@ struct RealStatusTests {
           names: {kind: \(kind), plural: \(plural)}
           versions: [\(served.joined(separator: ", "))]
         """)
-    try #require(try waited { try api.attempt("kubectl get \(plural).\(group)").status == 0 })
+    try #require(try pollBlocking { try api.attempt("kubectl get \(plural).\(group)").status == 0 })
   }
 
   private func upgradePlan() throws -> UpgradePlanObject {

@@ -21,16 +21,16 @@ struct StatusFactsTests {
     try host.program("systemctl", "exit 1")
     #expect(try ask(EtcdMetrics.fact, in: shell) == nil)
     let certificates = try ask(CertificateExpiries.fact, in: shell)
-    #expect(certificates.ends.isEmpty && certificates.unreadable.isEmpty)
+    #expect(certificates.entries.isEmpty && certificates.unreadable.isEmpty)
     #expect(try ask(HostVitals.fact, in: shell).restarts == [:])
     #expect(try ask(HostVitals.fact, in: shell).freeBytes ?? 0 > 0)
-    #expect(try ask(ClusterMessages.fact, in: shell).conditions == nil)
+    #expect(try ask(ClusterAPIFacts.fact, in: shell).conditions == nil)
   }
 
   @Test("reads etcd's role, size and fsync latency from its metrics", arguments: shells)
   func etcdMetrics(shell: String) throws {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
-    try host.write(StatusPages.etcd, to: "page")
+    try host.write(StatusSamples.etcd, to: "page")
     try host.program(
       "curl", #"case "$*" in *:2381/metrics) cat \#(host.root.path)/page ;; *) exit 7 ;; esac"#)
     let metrics = try #require(try ask(EtcdMetrics.fact, in: shell))
@@ -58,29 +58,34 @@ struct StatusFactsTests {
       "-----BEGIN CERTIFICATE-----\n\(text)\n-----END CERTIFICATE-----\n"
     }
     let tls = "var/lib/rancher/k3s/server/tls"
-    try host.write(pem(StatusPages.year) + pem(StatusPages.decades), to: "\(tls)/client-admin.crt")
-    try host.write(pem(StatusPages.decades), to: "\(tls)/server-ca.crt")
-    try host.write(pem(StatusPages.ended), to: "\(tls)/client-cloud-controller.crt")
-    try host.write(pem(StatusPages.ended), to: "\(tls)/client-kube-proxy.crt")
-    try host.write(pem(StatusPages.ended), to: "\(tls)/client-k3s-controller.crt")
-    try host.write(pem(StatusPages.year), to: "\(tls)/client-k3s-cloud-controller.crt")
-    try host.write("subject=x\r\n" + pem(StatusPages.ended.folded), to: "\(tls)/etcd/client.crt")
+    try host.write(
+      pem(StatusSamples.oneYearCertificate) + pem(StatusSamples.longLivedCertificate),
+      to: "\(tls)/client-admin.crt")
+    try host.write(pem(StatusSamples.longLivedCertificate), to: "\(tls)/server-ca.crt")
+    try host.write(pem(StatusSamples.expiredCertificate), to: "\(tls)/client-cloud-controller.crt")
+    try host.write(pem(StatusSamples.expiredCertificate), to: "\(tls)/client-kube-proxy.crt")
+    try host.write(pem(StatusSamples.expiredCertificate), to: "\(tls)/client-k3s-controller.crt")
+    try host.write(
+      pem(StatusSamples.oneYearCertificate), to: "\(tls)/client-k3s-cloud-controller.crt")
+    try host.write(
+      "subject=x\r\n" + pem(StatusSamples.expiredCertificate.pemWrapped),
+      to: "\(tls)/etcd/client.crt")
     try host.write("nothing of the sort\n", to: "var/lib/rancher/k3s/agent/serving-kubelet.crt")
     try host.write(pem("MIIB"), to: "var/lib/rancher/k3s/agent/client-kubelet.crt")
     let read = try ask(CertificateExpiries.fact, in: shell)
     #expect(
-      Dictionary(uniqueKeysWithValues: read.ends.map { ($0.file, $0.ends) }) == [
+      Dictionary(uniqueKeysWithValues: read.entries.map { ($0.file, $0.expiresAt) }) == [
         "server/tls/client-admin.crt": 1_730_419_200, "server/tls/server-ca.crt": 2_614_636_800,
         "server/tls/client-k3s-cloud-controller.crt": 1_730_419_200,
         "server/tls/etcd/client.crt": 1_699_574_400,
       ])
-    #expect(read.first?.file == "server/tls/etcd/client.crt")
+    #expect(read.earliest?.file == "server/tls/etcd/client.crt")
     #expect(read.unreadable.sorted() == ["agent/client-kubelet.crt", "agent/serving-kubelet.crt"])
   }
 
   @Test("truncated or corrupt certificates do not crash the parser")
   func brokenCertificates() throws {
-    let certificate = try #require(Base64.decode(StatusPages.year))
+    let certificate = try #require(Base64.decode(StatusSamples.oneYearCertificate))
     #expect(X509.notAfter(certificate) == 1_730_419_200)
     for length in 0..<certificate.count where length < 120 {
       #expect(X509.notAfter(Array(certificate.prefix(length))) == nil)
@@ -106,17 +111,17 @@ struct StatusFactsTests {
 extension StatusFactsTests {
   @Test("parses the rows for nodes, UpgradePlans and pods", arguments: shells)
   func parsesRows(shell: String) throws {
-    try k3s(
+    try stubK3s(
       """
       *api-resources*) printf '%s\\n' nodes plans.upgrade.cattle.io plans.example.org ;;
       *' nodes,plans.upgrade.cattle.io,jobs.batch '*)
-        printf '%s\\n' \((StatusPages.nodes + StatusPages.plans).map(shellQuoted).joined(separator: " ")) ;;
+        printf '%s\\n' \((StatusSamples.nodes + StatusSamples.plans).map(shellQuoted).joined(separator: " ")) ;;
       *phase=Failed*) ;;
-      *pods*) printf '%s\\n' \(StatusPages.pods.map(shellQuoted).joined(separator: " ")) ;;
+      *pods*) printf '%s\\n' \(StatusSamples.pods.map(shellQuoted).joined(separator: " ")) ;;
       """)
-    let messages = try ask(ClusterMessages.fact, in: shell)
+    let messages = try ask(ClusterAPIFacts.fact, in: shell)
     let worker = try #require(messages.conditions?["worker-1"])
-    #expect(!worker.isServer && worker.isCordoned && worker.cordonNote == "apply-1")
+    #expect(!worker.isServer && worker.isCordoned && worker.cordonPurpose == "apply-1")
     #expect(worker.planHashes == ["agents": "abc", "other": "def"])
     #expect(worker.pressures == ["DiskPressure"])
     #expect(worker.reason == "KubeletNotReady" && worker.message == "no network: is it on?")
@@ -134,19 +139,19 @@ extension StatusFactsTests {
 
   @Test("reports no UpgradePlans and no error if their CRD is missing")
   func noPlans() throws {
-    try k3s(
+    try stubK3s(
       """
       *plans.upgrade*) echo 'error: the server does not have a resource type "plans"' >&2; exit 1 ;;
       *) exit 0 ;;
       """)
-    let messages = try ask(ClusterMessages.fact)
+    let messages = try ask(ClusterAPIFacts.fact)
     #expect(messages.plans == [] && messages.conditions == [:] && messages.pods?.count == 0)
   }
 
   @Test("Velero's objects are requested only if its CRDs exist", arguments: shells)
   func backups(shell: String) throws {
-    try k3s("*velero*) : > \(host.root.path)/asked-velero ;;")
-    #expect(try ask(ClusterMessages.fact, in: shell).backupSchedules == [])
+    try stubK3s("*velero*) : > \(host.root.path)/asked-velero ;;")
+    #expect(try ask(ClusterAPIFacts.fact, in: shell).backupSchedules == [])
     #expect(!FileManager.default.fileExists(atPath: host.path("asked-velero")))
 
     let discovery = "*api-resources*) printf '%s\\n' nodes backups.velero.io schedules.velero.io ;;"
@@ -155,20 +160,20 @@ extension StatusFactsTests {
       "velero-Schedule\tvelero\tdaily\tEnabled\t\(time)\t\t\t\t0 2 * * *",
       "velero-Backup\tvelero\tdaily-1\tFailed\t\(time)\t\(time)\tdaily\tdenied\nunlisted objects",
     ].map(shellQuoted).joined(separator: " ")
-    try k3s("\(discovery)\n*velero*) printf '%s\\n' \(rows) ;;")
-    let listed = try ask(ClusterMessages.fact, in: shell)
+    try stubK3s("\(discovery)\n*velero*) printf '%s\\n' \(rows) ;;")
+    let listed = try ask(ClusterAPIFacts.fact, in: shell)
     #expect(listed.backupSchedules.map(\.expression) == ["0 2 * * *"])
     #expect(listed.backupSchedules.first?.backups.map(\.message) == ["denied"])
     #expect(listed.listError == nil && listed.backupListError == nil)
 
-    try k3s("\(discovery)\n*velero*) echo 'error: timeout' >&2; exit 1 ;;")
-    let failed = try ask(ClusterMessages.fact, in: shell)
+    try stubK3s("\(discovery)\n*velero*) echo 'error: timeout' >&2; exit 1 ;;")
+    let failed = try ask(ClusterAPIFacts.fact, in: shell)
     #expect(failed.backupListError == "error: timeout" && failed.listError == nil)
   }
 
   @Test("lists at most 200 pods, plus all pods in kube-system")
   func manyPods() throws {
-    try k3s(
+    try stubK3s(
       """
       *phase=Failed*) ;;
       *pods*) i=0; while [ $i -lt 250 ]; do i=$((i + 1))
@@ -176,7 +181,7 @@ extension StatusFactsTests {
         echo "kube-system coredns-1 0/1 Error 0 3d 10.42.0.2 worker-1 <none> <none>" ;;
       *) exit 1 ;;
       """)
-    let messages = try ask(ClusterMessages.fact)
+    let messages = try ask(ClusterAPIFacts.fact)
     #expect(messages.pods?.count == 251 && messages.pods?.pods.count == 201)
     #expect(messages.pods?.pods.last?.name == "coredns-1")
     #expect(messages.conditions == nil)
@@ -186,15 +191,15 @@ extension StatusFactsTests {
     "ignores the failed pods of completed Jobs, and reports other failed pods",
     arguments: shells)
   func podsOfJobs(shell: String) throws {
-    try k3s(
+    try stubK3s(
       """
       *'-o wide -L job-name --field-selector=status.phase!=Succeeded,status.phase!=Failed'*) ;;
       *'-o wide -L job-name --field-selector=status.phase=Failed,spec.restartPolicy!=Always'*)
-        printf '%s\\n' \(StatusPages.podsOfJobs.map(shellQuoted).joined(separator: " ")) ;;
-      *jobs*) printf '%s\\n' \(StatusPages.jobs.map(shellQuoted).joined(separator: " ")) ;;
+        printf '%s\\n' \(StatusSamples.podsOfJobs.map(shellQuoted).joined(separator: " ")) ;;
+      *jobs*) printf '%s\\n' \(StatusSamples.jobs.map(shellQuoted).joined(separator: " ")) ;;
       *) exit 1 ;;
       """)
-    let pods = try #require(try ask(ClusterMessages.fact, in: shell).pods)
+    let pods = try #require(try ask(ClusterAPIFacts.fact, in: shell).pods)
     #expect(
       pods.pods.map { "\($0.namespace)/\($0.name)" } == [
         "system-upgrade/apply-agents-on-b-x", "shop/apply-agents-on-a-y", "shop/gone-z",
@@ -205,14 +210,14 @@ extension StatusFactsTests {
 
   @Test("still reports all pods and nodes if Jobs cannot be listed")
   func jobsUnknown() throws {
-    try k3s(
+    try stubK3s(
       """
       *phase=Failed*) ;;
-      *pods*) printf '%s\\n' \(StatusPages.podsOfJobs.map(shellQuoted).joined(separator: " ")) ;;
-      *jobs*) printf '%s\\n' \(StatusPages.nodes.map(shellQuoted).joined(separator: " ")); exit 1 ;;
+      *pods*) printf '%s\\n' \(StatusSamples.podsOfJobs.map(shellQuoted).joined(separator: " ")) ;;
+      *jobs*) printf '%s\\n' \(StatusSamples.nodes.map(shellQuoted).joined(separator: " ")); exit 1 ;;
       *) exit 1 ;;
       """)
-    let messages = try ask(ClusterMessages.fact)
+    let messages = try ask(ClusterAPIFacts.fact)
     #expect(messages.pods?.count == 5 && messages.conditions?.count == 2)
   }
 
@@ -220,8 +225,8 @@ extension StatusFactsTests {
   func chartWithoutJob(status: Int) throws {
     let cells = ["component", "HelmChart", "shop", "web", "1"] + Array(repeating: "", count: 12)
     let chart = (cells + ["helm.cattle.io/v1", "", "", ""]).joined(separator: "\t")
-    try k3s("*jobs*) echo '\(chart)'; exit \(status) ;;")
-    #expect(try ask(ClusterMessages.fact).components.count == 1 - status)
+    try stubK3s("*jobs*) echo '\(chart)'; exit \(status) ;;")
+    #expect(try ask(ClusterAPIFacts.fact).components.count == 1 - status)
   }
 
   @Test(
@@ -236,9 +241,9 @@ extension StatusFactsTests {
       ("*api-resources*) echo nodes; echo 'error: metrics.k8s.io/v1: stale' >&2; exit 1 ;;", ""),
     ])
   func listErrors(answer: String, expected: String) throws {
-    try k3s(answer)
+    try stubK3s(answer)
     let output = Fact(
-      "output", command: ClusterMessages.fact.request.command, parse: { $0 }, summary: \.output)
+      "output", command: ClusterAPIFacts.fact.request.command, parse: { $0 }, summary: \.output)
     #expect(FactLines(try ask(output).output).all("unlisted").joined() == expected)
   }
 
@@ -247,7 +252,7 @@ extension StatusFactsTests {
     let fact = Fact(
       "state", command: K3sHostState.requestWithoutUpgrades.command,
       parse: K3sHostState.fact.parse, summary: K3sHostState.fact.summary)
-    try k3s(
+    try stubK3s(
       """
       *readyz*) echo 'Error from server (InternalError): an error on the server ("[+]ping ok' >&2
         echo '[-]etcd failed: reason withheld' >&2
@@ -258,10 +263,10 @@ extension StatusFactsTests {
     #expect(!failing.apiIsReady)
     #expect(failing.failingChecks == ["etcd", "poststarthook/rbac/bootstrap-roles"])
     #expect(!FileManager.default.fileExists(atPath: host.path("asked-more")))
-    try k3s("*) echo 'connection refused' >&2; exit 1 ;;")
+    try stubK3s("*) echo 'connection refused' >&2; exit 1 ;;")
     let unreachable = try ask(fact, in: shell)
     #expect(!unreachable.apiIsReady && unreachable.failingChecks.isEmpty)
-    try k3s("*readyz*) printf ok ;;")
+    try stubK3s("*readyz*) printf ok ;;")
     #expect(try ask(fact, in: shell).apiIsReady)
   }
 
@@ -278,19 +283,19 @@ extension StatusFactsTests {
       let answers = try script.answers(in: result.output)
       return requests.map { answers[$0.id]?.output }
     }
-    try k3s(
+    try stubK3s(
       #"""
       *'={.a}helix-next{"\n"}{.b}helix-next{"\n"}{.c}') printf '%s\n' 1 2 helix-next helix-next 3 ;;
       """#)
     #expect(try outputs() == ["1\n2\nanswered\n", "answered\n", "3\nanswered\n"])
-    try k3s("*) echo 1; exit 1 ;;")
+    try stubK3s("*) echo 1; exit 1 ;;")
     #expect(try outputs() == ["silent\n", "silent\n", "silent\n"])
   }
 
   @Test("rejects incomplete output instead of treating it as empty")
   func incompleteOutput() {
     let truncated = FactAnswer(status: 137, output: "ready\nnode\tserver")
-    #expect(throws: Diagnostic.self) { try ClusterMessages.fact.parse(truncated) }
+    #expect(throws: Diagnostic.self) { try ClusterAPIFacts.fact.parse(truncated) }
     #expect(throws: Diagnostic.self) { try EtcdMetrics.fact.parse(truncated) }
     #expect(throws: Diagnostic.self) { try CertificateExpiries.fact.parse(truncated) }
     #expect(throws: Diagnostic.self) { try HostVitals.fact.parse(truncated) }
@@ -304,8 +309,8 @@ extension StatusFactsTests {
     try fact.parse(host.answer(to: fact.request, in: shell))
   }
 
-  /// Stubs an active k3s service, and a `k3s` program that matches its arguments against these `case` branches.
-  private func k3s(_ cases: String) throws {
+  /// Stubs an active k3s service, and a `stubK3s` program that matches its arguments against these `case` branches.
+  private func stubK3s(_ cases: String) throws {
     try host.program("systemctl", #"printf '%s\n' Id=k3s.service ActiveState=active ''"#)
     try host.program("k3s", "case \"$*\" in\n\(cases)\nesac")
   }
@@ -314,7 +319,7 @@ extension StatusFactsTests {
 
 extension String {
   /// The text wrapped at 64 characters, as in a PEM file.
-  fileprivate var folded: String {
+  fileprivate var pemWrapped: String {
     stride(from: 0, to: count, by: 64).map { String(dropFirst($0).prefix(64)) }
       .joined(separator: "\r\n")
   }

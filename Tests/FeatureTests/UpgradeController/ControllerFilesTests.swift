@@ -9,10 +9,14 @@ import Testing
 /// Covers installing the controller from a directory of manifests, as in an air-gapped cluster.
 @Suite("upgrade controller manifests from a directory")
 struct ControllerFilesTests {
-  private static let part = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
-  private static let written = SourceLocation(file: "inventory/cluster.yaml", line: 10, column: 18)
-  private static let folder = SourceLocation(file: "inventory/cluster.yaml", line: 11, column: 20)
-  private static let own = SourceLocation(file: "controller/all.yaml", line: 1, column: 1)
+  private static let sectionLocation = SourceLocation(
+    file: "inventory/cluster.yaml", line: 9, column: 3)
+  private static let versionLocation = SourceLocation(
+    file: "inventory/cluster.yaml", line: 10, column: 18)
+  private static let folderLocation = SourceLocation(
+    file: "inventory/cluster.yaml", line: 11, column: 20)
+  private static let manifestLocation = SourceLocation(
+    file: "controller/all.yaml", line: 1, column: 1)
 
   private static func object(
     _ kind: String, _ name: String, group: String = "v1", image: String? = nil
@@ -23,7 +27,7 @@ struct ControllerFilesTests {
       } ?? .absent
     let isNamespaced = kind != "Namespace" && kind != "CustomResourceDefinition"
     return ManifestValue.fields([("spec", spec)]).object(
-      group, kind, name, in: isNamespaced ? "system-upgrade" : nil, at: own)
+      group, kind, name, in: isNamespaced ? "system-upgrade" : nil, at: manifestLocation)
   }
 
   /// Returns the controller's objects with the CRD last, as in the upstream manifests.
@@ -49,20 +53,21 @@ struct ControllerFilesTests {
     } catch {
       throw Diagnostics(Diagnostic("\(error)"))
     }
-    let at = { (text: String) in Located(text, at: part) }
-    var servers = UpgradeSpec.PlanSpec(location: part)
+    let at = { (text: String) in Located(text, at: sectionLocation) }
+    var servers = UpgradeSpec.PlanSpec(location: sectionLocation)
     if window {
       servers.window = .init(days: [], start: at("02:00"), end: at("05:00"))
     }
     inventory.cluster?.upgrade = UpgradeSpec(
       controller: .init(
-        version: version.map { Located($0, at: written) } ?? at("v0.13.4"),
-        manifests: Located("controller", at: folder), objects: objects),
-      servers: servers, agents: .init(drain: .init(timeout: 90), location: part), location: part)
+        version: version.map { Located($0, at: versionLocation) } ?? at("v0.13.4"),
+        manifests: Located("controller", at: folderLocation), objects: objects),
+      servers: servers, agents: .init(drain: .init(timeout: 90), location: sectionLocation),
+      location: sectionLocation)
     return try SystemUpgradeRole.resources(
       for: RoleCall(
         role: SystemUpgradeRole.role.name, hosts: inventory.hosts.map(\.name), earlier: [:],
-        given: [], location: part), inventory: inventory)
+        given: [], location: sectionLocation), inventory: inventory)
   }
 
   private static func refusal(
@@ -103,7 +108,7 @@ struct ControllerFilesTests {
       problem?.summary
         == "the controller's manifests do not contain Deployment system-upgrade/system-upgrade-controller"
     )
-    #expect(problem?.place == .source(Self.folder))
+    #expect(problem?.place == .source(Self.folderLocation))
     #expect(problem?.remedy?.contains("system-upgrade-controller.yaml") == true)
   }
 
@@ -113,7 +118,7 @@ struct ControllerFilesTests {
     let problem = Self.refusal(Self.objects() + [plan])
     #expect(
       problem?.summary == "the controller's manifests must not contain UpgradePlan server-plan")
-    #expect(problem?.place == .source(Self.own))
+    #expect(problem?.place == .source(Self.manifestLocation))
   }
 
   @Test("rejects a controller version that differs from the manifests")
@@ -122,7 +127,7 @@ struct ControllerFilesTests {
     #expect(
       problem?.summary
         == "the controller's manifests are for v0.16.3, but upgrade.controller.version is v0.13.4")
-    #expect(problem?.place == .source(Self.written))
+    #expect(problem?.place == .source(Self.versionLocation))
     #expect(Self.refusal(Self.objects(), version: "v0.16.3") == nil)
     #expect(Self.refusal(Self.objects()) == nil)
   }

@@ -75,7 +75,7 @@ struct UpgradeBlockersTests {
   }
 
   /// Stubs a kubectl that lists several failed Jobs, pods and UpgradePlans, and honors label selectors.
-  private func troubledCluster() throws {
+  private func stubFailedJobs() throws {
     let jobs = [
       ("server-plan", "master-1", ""), ("server-plan", "master-3", "DeadlineExceeded"),
       ("agent-plan", "worker-2", "BackoffLimitExceeded"), ("os", "master-1", "DeadlineExceeded"),
@@ -121,7 +121,7 @@ struct UpgradeBlockersTests {
       (["agent-plan", "worker-1"], ["not within configured window"]),
     ])
   func subjects(_ subject: [String], _ expected: [String]) throws {
-    try troubledCluster()
+    try stubFailedJobs()
     let result = try host.run(.run(script: UpgradeDiagnosis.diagnosis.script(of: subject)))
     let knownErrors = result.output.split(separator: "\n").compactMap { line in
       UpgradeDiagnosis.knownError(in: String(line))?.pattern

@@ -10,9 +10,9 @@ import Testing
 @Suite("upgrade channel scripts")
 struct UpgradeChannelTests {
   private static let channel = "https://example.org/v1.30"
-  private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
+  private static let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
   /// The status row of an UpgradePlan that has resolved the channel, without the trailing version.
-  private static let asked = "\(channel)||True|Channel|"
+  private static let resolvedStatusPrefix = "\(channel)||True|Channel|"
   private let host: ShellHost
 
   init() throws { host = try ShellHost() }
@@ -20,7 +20,7 @@ struct UpgradeChannelTests {
   private func scripts(_ role: K3sNodeRole = .server) -> UpgradeScripts {
     UpgradeScripts(
       plan: UpgradePlanObject(
-        role: role, target: .channel(Self.channel), spec: .init(location: Self.place),
+        role: role, target: .channel(Self.channel), spec: .init(location: Self.location),
         registry: nil, release: nil, taints: []))
   }
 
@@ -49,7 +49,7 @@ struct UpgradeChannelTests {
       "k3s",
       """
       case "$*" in
-      *' get plans.'*) printf %s '\(Self.asked)\(latest)' ;;
+      *' get plans.'*) printf %s '\(Self.resolvedStatusPrefix)\(latest)' ;;
       *' get nodes '*) \(nodes.isEmpty ? "exit 0" : answer) ;;
       esac
       """)
@@ -59,7 +59,7 @@ struct UpgradeChannelTests {
   }
 
   /// Runs an instruction, and returns its kubectl calls other than `get`.
-  private func told(_ instruction: Instruction, status: Int32 = 0) throws -> [String] {
+  private func mutatingCalls(_ instruction: Instruction, status: Int32 = 0) throws -> [String] {
     let result = try host.run(instruction)
     #expect(result.status == status, "\(result.errors)")
     return try host.calls.filter { !$0.contains(" get ") }.map {
@@ -68,7 +68,7 @@ struct UpgradeChannelTests {
   }
 
   /// Status rows of an UpgradePlan that has not resolved the channel yet.
-  static let unknown = [
+  static let unresolvedStatuses = [
     "", "https://example.org/v1.29||True|Channel|v1.29.15-k3s1", "||True|Version|v1.29.15-k3s1",
     "\(channel)|true|True|Channel|v1.29.15-k3s1", "\(channel)||True|Version|v1.29.15-k3s1",
     "\(channel)||False|Error|v1.29.15-k3s1", "\(channel)||||v1.29.15-k3s1",
@@ -76,7 +76,7 @@ struct UpgradeChannelTests {
   ]
 
   @Test(
-    "holds all servers and waits until the channel is resolved", arguments: unknown
+    "holds all servers and waits until the channel is resolved", arguments: unresolvedStatuses
   )
   func waits(_ row: String) throws {
     try host.program(
@@ -89,7 +89,7 @@ struct UpgradeChannelTests {
       esac
       """)
     // master-1 matches the stale version but is also held, because the target version is unknown.
-    let held = try told(scripts().mark).filter { $0.hasPrefix("label") }
+    let held = try mutatingCalls(scripts().mark).filter { $0.hasPrefix("label") }
     #expect(
       held
         == (1...2).map {
@@ -106,14 +106,14 @@ struct UpgradeChannelTests {
       "k3s",
       """
       case "$*" in
-      *' get plans.'*channel*latestVersion*) printf %s '\(Self.asked)v1.30.4-k3s1' ;;
+      *' get plans.'*channel*latestVersion*) printf %s '\(Self.resolvedStatusPrefix)v1.30.4-k3s1' ;;
       *' get nodes '*) printf '%s\\n' \\
         'master-1|v1.30.4+k3s1|disabled|server-plan|True|master-1|true|' \\
         'master-2|v1.29.1+k3s2|disabled|server-plan|True|master-2||' ;;
       esac
       """)
     #expect(try host.run(.wait(scripts().untilProcessed)).status == 0)
-    let calls = try told(scripts().mark)
+    let calls = try mutatingCalls(scripts().mark)
     #expect(calls.count == 2, "\(calls)")
     #expect(calls.first?.hasPrefix("label node master-1 --overwrite") == true)
     #expect(calls.first?.hasSuffix("=disabled") == false)
@@ -142,7 +142,7 @@ struct UpgradeChannelTests {
   func pollsNewChannel(_ isPollPending: Bool) throws {
     try host.program(
       "k3s", "case \"$*\" in *' get plans.'*) printf %s '\(isPollPending ? "true" : "")' ;; esac")
-    let calls = try told(scripts().pollChannel)
+    let calls = try mutatingCalls(scripts().pollChannel)
     let plan = "-n system-upgrade"
     #expect(
       calls

@@ -74,7 +74,7 @@ struct UpgradeFixtureTests {
       try plan(fixture).graph.steps.flatMap(\.instructions).compactMap(\.script)
     }
     let facts = UpgradeStatus.requests.map(\.command) + [UpgradeDiagnosis.diagnosis.script]
-    #expect(try unreadable(scripts + facts) == "")
+    #expect(try syntaxErrors(scripts + facts) == "")
   }
 
   @Test("the same facts produce a byte-identical plan", arguments: sampled(UpgradeCase.all))

@@ -9,7 +9,7 @@ import Testing
 /// Runs the scripts that label nodes before and after an UpgradePlan changes, with a k3s stub that records its calls.
 @Suite("node labels during an upgrade")
 struct UpgradeNodeLabelTests {
-  private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
+  private static let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
   /// The hash that the controller computes from v1.29.15-k3s1 and the service account.
   private static let hash = "59d1797a56ad1e8f6fdd848c413812b6040ff19b489588930a0e545a"
 
@@ -18,12 +18,12 @@ struct UpgradeNodeLabelTests {
   ) -> UpgradePlanObject {
     let release = K3sVersion(major: 1, minor: 29, patch: 15, build: 1)
     return UpgradePlanObject(
-      role: role, target: target ?? .release(release), spec: .init(location: Self.place),
+      role: role, target: target ?? .release(release), spec: .init(location: Self.location),
       registry: nil, release: nil, taints: [])
   }
 
   /// Returns a script's label and annotate calls; each node row has name, version, label, hold, ready and hostname.
-  private func said(
+  private func labelAndAnnotateCalls(
     _ script: Instruction, _ rows: [String], applying: String = "", latest: String = ""
   ) throws -> [String] {
     let host = try ShellHost()
@@ -56,7 +56,7 @@ struct UpgradeNodeLabelTests {
       "back|v1.29.1+k3s2|disabled|agent-plan|False|back",
     ]
     #expect(
-      try said(UpgradeScripts(plan: plan(.agent)).mark, rows) == [
+      try labelAndAnnotateCalls(UpgradeScripts(plan: plan(.agent)).mark, rows) == [
         "label node fresh --overwrite agent-plan=\(Self.hash)",
         "label node held --overwrite agent-plan=\(Self.hash)", "annotate node held holds-plan-",
         "annotate node off --overwrite holds-plan=agent-plan",
@@ -77,18 +77,19 @@ struct UpgradeNodeLabelTests {
     ]
     let script = UpgradeScripts(plan: plan(.server)).mark
     #expect(
-      try said(script, rows, applying: #"["master-2","master-3","master-44"]"#) == [
-        "label node master-1 --overwrite server-plan=\(Self.hash)",
-        "label node master-2 --overwrite server-plan=due",
-        "annotate node master-4 --overwrite holds-plan=server-plan",
-        "label node master-4 --overwrite server-plan=disabled",
-      ])
+      try labelAndAnnotateCalls(script, rows, applying: #"["master-2","master-3","master-44"]"#)
+        == [
+          "label node master-1 --overwrite server-plan=\(Self.hash)",
+          "label node master-2 --overwrite server-plan=due",
+          "annotate node master-4 --overwrite holds-plan=server-plan",
+          "label node master-4 --overwrite server-plan=disabled",
+        ])
   }
 
   @Test("labels a released node, so that the controller does not skip it")
   func releasesNode() throws {
     #expect(
-      try said(UpgradeScripts(plan: plan(.agent)).release("worker-1"), []) == [
+      try labelAndAnnotateCalls(UpgradeScripts(plan: plan(.agent)).release("worker-1"), []) == [
         "label node worker-1 --overwrite agent-plan=due", "annotate node worker-1 holds-plan-",
       ])
   }
@@ -97,9 +98,11 @@ struct UpgradeNodeLabelTests {
   func channel() throws {
     let channel = UpgradePlanObject.Target.channel("https://example.org/v1.29")
     let script = UpgradeScripts(plan: plan(.agent, channel)).mark
-    #expect(try said(script, ["worker-1|v1.29.1+k3s2|disabled|agent-plan|True|worker-1"]).isEmpty)
     #expect(
-      try said(script, ["worker-1|v1.29.1+k3s2|||True|worker-1"]).last
+      try labelAndAnnotateCalls(script, ["worker-1|v1.29.1+k3s2|disabled|agent-plan|True|worker-1"])
+        .isEmpty)
+    #expect(
+      try labelAndAnnotateCalls(script, ["worker-1|v1.29.1+k3s2|||True|worker-1"]).last
         == "label node worker-1 --overwrite agent-plan=disabled")
   }
 

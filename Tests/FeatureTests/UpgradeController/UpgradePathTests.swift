@@ -6,29 +6,32 @@ import Testing
 
 @Suite("the upgrade path between two k3s versions")
 struct UpgradePathTests {
-  private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 3, column: 12)
+  private static let versionLocation = SourceLocation(
+    file: "inventory/cluster.yaml", line: 3, column: 12)
 
   private static func next(
     servers: [String], agents: [String] = [], wanted: String, through: [String] = []
   ) throws -> UpgradePath.Next {
     UpgradePath.next(
-      servers: try rungs("master", servers), agents: try rungs("worker", agents),
+      servers: try nodeVersions("master", servers), agents: try nodeVersions("worker", agents),
       wanted: try located(wanted), by: .inventory(through: try through.map(located)))
   }
 
-  private static func rungs(_ name: String, _ tags: [String]) throws -> [UpgradePath.NodeRelease] {
+  private static func nodeVersions(_ name: String, _ tags: [String]) throws -> [UpgradePath
+    .NodeVersion]
+  {
     try tags.enumerated().map { number, tag in
-      UpgradePath.NodeRelease("\(name)-\(number + 1)", try #require(K3sVersion(tag)))
+      UpgradePath.NodeVersion("\(name)-\(number + 1)", try #require(K3sVersion(tag)))
     }
   }
 
   private static func located(_ tag: String) throws -> Located<K3sVersion> {
-    Located(try #require(K3sVersion(tag)), at: place)
+    Located(try #require(K3sVersion(tag)), at: versionLocation)
   }
 
-  private static func words(_ next: UpgradePath.Next) -> String {
+  private static func describe(_ next: UpgradePath.Next) -> String {
     switch next {
-    case .arrived: "arrived"
+    case .upToDate: "arrived"
     case .hop(let hop): "\(hop.from) to \(hop.to), \(hop.description)"
     case .refused(let why): "\(why.summary) | \(why.reason ?? "") | \(why.remedy ?? "")"
     }
@@ -68,7 +71,7 @@ struct UpgradePathTests {
     servers: [String], agents: [String], through: [String], wanted: String, expected: String
   ) throws {
     let next = try Self.next(servers: servers, agents: agents, wanted: wanted, through: through)
-    #expect(Self.words(next) == expected)
+    #expect(Self.describe(next) == expected)
   }
 
   @Test("no node is downgraded, not even an agent")
@@ -80,7 +83,7 @@ struct UpgradePathTests {
       return
     }
     #expect(why.summary == "cannot downgrade worker-1 from v1.29.1+k3s2 to v1.29.1+k3s1")
-    #expect(why.place == .source(Self.place))
+    #expect(why.place == .source(Self.versionLocation))
   }
 
   @Test(
@@ -108,7 +111,7 @@ struct UpgradePathTests {
     #expect(try #require(why.remedy).contains(fix))
   }
 
-  private static let ladder = [
+  private static let intermediateVersions = [
     "v1.30.14+k3s2", "v1.31.14+k3s1", "v1.32.13+k3s1", "v1.33.13+k3s2", "v1.34.13+k3s1",
     "v1.35.10+k3s1", "v1.36.6+k3s1",
   ]
@@ -117,10 +120,15 @@ struct UpgradePathTests {
   func fullPath() throws {
     let newest = "v1.37.2+k3s1"
     let first = try Self.next(servers: ["v1.29.15+k3s1"], wanted: newest)
-    #expect(Self.words(first).contains("through: [\(Self.ladder.joined(separator: ", "))]"))
-    for (from, to) in zip(["v1.29.15+k3s1"] + Self.ladder, Self.ladder + [newest]) {
-      let next = try Self.next(servers: [from, from], wanted: newest, through: Self.ladder)
-      #expect(Self.words(next).hasPrefix("\(from) to \(to), hop 1 of"))
+    #expect(
+      Self.describe(first).contains(
+        "through: [\(Self.intermediateVersions.joined(separator: ", "))]"))
+    for (from, to) in zip(
+      ["v1.29.15+k3s1"] + Self.intermediateVersions, Self.intermediateVersions + [newest])
+    {
+      let next = try Self.next(
+        servers: [from, from], wanted: newest, through: Self.intermediateVersions)
+      #expect(Self.describe(next).hasPrefix("\(from) to \(to), hop 1 of"))
     }
   }
 
@@ -132,10 +140,10 @@ struct UpgradePathTests {
       ("v1.36.1+k3s1", "v1.37.2+k3s1", "through: [v1.36.6+k3s1]"),
     ])
   func etcd(from: String, to: String, fix: String) throws {
-    let refused = Self.words(try Self.next(servers: [from, from], wanted: to))
+    let refused = Self.describe(try Self.next(servers: [from, from], wanted: to))
     #expect(refused.contains("includes etcd 3.") && refused.contains(fix), "\(refused)")
     // The check no longer applies once a server runs the new etcd.
-    let inProgress = Self.words(try Self.next(servers: [to, from], wanted: to))
+    let inProgress = Self.describe(try Self.next(servers: [to, from], wanted: to))
     #expect(inProgress == "\(from) to \(to), hop 1 of 1")
   }
 
@@ -157,13 +165,15 @@ struct UpgradePathTests {
         major: 1, minor: .random(in: start.minor...38, using: &random),
         patch: .random(in: 0...14, using: &random), build: 1)
       guard start < end else { continue }
-      let location = Self.place
-      let stops = KnownReleases.stops(from: start, to: end)
+      let location = Self.versionLocation
+      let stops = KnownReleases.intermediateVersions(from: start, to: end)
       let next = UpgradePath.next(
         servers: [.init("a", start)], agents: [], wanted: Located(end, at: location),
         by: .inventory(through: stops.map { Located($0, at: location) }))
       guard case .hop(let hop) = next else { continue }
-      for (from, to) in zip([start, hop.to] + hop.then, [hop.to] + hop.then) {
+      for (from, to) in zip(
+        [start, hop.to] + hop.remainingVersions, [hop.to] + hop.remainingVersions)
+      {
         #expect(UpgradePath.isOneHop(from: from, to: to), "\(start) to \(end)")
         let (running, new) = (KnownReleases.etcd(of: from), KnownReleases.etcd(of: to))
         let isReady =
@@ -189,12 +199,12 @@ struct UpgradePathTests {
       for _ in 0..<12 {
         let end = try #require(KnownReleases.newest(ofMinor: .random(in: 29...37, using: &random)))
         let oldest = try #require(servers.min())
-        let through = oldest < end ? KnownReleases.stops(from: oldest, to: end) : []
+        let through = oldest < end ? KnownReleases.intermediateVersions(from: oldest, to: end) : []
         let next = UpgradePath.next(
           servers: servers.enumerated().map { .init("master-\($0.offset)", $0.element) },
           agents: [],
-          wanted: Located(end, at: Self.place),
-          by: .inventory(through: through.map { Located($0, at: Self.place) }))
+          wanted: Located(end, at: Self.versionLocation),
+          by: .inventory(through: through.map { Located($0, at: Self.versionLocation) }))
         guard case .hop(let hop) = next else { continue }
         // Simulate an interruption or power loss after some servers are upgraded.
         for index in servers.indices.prefix(.random(in: 0...servers.count, using: &random))

@@ -20,13 +20,13 @@ private enum Schemas {
     return (try? run(python, ["-c", imports]).status) == 0
   }()
 
-  static let whyNot: Comment =
+  static let skipReason: Comment =
     "python with kubernetes-validate, jsonschema and PyYAML is not in $HELIX_ORACLES"
 }
 
 @Suite("schema validation of generated manifests")
 struct UpgradeSchemaTests {
-  private static let place = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
+  private static let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
 
   private static func plans(_ release: ControllerRelease?) throws -> [ManifestObject] {
     let version = try #require(K3sVersion("v1.29.15+k3s1"))
@@ -36,10 +36,10 @@ struct UpgradeSchemaTests {
     drain.disableEviction = true
     drain.skipWaitForDeleteTimeout = 60
     drain.podSelector = "app!=storage,tier=web,!static"
-    let at = { (text: String) in Located(text, at: place) }
+    let at = { (text: String) in Located(text, at: location) }
     let window = UpgradeSpec.Window(
       days: [at("saturday")], start: at("22:00"), end: at("04:00"), timeZone: at("Europe/Zurich"))
-    var full = UpgradeSpec.PlanSpec(drain: drain, location: place)
+    var full = UpgradeSpec.PlanSpec(drain: drain, location: location)
     full.concurrency = 2
     full.exclusive = true
     full.window = release?.hasWindow == true ? window : nil
@@ -47,7 +47,7 @@ struct UpgradeSchemaTests {
     full.prepare = at("registry.example.org/k3s-upgrade")
     let taints = ["CriticalAddonsOnly=true:NoExecute", "dedicated=etcd:NoSchedule"]
     return [K3sNodeRole.server, .agent].flatMap { role in
-      [UpgradeSpec.PlanSpec(location: place), full].map { spec in
+      [UpgradeSpec.PlanSpec(location: location), full].map { spec in
         UpgradePlanObject(
           role: role, target: .release(version), spec: spec, registry: "registry.example.org",
           release: release, taints: taints.compactMap { NodeTaint(flag: $0) }
@@ -58,8 +58,8 @@ struct UpgradeSchemaTests {
 
   private static func objects(_ release: ControllerRelease) throws -> [ManifestObject] {
     let controller = ControllerObjects(
-      release: release, registry: nil, location: place)
-    return [UpgradePlanCRD.object(at: place)] + controller.all + (try plans(release))
+      release: release, registry: nil, location: location)
+    return [UpgradePlanCRD.object(at: location)] + controller.all + (try plans(release))
   }
 
   /// Returns the objects as the JSON that is applied, without helix-infra's option annotations.
@@ -70,7 +70,7 @@ struct UpgradeSchemaTests {
 
   @Test(
     "the objects for each controller version pass schema validation",
-    .enabled(if: Schemas.canValidate, Schemas.whyNot))
+    .enabled(if: Schemas.canValidate, Schemas.skipReason))
   func schemas() throws {
     let folder = try ScratchFolder()
     var arguments = [Schemas.folder.appending(path: "check.py").path]
@@ -131,7 +131,7 @@ struct UpgradeSchemaTests {
   func recorded(tag: String) throws {
     let release = try #require(ControllerRelease(tag))
     let controller = ControllerObjects(
-      release: release, registry: "registry.example.org/", location: Self.place)
+      release: release, registry: "registry.example.org/", location: Self.location)
     try expectRecorded(
       Self.json(controller.all + Self.plans(release)),
       at: Schemas.folder.appending(path: "objects-\(tag).json"))

@@ -47,7 +47,7 @@ struct UpgradeScriptTests {
   }
 
   /// Runs a script, and returns its kubectl calls other than `get`.
-  private func told(_ script: Instruction) throws -> [String] {
+  private func mutatingCalls(_ script: Instruction) throws -> [String] {
     let result = try host.run(script)
     #expect(result.status == 0, "\(result.errors)")
     return try host.calls.filter { !$0.contains(" get ") }.map {
@@ -103,7 +103,7 @@ struct UpgradeScriptTests {
     #expect(result.output.contains("worker-1 runs") != isDone)
   }
 
-  private func held(_ calls: [String]) -> [String] {
+  private func heldNodes(_ calls: [String]) -> [String] {
     calls.filter { $0.hasSuffix("=disabled") }.compactMap { call in
       call.split(separator: " ").dropFirst(2).first.map(String.init)
     }
@@ -119,13 +119,15 @@ struct UpgradeScriptTests {
         .joined(separator: "\n"))
     // master-1's Job failed, 2's is running, 3 has no Job yet, 4 is not in `applying`, and 5's Job is complete.
     #expect(
-      try held(told(scripts(.server).mark)) == ["master-1", "master-3", "master-4", "master-5"])
+      try heldNodes(mutatingCalls(scripts(.server).mark)) == [
+        "master-1", "master-3", "master-4", "master-5",
+      ])
   }
 
   @Test("deletes a server's failed Job before releasing the server")
   func releasesAfterFailure() throws {
     try kubectl(jobs: "apply-m1|True\napply-m1-old|", node: "server-plan||")
-    let calls = try told(scripts(.server).release("master-1"))
+    let calls = try mutatingCalls(scripts(.server).release("master-1"))
     let words = ["delete job", "server-plan=due", "holds-plan-", "helix.infra/retried="]
     let indices = words.map { word in calls.firstIndex { $0.contains(word) } }
     #expect(!indices.contains(nil), "\(calls)")
@@ -141,7 +143,7 @@ struct UpgradeScriptTests {
     ])
   func recordsServerCordon(_ node: String, _ note: String?) throws {
     try kubectl(node: node)
-    let notes = try told(scripts(.server).release("master-1")).filter {
+    let notes = try mutatingCalls(scripts(.server).release("master-1")).filter {
       $0.contains("before-upgrade")
     }
     #expect(
@@ -166,7 +168,7 @@ struct UpgradeScriptTests {
     let marks = hold.isEmpty ? "|" : hold
     try kubectl(
       plan: plan, jobs: jobs, nodes: "worker-1|v1.29.1+k3s2|\(marks)|True|worker-1|true|")
-    let calls = try told(scripts(.agent).mark)
+    let calls = try mutatingCalls(scripts(.agent).mark)
     #expect(
       calls.contains("annotate node worker-1 --overwrite helix.infra/before-upgrade=cordoned")
         == isRecorded, "\(calls)")
@@ -185,7 +187,7 @@ struct UpgradeScriptTests {
     let names = ["worker-1", "worker-2", "worker-3"]
     let script =
       try wasInterrupted ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: names)
-    let calls = try told(script).filter { !$0.hasPrefix("label") }
+    let calls = try mutatingCalls(script).filter { !$0.hasPrefix("label") }
     #expect(
       calls == [
         "cordon worker-1", "annotate node worker-1 helix.infra/before-upgrade-",
@@ -202,7 +204,7 @@ struct UpgradeScriptTests {
     try kubectl(jobs: "apply-w1|True\napply-w1-new|", nodes: row)
     let script =
       try wasInterrupted ? scripts(.agent).mark : scripts(.agent).restoreCordons(of: ["worker-1"])
-    let calls = try told(script).filter { !$0.hasPrefix("label") }
+    let calls = try mutatingCalls(script).filter { !$0.hasPrefix("label") }
     try #require(calls.count == 3, "\(calls)")
     #expect(calls[0].hasSuffix("delete job --ignore-not-found apply-w1"), "\(calls)")
     #expect(calls[1] == "cordon worker-1", "\(calls)")
@@ -214,7 +216,7 @@ struct UpgradeScriptTests {
     try kubectl(
       jobs: "master-1||", nodes: row, obsoleteJobs: "master-1||",
       names: "apply-m1|master-1\napply-m2|master-2")
-    let calls = try told(scripts(.server).cancelJobs(on: ["master-1"]))
+    let calls = try mutatingCalls(scripts(.server).cancelJobs(on: ["master-1"]))
     #expect(
       calls == [
         "-n system-upgrade delete job --ignore-not-found apply-m1",
@@ -238,7 +240,7 @@ struct UpgradeScriptTests {
   ) throws {
     try kubectl(
       jobs: jobs, nodes: "master-1|v1.29.15+k3s1|\(marks)|True|master-1|true|\(before)")
-    let calls = try told(scripts(.server).mark)
+    let calls = try mutatingCalls(scripts(.server).mark)
     #expect(calls.contains("uncordon master-1") == isUncordoned, "\(calls)")
     #expect(!isUncordoned || calls.contains("annotate node master-1 helix.infra/before-upgrade-"))
   }
@@ -252,12 +254,13 @@ struct UpgradeScriptTests {
     try kubectl(
       plan: #"["worker-1","worker-2"]|"#, jobs: "worker-1||\nworker-2||",
       nodes: nodes.joined(separator: "\n"))
-    #expect(try held(told(scripts(.agent, blocked: ["worker-2"]).mark)) == ["worker-2"])
+    #expect(
+      try heldNodes(mutatingCalls(scripts(.agent, blocked: ["worker-2"]).mark)) == ["worker-2"])
     try kubectl(
       nodes: "worker-2|v1.29.1+k3s2|disabled|agent-plan|True|worker-2||", node: "agent-plan||")
-    #expect(try !told(scripts(.agent).mark).contains { $0.contains("=due") })
+    #expect(try !mutatingCalls(scripts(.agent).mark).contains { $0.contains("=due") })
     #expect(
-      try told(scripts(.agent).release("worker-2")).suffix(2) == [
+      try mutatingCalls(scripts(.agent).release("worker-2")).suffix(2) == [
         "label node worker-2 --overwrite plan.upgrade.cattle.io/agent-plan=due",
         "annotate node worker-2 helix.infra/holds-plan-",
       ])

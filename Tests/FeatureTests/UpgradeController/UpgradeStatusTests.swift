@@ -5,7 +5,7 @@ import Testing
 
 @Suite("upgrade status")
 struct UpgradeStatusTests {
-  private static let one = """
+  private static let outdatedNodes = """
     node master-1 v1.29.1+k3s2 server
     node worker-1 v1.29.1+k3s2
 
@@ -20,7 +20,7 @@ struct UpgradeStatusTests {
 
   @Test("without an upgrade section, nodes are upgraded over SSH and need no controller")
   func withoutUpgradeSection() throws {
-    let status = try status("strategy none\ncontroller absent\n" + Self.one)
+    let status = try status("strategy none\ncontroller absent\n" + Self.outdatedNodes)
     #expect(status.strategy == "ssh")
     #expect(status.problems.isEmpty, "\(status.problems)")
     #expect(status.state == .underWay)
@@ -89,7 +89,7 @@ struct UpgradeStatusTests {
 
   @Test("reports the status as unavailable if the response is incomplete")
   func incompleteResponse() throws {
-    let fixture = UpgradeCase(name: "half", text: Self.one)
+    let fixture = UpgradeCase(name: "half", text: Self.outdatedNodes)
     let broken = try UpgradeStatus.read(
       fixture.observation(answering: "node master-1"), inventory: fixture.inventory)
     guard case .unavailable(let why) = broken else {

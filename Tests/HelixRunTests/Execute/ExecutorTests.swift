@@ -29,7 +29,8 @@ struct ExecutorTests {
       step("a"), step("b"), step("c", after: ["b"]), step("d", after: ["c"]),
       step("e", after: ["a"]), step("f", follows: ["d"]),
     ])
-    let outcomes = Dictionary(uniqueKeysWithValues: summary.ends.map { ($0.step, $0.outcome) })
+    let outcomes = Dictionary(
+      uniqueKeysWithValues: summary.stepResults.map { ($0.step, $0.outcome) })
     #expect(outcomes[id("a")] == .done)
     #expect(outcomes[id("c")] == .skipped(blame: id("b")))
     #expect(outcomes[id("d")] == .skipped(blame: id("b")))
@@ -68,7 +69,7 @@ struct ExecutorTests {
     var marker = step("marker", follows: ["a"], instructions: [])
     marker.host = nil
     let summary = try await run.apply([step("a"), marker, step("b", after: ["marker"])])
-    #expect(summary.ends.map(\.outcome.name) == ["failed", "done", "done"])
+    #expect(summary.stepResults.map(\.outcome.name) == ["failed", "done", "done"])
   }
 
   @Test("respects the parallelism limit", arguments: [1, 4])
@@ -155,7 +156,7 @@ struct ExecutorTests {
       ])
     let run = TestRun(shells: [shell], parallelism: 1)
     let summary = try await run.apply([step("a"), step("b"), step("c", after: ["a"])], stop: stop)
-    #expect(summary.ends.map(\.outcome) == [.done, .notBegun, .notBegun])
+    #expect(summary.stepResults.map(\.outcome) == [.done, .notStarted, .notStarted])
     #expect(summary.verdict == .interrupted)
     #expect(run.log.startedSteps == [id("a").description])
   }
@@ -173,7 +174,7 @@ struct ExecutorTests {
         run.log.events.contains { if case .runStopping = $0 { true } else { false } }
       })
     stop.request()
-    #expect(try await applying.value.ends.map(\.outcome) == [.interrupted, .notBegun])
+    #expect(try await applying.value.stepResults.map(\.outcome) == [.interrupted, .notStarted])
   }
 
   @Test("after one Ctrl-C a running step keeps its full timeout")
@@ -191,7 +192,7 @@ struct ExecutorTests {
     clock.advance(by: .seconds(599))
     await clock.waitForSleepers(2)
     clock.advance(by: .seconds(1))
-    #expect(try await applying.value.ends.map(\.outcome) == [.done, .notBegun])
+    #expect(try await applying.value.stepResults.map(\.outcome) == [.done, .notStarted])
   }
 
   @Test("interrupts running steps when the task is cancelled")
@@ -201,7 +202,7 @@ struct ExecutorTests {
     let applying = Task { try await run.apply([step("a"), step("b")]) }
     await clock.waitForSleepers(2)
     applying.cancel()
-    #expect(try await applying.value.ends.map(\.outcome) == [.interrupted, .notBegun])
+    #expect(try await applying.value.stepResults.map(\.outcome) == [.interrupted, .notStarted])
   }
 
   @Test("reports events in chronological order")

@@ -30,7 +30,7 @@ struct GraphWalkTests {
     var outcomes: [StepID: StepOutcome] = [:]
     var running: Set<StepID> = []
     while true {
-      for step in walk.begin(atMost: parallelism).begun {
+      for step in walk.begin(atMost: parallelism).started {
         #expect(outcomes[step.id] == nil && running.insert(step.id).inserted)
         #expect(step.after.allSatisfy { outcomes[$0] == .done })
         #expect(step.follows.allSatisfy { outcomes[$0] != nil })
@@ -60,9 +60,9 @@ struct GraphWalkTests {
   @Test("starts ready steps in plan order")
   func order() throws {
     var walk = GraphWalk(try StepGraph(["c", "a", "b"].map { step($0) }))
-    let first = walk.begin(atMost: 2).begun.map(\.id)
+    let first = walk.begin(atMost: 2).started.map(\.id)
     _ = walk.end(id("a"), .done)
-    let second = walk.begin(atMost: 2).begun.map(\.id)
+    let second = walk.begin(atMost: 2).started.map(\.id)
     #expect([first, second] == [[id("c"), id("a")], [id("b")]])
   }
 
@@ -72,23 +72,23 @@ struct GraphWalkTests {
       try StepGraph([
         step("server-1", spends: .membership), step("server-2", spends: .membership), step("agent"),
       ]))
-    let first = walk.begin(atMost: 9).begun.map(\.id)
-    let meanwhile = walk.begin(atMost: 9).begun.map(\.id)
+    let first = walk.begin(atMost: 9).started.map(\.id)
+    let meanwhile = walk.begin(atMost: 9).started.map(\.id)
     _ = walk.end(id("server-1"), .failed(Diagnostic("no")))
-    let second = walk.begin(atMost: 9).begun.map(\.id)
+    let second = walk.begin(atMost: 9).started.map(\.id)
     #expect([first, meanwhile, second] == [[id("server-1"), id("agent")], [], [id("server-2")]])
   }
 
   @Test("after a stop no step starts, and waiting steps end as not started")
   func stopped() throws {
     var walk = GraphWalk(try StepGraph([step("a"), step("b", after: ["a"])]))
-    let begun = walk.begin(atMost: 1).begun
+    let begun = walk.begin(atMost: 1).started
     let modeChanges = [walk.stop(.afterRunning), walk.stop(.afterRunning), walk.stop(.atOnce)]
     let skipped = walk.end(id("a"), .done)
-    let later = walk.begin(atMost: 1).begun
+    let later = walk.begin(atMost: 1).started
     #expect(begun.map(\.id) == [id("a")])
     #expect(modeChanges == [true, false, true])
     #expect(skipped?.isEmpty == true && later.isEmpty)
-    #expect(walk.outcomes.map(\.outcome) == [.done, .notBegun])
+    #expect(walk.outcomes.map(\.outcome) == [.done, .notStarted])
   }
 }

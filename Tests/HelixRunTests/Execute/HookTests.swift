@@ -130,7 +130,7 @@ struct PendingHooksTests {
     "hooks of an earlier run are due even if this run has started nothing",
     arguments: [false, true])
   func resumed(isResumed: Bool) {
-    let pending = HookStep.pending(in: rollout(isResumed: isResumed).map { ($0, .notBegun) })
+    let pending = HookStep.pending(in: rollout(isResumed: isResumed).map { ($0, .notStarted) })
     #expect(pending.map(\.description) == (isResumed ? ["after (web-1)", "after-all"] : []))
   }
 }

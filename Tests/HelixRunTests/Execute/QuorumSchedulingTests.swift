@@ -153,7 +153,7 @@ struct QuorumSchedulingTests {
         == "step \"restart m1\" was not started: it could cost etcd its quorum (waited 20 s)"
     )
     #expect(diagnostic?.reason?.contains("quorum requires 2") == true)
-    #expect(summary.ends.map(\.outcome.name) == ["failed", "skipped"])
+    #expect(summary.stepResults.map(\.outcome.name) == ["failed", "skipped"])
     #expect(run.log.startedSteps.isEmpty)
   }
 
@@ -165,7 +165,7 @@ struct QuorumSchedulingTests {
     let applying = Task { try await apply(run, [restart(1)], quorum(3), stop: stop) }
     #expect(await eventually { !waits(run).isEmpty })
     stop.request()
-    #expect(try await applying.value.ends.map(\.outcome) == [.notBegun])
+    #expect(try await applying.value.stepResults.map(\.outcome) == [.notStarted])
   }
 
   @Test("an unreachable server counts as unhealthy")

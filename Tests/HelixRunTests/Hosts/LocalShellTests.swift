@@ -119,21 +119,21 @@ struct LocalShellTests {
     }
     let place = SourceLocation(file: "inventory/hosts.yaml", line: 1, column: 1)
     let remote = host(.controller)
-    #expect(!shells(remote).isHere(.controller))
+    #expect(!shells(remote).runsLocally(.controller))
     await #expect(throws: Diagnostic.self) { try await shells(remote).shell(to: .controller) }
     var local = remote
     local.variables.set(
       .init(
         key: "ansible_connection", keyLocation: place, value: YAMLNode(.text("local"), at: place)))
-    #expect(shells(local).isHere(.controller))
+    #expect(shells(local).runsLocally(.controller))
     #expect(try await shells(local).shell(to: .controller) is LocalShell)
   }
 
   @Test("does not confuse an inventory host named 'here' with the local machine")
   func hostNamedHere() async throws {
     let shells = HostShells(hosts: [host("here")], remote: ScriptedProvider([]))
-    #expect(try await shells.shell(to: .here) is LocalShell)
-    #expect(!shells.isHere("here"))
+    #expect(try await shells.shell(to: .thisMachine) is LocalShell)
+    #expect(!shells.runsLocally("here"))
   }
 
   @Test("runs only registered pseudo-hosts locally, without privilege escalation")

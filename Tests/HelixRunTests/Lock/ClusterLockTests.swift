@@ -89,8 +89,8 @@ struct ClusterLockTests {
     let held = try await servers.acquire(runIdentity("first"))
     try servers.setElapsedTime(59)
     let taken = try await ask()
-    #expect(taken.state == .live && taken.holder?.run.who == "alice on laptop")
-    #expect(taken.holder?.held == 59 && taken.highest == held.fence.number)
+    #expect(taken.state == .live && taken.holder?.run.userAndHost == "alice on laptop")
+    #expect(taken.holder?.heldSeconds == 59 && taken.highestRunNumber == held.fence.number)
     try servers.setElapsedTime(61)
     #expect(try await ask().state == .expired)
     try machine.boot("boot-2", uptime: 5)
@@ -129,7 +129,7 @@ struct ClusterLockTests {
   @Test("overrides a lock whose local holder process has exited")
   func exitedHolder() async throws {
     let servers = try LockServers(3)
-    let mine = try #require(LocalProcess.mark(of: getpid()))
+    let mine = try #require(LocalProcess.signature(of: getpid()))
     let words = mine.split(separator: " ")
     func identity(_ id: String, _ mark: String) -> RunIdentity {
       RunIdentity(

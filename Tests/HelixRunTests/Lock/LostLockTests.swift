@@ -116,7 +116,7 @@ struct LostLockTests {
     var failure = Diagnostic("it failed")
     await held.recheck(after: [failure])
     #expect(await held.loss == nil)
-    failure.evidence = .init(command: "do", status: Fence.refused, lastLines: [])
+    failure.evidence = .init(command: "do", status: Fence.rejectedStatus, lastLines: [])
     await held.recheck(after: [failure])
     #expect(await held.loss?.reason?.hasPrefix("the lock was removed on master-") == true)
   }

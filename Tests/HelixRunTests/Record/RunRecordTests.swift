@@ -28,7 +28,7 @@ struct RunRecordTests {
         seconds: 2)),
     .stepEnded(.init(step: id("c"), outcome: .skipped(blame: id("b")), seconds: 0)),
     .stepEnded(.init(step: id("d"), outcome: .interrupted, seconds: 0)),
-    .stepEnded(.init(step: id("e"), outcome: .notBegun, seconds: 0)),
+    .stepEnded(.init(step: id("e"), outcome: .notStarted, seconds: 0)),
     .runStopping(.init(running: [id("a")], atOnce: false)),
     .runEnded(.init(verdict: .partlyDone, steps: ["done": 1, "failed": 1], seconds: 3)),
   ]
@@ -40,7 +40,7 @@ struct RunRecordTests {
     for event in Self.everyEvent { await record.report(event) }
     let reading = try RunHistory.read(record.path)
     #expect(reading.lines.map(\.event) == Self.everyEvent)
-    #expect(reading.isComplete && !reading.isCut)
+    #expect(reading.isComplete && !reading.isTruncated)
     #expect(await record.failure == nil)
   }
 
@@ -108,7 +108,7 @@ struct RunRecordTests {
     for length in [text.count - 1, text.count - 20] {
       try scratch.write(String(text.prefix(length)), to: "cut.jsonl")
       let reading = try RunHistory.read(scratch("cut.jsonl"))
-      #expect(reading.isCut == (length < text.count - 1))
+      #expect(reading.isTruncated == (length < text.count - 1))
       #expect(!reading.isComplete)
     }
     try scratch.write("{}\n" + text, to: "broken.jsonl")
@@ -170,15 +170,15 @@ struct RunLockTests {
     let scratch = try ScratchFolder()
     let folder = scratch("state")
     let clock = ManualClock()
-    try await RunLock.held(in: folder, clock: clock) {
-      let error = await #expect(throws: RunLock.Taken.self) {
-        try await RunLock.held(in: folder, clock: clock) {}
+    try await RunLock.withLock(in: folder, clock: clock) {
+      let error = await #expect(throws: RunLock.HeldError.self) {
+        try await RunLock.withLock(in: folder, clock: clock) {}
       }
       #expect(error?.holder?.pid == Int(getpid()))
       #expect(error?.diagnostic.reason?.contains("process \(getpid()) on ") == true)
       #expect(error?.diagnostic.reason?.hasSuffix("since 2026-11-21T05:45:32.120Z") == true)
     }
-    let answer = try await RunLock.held(in: folder, clock: clock) { 42 }
+    let answer = try await RunLock.withLock(in: folder, clock: clock) { 42 }
     #expect(answer == 42)
   }
 
@@ -190,7 +190,7 @@ struct RunLockTests {
     // An old record can have the same PID, because PIDs are reused.
     try scratch.write("", to: "state/runs/20261120T000000Z-\(getpid()).jsonl")
     #expect(RunHistory.running(in: folder) == [])
-    let path = try await RunLock.held(in: folder, clock: clock) {
+    let path = try await RunLock.withLock(in: folder, clock: clock) {
       #expect(RunHistory.running(in: folder) == [])
       let record = try RunRecord(in: folder, clock: clock)
       #expect(RunHistory.running(in: folder).map(\.path) == [record.path])
@@ -232,17 +232,17 @@ struct RunLockTests {
   func clusters() async throws {
     let scratch = try ScratchFolder()
     let folder = scratch("state")
-    try await RunLock.held(for: "home", in: folder) {
-      try await RunLock.held(for: "lab", in: folder) {
-        await #expect(throws: RunLock.Taken.self) {
-          try await RunLock.held(for: "home", in: folder) {}
+    try await RunLock.withLock(for: "home", in: folder) {
+      try await RunLock.withLock(for: "lab", in: folder) {
+        await #expect(throws: RunLock.HeldError.self) {
+          try await RunLock.withLock(for: "home", in: folder) {}
         }
-        await #expect(throws: RunLock.Taken.self) {
-          try await RunLock.held(for: "lab", in: folder) {}
+        await #expect(throws: RunLock.HeldError.self) {
+          try await RunLock.withLock(for: "lab", in: folder) {}
         }
       }
     }
-    for cluster in ["home", "lab"] { try await RunLock.held(for: cluster, in: folder) {} }
+    for cluster in ["home", "lab"] { try await RunLock.withLock(for: cluster, in: folder) {} }
   }
 
   @Test("the lock is released when the work fails")
@@ -250,8 +250,8 @@ struct RunLockTests {
     let scratch = try ScratchFolder()
     let folder = scratch("state")
     await #expect(throws: Diagnostic.self) {
-      try await RunLock.held(in: folder) { throw Diagnostic("no") }
+      try await RunLock.withLock(in: folder) { throw Diagnostic("no") }
     }
-    try await RunLock.held(in: folder) {}
+    try await RunLock.withLock(in: folder) {}
   }
 }

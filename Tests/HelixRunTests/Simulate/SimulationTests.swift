@@ -38,20 +38,21 @@ struct SimulationTests {
       let cluster = SimulatedCluster(setup)
       guard cluster.voters == 0 || cluster.up >= cluster.majority else { continue }
       var votes = QuorumTracker(seats: try #require(setup.quorum).seats)
-      votes.take(cluster.answers(at: 0), at: .zero)
+      votes.record(cluster.answers(at: 0), at: .zero)
       let refusals = Set(QuorumForecast(setup.graph, votes: votes).refusals.map(\.step.id))
       if refusals.isEmpty { passed += 1 } else { refused += 1 }
       var simulation = Simulation(
         setup, parallelism: random.number(1...16), seed: seed, faults: [])
       let result = simulation.run()
-      let isDone = result.ends.allSatisfy { $0.outcome == .done }
-      let isRefused = result.ends.allSatisfy {
+      let isDone = result.outcomes.allSatisfy { $0.outcome == .done }
+      let isRefused = result.outcomes.allSatisfy {
         $0.outcome != .done || !refusals.contains($0.step.id)
       }
       guard result.violations.isEmpty, isDone || !refusals.isEmpty,
         isRefused || !setup.hasOnlyHardDependencies
       else {
-        let ends = result.ends.map { "\($0.step.id) \($0.outcome.name)" }.joined(separator: ", ")
+        let ends = result.outcomes.map { "\($0.step.id) \($0.outcome.name)" }.joined(
+          separator: ", ")
         Issue.record("seed \(seed), refused \(refusals.sorted()): \(ends)")
         return
       }
@@ -65,7 +66,7 @@ struct SimulationTests {
       var random = SplitMix64(seed: seed)
       let setup = RandomSetup.make(&random)
       var simulation = Simulation(setup, parallelism: 4, seed: seed, isTracing: true)
-      return (setup.graph.steps.isEmpty, simulation.run().story)
+      return (setup.graph.steps.isEmpty, simulation.run().trace)
     }
     let (hasNothingToDo, trace) = simulate()
     #expect(hasNothingToDo || !trace.isEmpty)
@@ -88,9 +89,9 @@ struct SimulationTests {
       isTracing: true)
     let result = simulation.run()
     #expect(result.violations == [])
-    #expect(result.ends.map(\.outcome.name) == ["failed", "failed", "failed"])
+    #expect(result.outcomes.map(\.outcome.name) == ["failed", "failed", "failed"])
     #expect(result.fewestVoters?.up == 2)
-    #expect(result.story.contains { $0.text.contains("quorum requires 2") })
+    #expect(result.trace.contains { $0.text.contains("quorum requires 2") })
   }
 }
 

@@ -98,7 +98,7 @@ struct MetadataTests {
     let kept = metadata.groups[0]
     metadata.setGroups(
       [kept + [.pgp("AB", wrapped: "w", at: Timestamp(secondsSince1970: 0))]], threshold: nil)
-    metadata.stamp("M", at: Timestamp(secondsSince1970: 0))
+    metadata.setMAC("M", at: Timestamp(secondsSince1970: 0))
     #expect(
       metadata.fields.map(\.name) == [
         "lastmodified", "age", "kms", "mac", "pgp", "version", "zone", "hc_vault",
@@ -128,7 +128,7 @@ struct MetadataTests {
       ("3.7.3", "3.7.3"), ("3.14.0-rc.1", "3.14.0-rc.1"), ("", "3.11.0"), ("x", "3.11.0"),
     ] {
       var metadata = try SOPSMetadata(.block([Field("version", .text(text))]))
-      metadata.stamp("M", at: Timestamp(secondsSince1970: 0))
+      metadata.setMAC("M", at: Timestamp(secondsSince1970: 0))
       #expect(metadata.fields["version"] == .text(kept))
     }
   }

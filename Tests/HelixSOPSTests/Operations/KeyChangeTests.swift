@@ -74,7 +74,8 @@ struct KeyChangeTests {
     var random = SplitMixGenerator(seed: 5)
     let rotation = try document.rotated(to: [keys[1].group], tools: .test, random: &random)
     #expect(rotation.change.removed == [.age(keys[0].recipient)])
-    #expect(rotation.places.map(\.steps.sopsPath) == ["[\"a\"]", "[\"b\"][0]", "[\"b\"][1]"])
+    #expect(
+      rotation.secretLocations.map(\.steps.sopsPath) == ["[\"a\"]", "[\"b\"][0]", "[\"b\"][1]"])
     let after = try keys[1].open(rotation.bytes, .yaml)
     #expect(after.canonicalValues == document.canonicalValues)
     #expect(after.dataKey.withBytes { $0 } != document.dataKey.withBytes { $0 })

@@ -125,7 +125,7 @@ struct PublishedFilesTests {
   @Test("keeps all other ciphertexts when one value is edited", arguments: PublishedFile.good)
   func edited(file: PublishedFile) throws {
     guard file.status == 0, let document = Optional(try file.open()),
-      document.encrypted.text.obstacles.isEmpty
+      document.encrypted.text.unsupportedContent.isEmpty
     else { return }
     let tools = EncryptionTools(now: Timestamp(secondsSince1970: 1_800_000_000))
     var random = SplitMixGenerator()
@@ -137,12 +137,12 @@ struct PublishedFilesTests {
     else { return }
     let bytes = try #require(
       try document.setting(
-        leaf.item.place, to: .text(Array("canary".utf8)), tools: tools, random: &random))
+        leaf.item.path, to: .text(Array("canary".utf8)), tools: tools, random: &random))
     let encrypted = try EncryptedDocument(bytes, format: try file.sopsFormat(), file: file.file)
     let after = try SOPSDocument(encrypted, dataKey: document.dataKey)
     let changed = zip(document.leaves, after.leaves).filter { $0.item.value != $1.item.value }
     #expect(changed.count == 1)
-    #expect(changed.first?.0.item.place == leaf.item.place)
+    #expect(changed.first?.0.item.path == leaf.item.path)
     #expect(after.leaves.count == document.leaves.count)
   }
 }

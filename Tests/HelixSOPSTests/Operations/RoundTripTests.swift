@@ -142,7 +142,8 @@ struct RoundTripTests {
       let touched = Set(document.leaves.filter(\.isEncrypted).map(\.item.location.line))
       for (number, line) in plain.split(separator: "\n", omittingEmptySubsequences: false)
         .enumerated()
-      where !touched.contains(number + 1) && !line.isEmpty && document.encrypted.text.documents == 1
+      where !touched.contains(number + 1) && !line.isEmpty
+        && document.encrypted.text.documentCount == 1
       {
         #expect(lines.contains(line), "line \(number + 1) changed:\n\(plain)")
       }

@@ -10,7 +10,7 @@ struct TestKey {
   let secret: String
   let identity: any AgeIdentity
 
-  init(seed: UInt64, _ sort: AgeKeyPair.Sort = .x25519) throws {
+  init(seed: UInt64, _ sort: AgeKeyPair.KeyType = .x25519) throws {
     var random = SplitMixGenerator(seed: seed)
     let pair = try AgeKeyPair(sort, using: &random)
     recipient = pair.recipient

@@ -71,13 +71,13 @@ struct VersionsTests {
     let rotation = try document.rotated(to: groups, tools: tools, random: &random)
     let rotated = try other.open(rotation.bytes, SOPSFormat(path: name))
     #expect(rotated.canonicalValues == document.canonicalValues)
-    #expect(rotation.places == document.secretLocations)
+    #expect(rotation.secretLocations == document.secretLocations)
     #expect(throws: SOPSProblem.self) {
       try TestKey(seed: 6).open(rotation.bytes, SOPSFormat(path: name))
     }
     let leaf = try #require(document.leaves.first { $0.isEncrypted && !$0.value.isComment })
     let changed = try #require(
-      try document.setting(leaf.item.place, to: .text([65]), tools: tools, random: &random))
+      try document.setting(leaf.item.path, to: .text([65]), tools: tools, random: &random))
     #expect(throws: Never.self) {
       try SOPSDocument(
         try EncryptedDocument(changed, format: SOPSFormat(path: name), file: name),

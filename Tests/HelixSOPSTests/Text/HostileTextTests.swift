@@ -13,14 +13,14 @@ struct HostileTextTests {
       edits[index] =
         index % 2 == 0 ? .ciphertext(ciphertext(index)) : .value(.text(Array("a\n b".utf8)))
     }
-    _ = text.items.prefix(50).map { ($0.place, $0.comments, $0.containers) }
+    _ = text.items.prefix(50).map { ($0.path, $0.comments, $0.containers) }
     #expect(
       (try? text.replacing([:], metadata: text.metadata)) == bytes || format == .binary
-        || text.documents != 1)
+        || text.documentCount != 1)
     for metadata in [nil, MetadataValue.fields([.init("mac", .text("x"))]), text.metadata] {
       _ = try? text.replacing(edits, metadata: metadata)
     }
-    if let place = text.items.first?.place {
+    if let place = text.items.first?.path {
       _ = try? text.excerpt(at: place)
       _ = try? text.setting(.list([.leaf(.integer(1))]), at: place + [.key("k")])
       _ = try? text.setting(
@@ -50,7 +50,7 @@ struct HostileTextTests {
     for number in 0..<200 {
       var bytes = published.randomElement(using: &random) ?? Array("{\"a\": \"b\"}\n".utf8)
       if format == .yaml, number % 2 == 0 {
-        bytes = Array(YAMLMaker.make(seed: UInt64(number)).utf8)
+        bytes = Array(YAMLGenerator.make(seed: UInt64(number)).utf8)
       }
       for _ in 0..<Int.random(in: 1...6, using: &random) where !bytes.isEmpty {
         let place = bytes.indices.randomElement(using: &random) ?? 0
@@ -81,7 +81,7 @@ struct HostileTextTests {
     let depth = 198
     let text =
       "a: " + String(repeating: "[", count: depth) + "1" + String(repeating: "]", count: depth)
-    #expect(try SOPSText.parse(text).items.first?.place.count == depth + 1)
+    #expect(try SOPSText.parse(text).items.first?.path.count == depth + 1)
     exercise(Array(text.utf8), .yaml)
   }
 

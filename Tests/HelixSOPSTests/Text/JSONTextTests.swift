@@ -20,7 +20,7 @@ struct JSONTextTests {
         .integer(1), .number(-2.5), .number(1000), .boolean(true), .null,
         .text(Array("é🙂\n/".utf8)), .integer(9_007_199_254_740_993), .integer(0),
       ])
-    #expect(text.items[5].place == [.key("a"), .index(5), .key("b")])
+    #expect(text.items[5].path == [.key("a"), .index(5), .key("b")])
     #expect(text.items[5].keys == ["a", "b"])
   }
 

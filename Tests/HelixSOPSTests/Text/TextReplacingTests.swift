@@ -30,7 +30,7 @@ struct TextReplacingTests {
   func roundTrip(block: Int) throws {
     for number in 0..<60 {
       let seed = UInt64(200_000 + block * 1000 + number)
-      try roundTrip(YAMLMaker.make(seed: seed), "seed \(seed)")
+      try roundTrip(YAMLGenerator.make(seed: seed), "seed \(seed)")
     }
   }
 
@@ -77,7 +77,7 @@ struct TextReplacingTests {
     }
     var back: [Int: Replacement] = [:]
     for (index, item) in encrypted.items.enumerated() {
-      #expect(item.place == plain.items[index].place, "\(name)\n\(text)")
+      #expect(item.path == plain.items[index].path, "\(name)\n\(text)")
       guard edits[index] != nil else {
         #expect(item.value == plain.items[index].value)
         continue

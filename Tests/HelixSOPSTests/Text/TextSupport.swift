@@ -44,7 +44,7 @@ extension SOPSText {
   private func typedValues(_ value: (SOPSValue) -> SOPSValue) -> [String] {
     items.compactMap { item in
       if case .comment = item.value { return nil }
-      return "\(item.document) \(item.place) \(value(item.value))"
+      return "\(item.document) \(item.path) \(value(item.value))"
     }
   }
 }

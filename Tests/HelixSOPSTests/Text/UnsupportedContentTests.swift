@@ -20,8 +20,8 @@ struct UnsupportedContentTests {
     ])
   func yaml(text: String, summary: String, line: Int) throws {
     let read = try SOPSText.parse(text)
-    #expect(read.obstacles.map(\.summary) == [summary])
-    #expect(read.obstacles.first?.location?.line == line)
+    #expect(read.unsupportedContent.map(\.summary) == [summary])
+    #expect(read.unsupportedContent.first?.location?.line == line)
     #expect(!read.items.isEmpty)
   }
 
@@ -33,7 +33,7 @@ struct UnsupportedContentTests {
       (#"{"a": "x\ud800y"}"#, "a string contains an unpaired UTF-16 surrogate"),
     ])
   func json(text: String, summary: String) throws {
-    #expect(try SOPSText.parse(text, .json).obstacles.map(\.summary) == [summary])
+    #expect(try SOPSText.parse(text, .json).unsupportedContent.map(\.summary) == [summary])
   }
 
   @Test(
@@ -49,7 +49,7 @@ struct UnsupportedContentTests {
       ("a = `x` y\n", "unexpected text after a quoted value"),
     ])
   func ini(text: String, summary: String) throws {
-    #expect(try SOPSText.parse(text, .ini).obstacles.map(\.summary) == [summary])
+    #expect(try SOPSText.parse(text, .ini).unsupportedContent.map(\.summary) == [summary])
   }
 
   @Test(
@@ -60,7 +60,7 @@ struct UnsupportedContentTests {
       ("; c\n[a]\nb = 1\n# d\nc: \"2\"\nd = `a;b`\n", .ini),
     ])
   func plain(text: String, format: SOPSFormat) throws {
-    #expect(try SOPSText.parse(text, format).obstacles.isEmpty)
+    #expect(try SOPSText.parse(text, format).unsupportedContent.isEmpty)
   }
 
   @Test(

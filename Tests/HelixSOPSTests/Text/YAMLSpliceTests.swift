@@ -53,7 +53,7 @@ struct YAMLSpliceTests {
   func containerAliases() throws {
     let text = "a: &n\n  x: 1\nb: *n\nc: 2\n"
     #expect(
-      try SOPSText.parse(text).items.map(\.place).map(\.last) == [.key("x"), .key("x"), .key("c")])
+      try SOPSText.parse(text).items.map(\.path).map(\.last) == [.key("x"), .key("x"), .key("c")])
     #expect(throws: Diagnostic.self) { try edit(text, [0: sealed]) }
     #expect(throws: Diagnostic.self) { try edit(text, [1: sealed]) }
     #expect(try edit(text, [2: sealed]) == "a: &n\n  x: 1\nb: *n\nc: ENC[x,data:y]\n")

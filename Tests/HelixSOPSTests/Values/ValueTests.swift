@@ -89,7 +89,7 @@ struct ValueTests {
   func roundTrip(value: SOPSValue) throws {
     let cipher = ValueCipher(key: try .vectorKey)
     var random = SplitMixGenerator()
-    let place = ValueCipher.place(["a", "b"])
+    let place = ValueCipher.additionalData(["a", "b"])
     let text = try #require(cipher.seal(value, at: place, random: &random))
     let opened = try cipher.open(Array(text.utf8), at: place)
     #expect(opened.isSame(as: value))
@@ -186,8 +186,8 @@ struct TimestampTests {
     ])
   func texts(text: String, seconds: String, nanoseconds: String) throws {
     let moment = try #require(Timestamp(text))
-    #expect(moment.secondText == seconds)
-    #expect(moment.nanosecondText == nanoseconds)
+    #expect(moment.rfc3339 == seconds)
+    #expect(moment.rfc3339Nano == nanoseconds)
   }
 
   @Test(
@@ -209,6 +209,6 @@ struct TimestampTests {
       (-1, "1969-12-31T23:59:59Z"), (253_402_300_799, "9999-12-31T23:59:59Z"),
     ])
   func calendar(seconds: Int, text: String) {
-    #expect(Timestamp(secondsSince1970: seconds).secondText == text)
+    #expect(Timestamp(secondsSince1970: seconds).rfc3339 == text)
   }
 }

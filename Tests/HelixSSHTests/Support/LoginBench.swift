@@ -99,7 +99,7 @@ final class ScriptedPrompter: Prompter {
     if delay > .zero { try? await Task.sleep(for: delay) }
     if Task.isCancelled { throw .declined }
     let answer = answers.withLock { $0.isEmpty ? nil : $0.removeFirst() }
-    guard let answer else { throw .nobody }
+    guard let answer else { throw .unavailable }
     return SecretValue(answer)
   }
 }

@@ -85,7 +85,7 @@ struct ResolvedConfig {
       let login = hop.user.map { "\($0)@" } ?? ""
       let host = isNumber ? "[\(hop.host)]" : hop.host
       let port = hop.port.map { ":\($0)" } ?? ""
-      values["proxyjump"] = [(hop.before.map { "\($0)," } ?? "") + login + host + port]
+      values["proxyjump"] = [(hop.precedingHops.map { "\($0)," } ?? "") + login + host + port]
     case .some(.none), .noJump, nil: break
     }
   }

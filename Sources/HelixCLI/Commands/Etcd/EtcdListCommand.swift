@@ -54,11 +54,11 @@ struct EtcdListCommand: AsyncParsableCommand {
       guard !snapshots.isEmpty || unreachable.isEmpty else {
         throw Diagnostics(unreachable.compactMap(observation.unreachableReason))
       }
-      snapshots.sort { ($0.saved, $0.name) > ($1.saved, $1.name) }
+      snapshots.sort { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }
       if json {
-        console.answer(try SnapshotsDocument(snapshots).jsonDocument())
+        console.writeOutput(try SnapshotsDocument(snapshots).jsonDocument())
       } else {
-        console.answer(SnapshotsText.render(snapshots, now: Int(Date().timeIntervalSince1970)))
+        console.writeOutput(SnapshotsText.render(snapshots, now: Int(Date().timeIntervalSince1970)))
       }
     }
   }

@@ -34,7 +34,7 @@ struct CheckCommand: AsyncParsableCommand {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
       let search = try context.config()
       console.report(search.warnings)
-      for path in files { _ = try AtomicFile.given(path) }
+      for path in files { _ = try AtomicFile.readArgument(path) }
       let scan = context.scan(files, config: search.config, secretsFolder: plain.secrets)
       let ignored = ".gitleaksignore"
       let findings = RepositoryCheck.findings(
@@ -42,8 +42,8 @@ struct CheckCommand: AsyncParsableCommand {
         ignored: try AtomicFile.exists(ignored)
           ? String(decoding: AtomicFile(reading: ignored).bytes, as: UTF8.self) : "")
       console.report(findings)
-      console.answer(
-        "\(scan.count) files, \(scan.sealed.count) encrypted: "
+      console.writeOutput(
+        "\(scan.count) files, \(scan.encryptedFiles.count) encrypted: "
           + (findings.isEmpty
             ? "no problems found.\n" : "\(counted(findings.count, "problem")) found.\n"))
       guard findings.isEmpty else { throw Failure(.failed) }

@@ -46,14 +46,14 @@ struct DecryptCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
-      let file = try AtomicFile.given(file)
+      let file = try AtomicFile.readArgument(file)
       let document = try context.opener.open(file, format: format.format(of: file.path))
       if let path = extract.flatMap({ [PathStep](sopsPath: $0) }) {
-        console.answer(bytes: try document.extracted(path))
+        console.writeOutput(bytes: try document.extracted(path))
       } else if inPlace {
         try file.replace(with: try document.decrypted())
       } else {
-        console.answer(bytes: try document.decrypted())
+        console.writeOutput(bytes: try document.decrypted())
       }
     }
   }

@@ -37,14 +37,14 @@ struct DoctorCommand: AsyncParsableCommand {
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
       let search = try context.config()
-      for path in files { _ = try AtomicFile.given(path) }
+      for path in files { _ = try AtomicFile.readArgument(path) }
       let scan = context.scan(files, config: search.config)
       let (cluster, queryWarnings) = try await clusterKeys(context, Progress(console))
       let reading = DoctorInput(
         findings: context.findings, configuredIdentity: context.configuredIdentity,
         config: search.config,
         scan: scan, cluster: cluster)
-      console.answer(DoctorText(explained: files).render(reading))
+      console.writeOutput(DoctorText(explained: files).render(reading))
       let problems = search.warnings + reading.problems() + queryWarnings
       console.report(problems)
       guard problems.allSatisfy({ $0.severity != .error }) else { throw Failure(.failed) }

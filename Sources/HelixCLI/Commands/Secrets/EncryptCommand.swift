@@ -37,13 +37,17 @@ struct EncryptCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console.forSecrets(common).withSecretsContext(inventory) { console, context in
-      let file = try AtomicFile.given(file)
+      let file = try AtomicFile.readArgument(file)
       let options = try context.options(for: file.path, recipients: recipients(in: age))
       var random = SystemRandomNumberGenerator()
       let encrypted = try SOPSDocument.encrypt(
         file.bytes, format: format.format(of: file.path), file: file.path, options: options,
         tools: context.tools, random: &random)
-      if inPlace { try file.replace(with: encrypted) } else { console.answer(bytes: encrypted) }
+      if inPlace {
+        try file.replace(with: encrypted)
+      } else {
+        console.writeOutput(bytes: encrypted)
+      }
       if inPlace, isIgnoredByMistake { console.report([ignoredWarning]) }
     }
   }

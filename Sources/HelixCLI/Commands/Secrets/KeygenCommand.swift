@@ -54,12 +54,12 @@ struct KeygenCommand: AsyncParsableCommand {
       if GitWorkingTree().wouldCommit(path) {
         console.report([notIgnored(path)])
       }
-      console.answer(pair.recipient + "\n")
+      console.writeOutput(pair.recipient + "\n")
       guard hasRules else { return }
       // The default path is for the project's key. If the project has rules, that key usually exists already.
       let step =
         output == nil || isProjectKey(path)
-        ? "delete \(path), and " + AccessAdvice.generation
+        ? "delete \(path), and " + AccessAdvice.keygenAdvice
         : AccessAdvice.request(for: pair.recipient)
       console.note("To join this project as another operator, \(step)\n")
     }
@@ -83,7 +83,7 @@ struct KeygenCommand: AsyncParsableCommand {
     guard !directory.isEmpty else { return }
     do {
       // The home directory may be a git repository.
-      if try LocalFile.createFolder(directory), path == IdentitySources.usualFile {
+      if try LocalFile.createFolder(directory), path == IdentitySources.defaultKeyFile {
         try LocalFile.ignoreInGit(directory)
       }
     } catch {

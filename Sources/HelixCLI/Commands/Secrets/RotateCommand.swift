@@ -42,7 +42,7 @@ struct RotateCommand: AsyncParsableCommand {
       let removed = recipients(in: removeAge).map(MasterKey.age)
       var rotations: [RotatedFile] = []
       for path in files {
-        let file = try AtomicFile.given(path)
+        let file = try AtomicFile.readArgument(path)
         rotations.append(try rotate(file, adding: added, removing: removed, context))
       }
       for key in removed where !rotations.contains(where: { $0.hadRecipient(key) }) {
@@ -51,7 +51,7 @@ struct RotateCommand: AsyncParsableCommand {
       if !dryRun {
         try AtomicFile.replaceAll(rotations.map { ($0.file, $0.rotation.bytes) })
       }
-      console.answer(
+      console.writeOutput(
         RotationText(isDone: !dryRun).render(rotations.map { ($0.file.path, $0.rotation) }))
     }
   }

@@ -50,7 +50,7 @@ struct InventoryFolderOptions: ParsableArguments {
 }
 
 extension Console {
-  func answer(bytes: [UInt8]) { answer(Data(bytes)) }
+  func writeOutput(bytes: [UInt8]) { writeOutput(Data(bytes)) }
 
   /// Disables core dumps, and returns a console that never quotes a file that may contain secrets.
   static func forSecrets(_ options: CommonOptions) -> Console {
@@ -91,7 +91,7 @@ private struct MissingFile: Error {
 
 extension AtomicFile {
   /// Reads a file that is named on the command line.
-  static func given(_ path: String) throws -> AtomicFile {
+  static func readArgument(_ path: String) throws -> AtomicFile {
     guard try exists(path) else { throw MissingFile(path: path) }
     return try AtomicFile(reading: path)
   }

@@ -46,7 +46,7 @@ struct SetCommand: AsyncParsableCommand {
         try context.create(file, yaml: newDocument(steps))
         return console.note("created \(file)\n")
       }
-      let file = try AtomicFile.given(file)
+      let file = try AtomicFile.readArgument(file)
       let document = try context.opener.open(file, format: format.format(of: file.path))
       let value = try value(of: FileHandle.standardInput.readToEnd() ?? Data())
       var random = SystemRandomNumberGenerator()

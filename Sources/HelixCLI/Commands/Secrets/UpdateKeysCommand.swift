@@ -55,7 +55,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
       }
       try AtomicFile.replaceAll(updates)
       guard addAge != nil else { return }
-      console.answer(
+      console.writeOutput(
         "Commit and push these files. After git pull, the new operator can run"
           + ": helix-infra kubeconfig --merge && helix-infra plan\n")
     }
@@ -63,7 +63,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
 
   private func matchingRules(_ context: SecretsContext, _ console: Console) throws -> [Update] {
     try files.compactMap { path in
-      let file = try AtomicFile.given(path)
+      let file = try AtomicFile.readArgument(path)
       let rule = try context.rule(for: path)
       return try update(file, to: rule.keyGroups, threshold: rule.shamirThreshold, context, console)
     }
@@ -75,7 +75,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
     _ = try context.ageKey(recipient)
     let grant = AccessGrant(to: recipient, like: context.findings.flatMap(\.recipients))
     let config = try context.config().config
-    let sealed = context.scan(config: config).sealed.filter { !$0.file.isStaged }
+    let sealed = context.scan(config: config).encryptedFiles.filter { !$0.file.isStaged }
     let groups = sealed.flatMap(\.document.recipients) + (config?.rules ?? []).flatMap(\.keyGroups)
     guard grant.applies(to: groups) else { throw Self.noAccess }
     var updates: [Update?] = [try config.flatMap { try updateRules(in: $0.file, grant, console) }]
@@ -83,11 +83,12 @@ struct UpdateKeysCommand: AsyncParsableCommand {
       let extended = grant.extending(document.recipients)
       guard extended != document.recipients else { continue }
       updates.append(
-        try update(.given(file.path), to: extended, threshold: document.threshold, context, console)
+        try update(
+          .readArgument(file.path), to: extended, threshold: document.threshold, context, console)
       )
     }
     let changed = updates.compactMap { $0 }
-    if changed.isEmpty { console.answer("The recipient already has access.\n") }
+    if changed.isEmpty { console.writeOutput("The recipient already has access.\n") }
     return changed
   }
 
@@ -98,7 +99,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
     let old = String(decoding: file.bytes, as: UTF8.self)
     let new = try grant.extending(rules: old, file: path)
     guard new != old else { return nil }
-    console.answer("\(path):\n  + age \(grant.recipient)\n")
+    console.writeOutput("\(path):\n  + age \(grant.recipient)\n")
     return (file, Array(new.utf8))
   }
 
@@ -109,7 +110,7 @@ struct UpdateKeysCommand: AsyncParsableCommand {
   ) throws -> Update? {
     let document = try context.opener.open(file)
     let change = document.encrypted.keyChange(to: groups, threshold: threshold)
-    console.answer(KeyChangeText.render(change, of: file.path))
+    console.writeOutput(KeyChangeText.render(change, of: file.path))
     var random = SystemRandomNumberGenerator()
     return try document.updatingKeys(
       to: groups, threshold: threshold, tools: context.tools, random: &random

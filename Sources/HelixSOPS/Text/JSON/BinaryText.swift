@@ -13,9 +13,9 @@ extension SOPSText {
     self.file = file
     self.bytes = bytes
     metadata = nil
-    obstacles = []
-    documents = 1
-    body = .whole
+    unsupportedContent = []
+    documentCount = 1
+    body = .rawBinary
     items = [
       SOPSItem(
         document: 0, holder: nil, step: .key("data"), value: .text(bytes), activeComment: -1,
@@ -28,7 +28,7 @@ extension SOPSText {
     guard bytes.first(where: { !blanks.contains($0) }) == UInt8(ascii: "{"),
       let (tree, text) = try? TextTree.parseJSON(bytes),
       let wrapped = try? SOPSText(tree, text: text, bytes: bytes, format: .binary, file: file),
-      wrapped.metadata != nil, wrapped.items.contains(where: { $0.place == [.key("data")] })
+      wrapped.metadata != nil, wrapped.items.contains(where: { $0.path == [.key("data")] })
     else { return nil }
     return wrapped
   }
@@ -37,7 +37,7 @@ extension SOPSText {
   func replacingBinary(
     _ edits: [Int: Replacement], metadata: MetadataValue?
   ) throws(Diagnostic) -> [UInt8] {
-    let index = items.firstIndex { $0.place == [.key("data")] } ?? 0
+    let index = items.firstIndex { $0.path == [.key("data")] } ?? 0
     if case .tree(let tree) = body, metadata != nil {
       return try TreeEdit.replacing(self, tree, edits, metadata: metadata)
     }

@@ -38,7 +38,7 @@ struct LinesBody: Sendable {
 /// Collects the items of a dotenv or INI file during parsing.
 struct LineItems {
   private(set) var items: [SOPSItem] = []
-  private(set) var obstacles: [Diagnostic] = []
+  private(set) var unsupportedContent: [Diagnostic] = []
   var body = LinesBody()
   private var texts: [[UInt8]] = []
   private var previous: [Int] = []
@@ -81,8 +81,8 @@ struct LineItems {
   mutating func startSection() { active = -1 }
 
   mutating func reportUnsupported(_ summary: String, because reason: String, at offset: Int) {
-    guard obstacles.count < TextLimit.obstacles else { return }
-    obstacles.append(Diagnostic(summary, reason: reason, at: cursor.location(of: offset)))
+    guard unsupportedContent.count < TextLimit.maxReportedProblems else { return }
+    unsupportedContent.append(Diagnostic(summary, reason: reason, at: cursor.location(of: offset)))
   }
 
   /// Records a metadata field.
@@ -118,8 +118,8 @@ extension SOPSText {
     self.file = file
     self.bytes = bytes
     items = lines.itemsWithComments()
-    obstacles = lines.obstacles
-    documents = 1
+    unsupportedContent = lines.unsupportedContent
+    documentCount = 1
     body = .lines(lines.body)
     let entries = lines.body.metadata
     metadata =

@@ -28,7 +28,7 @@ struct LinesEdit {
       throw source.makeError(
         "cannot set a mapping or list", because: "this file format does not support nested values")
     }
-    if let index = source.items.firstIndex(where: { $0.place == path && !$0.isComment }) {
+    if let index = source.items.firstIndex(where: { $0.path == path && !$0.isComment }) {
       return try replacing(source, body, [index: .value(leaf)], metadata: source.metadata)
     }
     var edit = LinesEdit(source: source, body: body, layout: TextLayout(source.bytes))

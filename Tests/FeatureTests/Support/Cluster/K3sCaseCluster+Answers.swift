@@ -46,7 +46,7 @@ extension K3sCaseCluster {
     let items = try roles.map { role in
       let call = RoleCall(
         role: role, hosts: hosts, earlier: role == roles[0] ? [:] : [roles[0]: hosts],
-        given: given.union(roles), location: here)
+        given: additionalRoles.union(roles), location: here)
       return Stage.Item(
         resources: try Catalogue.core.resources(for: call, inventory: inventory))
     }
@@ -79,7 +79,7 @@ extension K3sCaseCluster {
   }
 
   private func machine(_ words: [String]) -> LinodeMachine {
-    let mark = words.contains("other") ? "another" : LinodeMachine.clusterMark(Self.ca)
+    let mark = words.contains("other") ? "another" : LinodeMachine.caHashPrefix(Self.ca)
     let digest = words.first { $0.hasPrefix("template=") }?.replacing("template=", with: "")
     return LinodeMachine(
       id: Int(words[0]) ?? 0, name: words[1], pool: String(words[1].split(separator: "-")[0]),
@@ -105,17 +105,17 @@ extension K3sCaseCluster {
       try override(host, FactID(full)) ?? override(host, FactID(name))
       ?? (try? String(contentsOf: own, encoding: .utf8))
       ?? String(contentsOf: shared, encoding: .utf8)
-    return FactAnswer(status: 0, output: filled(text, for: host))
+    return FactAnswer(status: 0, output: expandingPlaceholders(text, for: host))
   }
 
-  private func filled(_ text: String, for name: HostName) -> String {
+  private func expandingPlaceholders(_ text: String, for name: HostName) -> String {
     guard text.contains("{") else { return text }
     let host = hosts.first { $0.name == name }
     let role: K3sNodeRole = host?.isServer ?? true ? .server : .agent
     var values: [String: String] = [
       "name": host?.nodeName ?? name.rawValue, "address": host?.address ?? "",
       "machine-id": Self.machineID(name),
-      "version": runs ?? version, "ca": Self.ca, "registries": registriesFingerprint,
+      "version": installedVersion ?? version, "ca": Self.ca, "registries": registriesFingerprint,
       "service": role.service, "role": role.rawValue,
       "served": endpointRows, "endpoint": endpoint ?? "",
       "server": hosts.first(where: \.isServer)?.inventoryAddress ?? "",
@@ -123,7 +123,7 @@ extension K3sCaseCluster {
     ]
     // These values have a row for every host, so they are computed only when needed.
     if text.contains("{nodes}") { values["nodes"] = nodeRows }
-    if text.contains("{marks}") { values["marks"] = markRows }
+    if text.contains("{marks}") { values["marks"] = labelAndTaintRows }
     let text = values.reduce(text) { $0.replacingBytes("{\($1.key)}", with: $1.value) }
     return text.contains("{unit}") || text.contains("{killall}") ? withUnit(text, role) : text
   }
@@ -172,9 +172,9 @@ extension K3sCaseCluster {
   }
 
   /// The labels and taints of each node from the `marks` lines, without those that k3s sets.
-  private var markRows: String {
+  private var labelAndTaintRows: String {
     knownNodes.keys.sorted().map { name in
-      let fields = marks[name] ?? ["-", "{}", "[]"]
+      let fields = labelsAndTaints[name] ?? ["-", "{}", "[]"]
       let known = fields[0] == "-" ? "" : fields[0]
       let taints = fields[2] == "[]" ? "" : fields[2]
       return ["node", name, known, fields[1], taints].joined(separator: "\t")
@@ -200,7 +200,7 @@ extension K3sCaseCluster {
       let address = value("ip=") ?? host?.address ?? ""
       return [
         "node", name, machine ?? Self.machineID(host?.name ?? HostName(name)),
-        release ?? runs ?? version, ready,
+        release ?? installedVersion ?? version, ready,
         voter, words.contains("cordoned") || cordon != nil ? "true" : "", cordon ?? "",
         value("pool=") ?? "", value("provider=") ?? "", value("turn=") ?? "",
         words.contains("owed") ? "owed" : "", value("keys=") ?? "", address, value("args=") ?? "",

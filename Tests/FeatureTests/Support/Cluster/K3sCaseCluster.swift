@@ -51,10 +51,10 @@ import HelixSpec
 ///
 /// - `server`, `agent`: the name and the profile: a directory in k3s-hosts, or `silent` for an unreachable host.
 ///   `at=ADDRESS` overrides the inventory address, `also=ADDRESS` adds an address, and `as=NAME` sets the node name.
-/// - `runs`: the installed version, if it differs from the declared version.
+/// - `installedVersion`: the installed version, if it differs from the declared version.
 /// - `pool`: the name, minimum and maximum size. The case then plans `helix.infra.linode_pool`.
 /// - `machine`: the ID, name and age in seconds, then `old` for an earlier template or `other` for another cluster.
-/// - `marks`: the node, its `helix.infra/marks` annotation (`-` for none), its labels and its taints.
+/// - `labelsAndTaints`: the node, its `helix.infra/marks` annotation (`-` for none), its labels and its taints.
 /// - `phase`: the name, the number of consecutive objects from the case's `manifests.json`, and optionally `once`.
 struct K3sCaseCluster: Sendable {
   struct CaseHost: Sendable {
@@ -69,9 +69,9 @@ struct K3sCaseCluster: Sendable {
   }
 
   var version = "v1.29.1+k3s2"
-  var runs: String?
+  var installedVersion: String?
   /// Roles in the run in addition to those of the case.
-  var given: Set<String> = []
+  var additionalRoles: Set<String> = []
   var upgrade: UpgradeSpec?
   var registries: Mapping?
   var environment: Mapping?
@@ -81,7 +81,7 @@ struct K3sCaseCluster: Sendable {
   var rollout = RolloutSpec()
   var endpoint: String?
   /// Whether the servers provide the endpoint as a virtual IP.
-  var holdsEndpoint = false
+  var usesVirtualIP = false
   var hosts: [CaseHost] = []
   var limit: [HostName]?
   var settings: [String: [Mapping.Entry]] = [:]
@@ -95,7 +95,7 @@ struct K3sCaseCluster: Sendable {
   var identities: IdentityCheck?
   /// Rows of `kubectl get nodes` that extend or replace the rows derived from host profiles.
   var nodes: [(name: String, words: [String])] = []
-  var marks: [String: [String]] = [:]
+  var labelsAndTaints: [String: [String]] = [:]
   /// Kubernetes objects to apply.
   var objects: [ManifestObject]?
   var prunes = true
@@ -157,8 +157,8 @@ struct K3sCaseCluster: Sendable {
       let manifest = manifest(rest)
       bootstrap?.manifests.append(manifest)
     case "identities": identities = identityCheck(rest)
-    case "runs": runs = rest[0]
-    case "gives": given.formUnion(rest)
+    case "runs": installedVersion = rest[0]
+    case "gives": additionalRoles.formUnion(rest)
     case "upgrade", "through", "upgrade-servers", "upgrade-agents": try parseUpgrade(word, rest)
     case "os-update": osUpdate = osUpdateSpec(rest)
     case "registries":
@@ -167,7 +167,7 @@ struct K3sCaseCluster: Sendable {
       environment = try JSONReader.read(rest.joined(separator: " ")).mapping
     case "images": images = rest
     case "node": nodes.append((rest[0], Array(rest.dropFirst())))
-    case "marks": marks[rest[0]] = Array(rest.dropFirst())
+    case "marks": labelsAndTaints[rest[0]] = Array(rest.dropFirst())
     case "prune": prunes = rest[0] == "true"
     case "phase": phases.append(rest)
     case "pool": pools.append(pool(rest))
@@ -277,7 +277,7 @@ struct K3sCaseCluster: Sendable {
       hosts: hosts, groups: [], cluster: spec, linode: pools.isEmpty ? nil : linode)
     inventory.autoscaler = LocalProgram(
       path: "/usr/bin/helix-autoscaler", sha256: "sha256-of-helix-autoscaler")
-    return lost.isEmpty ? inventory : inventory.losing(lost)
+    return lost.isEmpty ? inventory : inventory.markingLost(lost)
   }
 
   private var spec: ClusterSpec? {
@@ -295,7 +295,7 @@ struct K3sCaseCluster: Sendable {
     k3s.registries = registries.map { Located($0, at: here) }
     k3s.environment = environment.map { Located($0, at: here) }
     k3s.hostConfig = hostSettings.mapValues { Mapping($0) }
-    k3s.holdsEndpoint = holdsEndpoint
+    k3s.usesVirtualIP = usesVirtualIP
     var cluster = ClusterSpec(name: Located("helix", at: here), k3s: k3s, location: here)
     cluster.kubeconfig = kubeconfig
     cluster.upgrade = upgrade
@@ -314,7 +314,7 @@ struct K3sCaseCluster: Sendable {
     return phases.enumerated().map { index, words in
       var phase = ManifestPhase(
         name: words[0], objects: Array(rest.prefix(Int(words[1]) ?? 0)))
-      phase.isOnce = words.contains("once")
+      phase.isAppliedOnce = words.contains("once")
       phase.checks = index == phases.count - 1 ? checks : []
       rest = rest.dropFirst(phase.objects.count)
       return phase

@@ -88,18 +88,18 @@ struct K3sScenario {
   }
 
   /// Returns the content that the plan writes to a path or stages for the next restart; nil if it writes none.
-  func written(_ path: String, on host: HostName) throws -> String? {
+  func writtenContent(_ path: String, on host: HostName) throws -> String? {
     try write(to: path, on: host).map { ValueFingerprints(values: secrets).filled($0.content) }
   }
 
   func write(to path: String, on host: HostName) throws -> FileWrite? {
     let instructions = try plan().graph.steps.filter { $0.host == host }.flatMap(\.instructions)
     let files = instructions.compactMap { if case .write(let file) = $0 { file } else { nil } }
-    return files.last { [path, K3sPaths.next(path)].contains($0.path) }
+    return files.last { [path, K3sPaths.stagedPath(path)].contains($0.path) }
   }
 
   func writtenConfig(on host: HostName) throws -> K3sSettings? {
-    try written(K3sPaths.config, on: host).flatMap(K3sConfigReader.entries)
+    try writtenContent(K3sPaths.config, on: host).flatMap(K3sConfigReader.entries)
   }
 
   private mutating func answer<Value>(
@@ -140,7 +140,9 @@ private struct ValueFingerprints: Fingerprinter {
   }
 
   private func value(of name: SecretName) -> String {
-    guard let (inner, coding) = name.uncoded else { return values[name.rawValue] ?? name.rawValue }
+    guard let (inner, coding) = name.splitAtLastCoding else {
+      return values[name.rawValue] ?? name.rawValue
+    }
     return coding.applied(to: value(of: inner)) ?? ""
   }
 }

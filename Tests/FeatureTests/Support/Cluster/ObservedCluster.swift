@@ -77,7 +77,7 @@ struct ObservedCluster {
   let cluster: K3sCluster
 
   var notes: [String] { description.notes.map(\.summary) }
-  var hostVariables: [String] { description.hostVariables.map { "\($0.host) \($0.line)" } }
+  var hostVariables: [String] { description.hostVariables.map { "\($0.host) \($0.inlineText)" } }
   var secrets: [String] {
     description.secrets.map {
       "\($0.key.rawValue)=\(String(decoding: $0.value.reveal(), as: UTF8.self))"

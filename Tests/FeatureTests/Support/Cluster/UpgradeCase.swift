@@ -208,7 +208,9 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     }
     if id == K3sHostState.fact.request.id { return try K3sScenario.profile("server", name) }
     if name == UpgradeBlockers.fact.request.id.rawValue { return blockerRows }
-    if name == DisruptionBudgets.fact.request.id.rawValue { return isFresh ? "silent" : evictions }
+    if name == DisruptionBudgets.fact.request.id.rawValue {
+      return isFresh ? "silent" : disruptionBudgetRows
+    }
     guard name.hasPrefix("object:") else { throw Diagnostic("unexpected fact \(name)") }
     return first("controller")?[0] == "absent" ? "absent\nwhole\n" : "same\nwhole\n"
   }
@@ -223,7 +225,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
   }
 
   /// Rows for PodDisruptionBudgets that allow no eviction, each with a matching pod.
-  private var evictions: String {
+  private var disruptionBudgetRows: String {
     let rows = rows("blocks").flatMap { words in
       let name = words[0].split(separator: "/").map(String.init)
       let selector = #"{"matchLabels":{"app":"\#(name[1])"}}"#
@@ -237,7 +239,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
 
   private func objectRows() throws -> String {
     let nodes = try rows("node").map(nodeRow)
-    let plans = try rows("plan").map(planRow) + rows("foreign").map(foreignRow)
+    let plans = try rows("plan").map(planRow) + rows("foreign").map(unmanagedPlanRow)
     let jobs = rows("job").map(jobRow)
     let controller =
       first("controller")?[0] == "absent"
@@ -290,7 +292,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
       words[1].hasPrefix("http")
       ? .channel(words[1]) : .release(try #require(K3sVersion(words[1])))
     let controller = words.first { $0.hasPrefix("for=") }.map { String($0.dropFirst(4)) }
-    let wanted = UpgradeRollout.wanted(
+    let wanted = UpgradeRollout.desiredPlan(
       role, cluster, upgrade, ControllerRelease(controller ?? upgrade.controller.version.value),
       target, taints)
     let applying = words.first { $0.hasPrefix("applying=") }.map { [String($0.dropFirst(9))] }
@@ -319,7 +321,7 @@ struct UpgradeCase: CustomTestStringConvertible, Sendable {
     ].joined(separator: "\t")
   }
 
-  private func foreignRow(_ words: [String]) -> String {
+  private func unmanagedPlanRow(_ words: [String]) -> String {
     let label = words.first { $0.hasPrefix("selector=") }.map { String($0.dropFirst(9)) }
     let selector: ManifestValue = [
       "matchExpressions": [["key": .text(label ?? NodeLabels.controlPlane), "operator": "Exists"]]

@@ -119,7 +119,7 @@ struct RealAPI {
       case .wait(let wait) where wait.condition.hasSuffix("is rolled out"): continue
       case .wait(let wait):
         var result: ProcessResult?
-        _ = try waited {
+        _ = try pollBlocking {
           result = try server.perform(wait.script, stopping: false)
           // Stop waiting if the object is missing, because no controller would recreate it.
           return result?.status == 0 || result?.errors.contains("(NotFound)") == true
@@ -137,7 +137,7 @@ struct RealAPI {
     switch instruction {
     case .run(let script): try perform(script)
     case .feed(let feed):
-      let input = try server.host.root.write(feed.input.shown, to: "input")
+      let input = try server.host.root.write(feed.input.displayText, to: "input")
       try perform("exec <\(input)\n\(feed.script)")
     default: throw Diagnostic("unexpected instruction: \(instruction)")
     }

@@ -13,9 +13,9 @@ struct PlainFingerprints: Fingerprinter {
       switch part {
       case .literal(let literal): literal
       case .secret(let name):
-        "fp-\((name.uncoded.flatMap { $0.coding == .trimmed ? $0.name : nil } ?? name).rawValue)"
+        "fp-\((name.splitAtLastCoding.flatMap { $0.coding == .trimmed ? $0.name : nil } ?? name).rawValue)"
       case .learned(let name): "learned-\(name.rawValue)"
-      case .coded(let text, let coding): "fp-\(text.shown)|\(coding.rawValue)"
+      case .coded(let text, let coding): "fp-\(text.displayText)|\(coding.rawValue)"
       }
     }.joined()
     // Multi-line text is hashed, because a fingerprint in a fixture is one word.
@@ -37,12 +37,12 @@ struct PlainFingerprints: Fingerprinter {
 }
 
 /// Computes digests with sha256sum, as hosts do, so that fixtures can contain the output of real hosts.
-struct TrueDigests: Fingerprinter {
+struct SHA256Digests: Fingerprinter {
   let key = SecretValue("key")
 
   /// Returns a readable fingerprint that can be written into a fixture by hand.
   func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? {
-    text.plain ?? "of \(text.shown.split(separator: "\n").joined(separator: "·"))"
+    text.plain ?? "of \(text.displayText.split(separator: "\n").joined(separator: "·"))"
   }
 
   func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? {

@@ -41,7 +41,7 @@ extension ShellHost {
     try text.parts.map { part -> String in
       switch part {
       case .literal(let literal): literal
-      case .secret(let name): "\(name.bare.rawValue)-value"
+      case .secret(let name): "\(name.withoutCodings.rawValue)-value"
       case .coded(let inner, let coding): coding.applied(to: try filled(inner)) ?? ""
       case .learned: throw Diagnostic("the text has a part that cannot be filled in")
       }

@@ -34,7 +34,7 @@ struct LocalTaskRunner {
   /// Plans one task against this machine.
   func plan(_ module: String, _ arguments: [String: Value]) async throws -> Plan {
     let (resource, observation) = try await observe(module, arguments)
-    return try planOf(
+    return try planResource(
       resource, observation, fingerprints: KeyedDigests(secrets: Secrets(values: secrets)))
   }
 
@@ -129,7 +129,7 @@ private struct KeyedDigests: Fingerprinter {
     throw Diagnostic("unexpected secret argument")
   }
 
-  func digest(of bytes: [UInt8]) -> String { TrueDigests().digest(of: bytes) }
+  func digest(of bytes: [UInt8]) -> String { SHA256Digests().digest(of: bytes) }
 }
 
 private struct NoArtifacts: ArtifactStore {

@@ -35,7 +35,7 @@ extension ShellHost {
     }
     return try Planner.plan(
       desired, observation: Observation(hosts: [TaskCall.testHost: .answered(known)]),
-      fingerprints: TrueDigests())
+      fingerprints: SHA256Digests())
   }
 
   /// Runs the scripts of a plan, each of which must succeed.

@@ -27,9 +27,9 @@ extension TaskCall {
 }
 
 /// Plans a single resource.
-func planOf(
+func planResource(
   _ resource: any Resource, _ observation: Observation,
-  fingerprints: any Fingerprinter = TrueDigests()
+  fingerprints: any Fingerprinter = SHA256Digests()
 ) throws -> Plan {
   let stage = Stage(title: "fixture", items: [Stage.Item(resources: [resource])])
   return try Planner.plan(

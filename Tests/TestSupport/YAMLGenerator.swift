@@ -1,5 +1,5 @@
 /// Generates random YAML documents that cover the syntax of handwritten files.
-package struct YAMLMaker {
+package struct YAMLGenerator {
   private var random: SeededGenerator
   private var text = ""
   private var anchors: [String] = []
@@ -15,7 +15,7 @@ package struct YAMLMaker {
 
   /// Returns one or more documents with LF or CRLF line endings.
   package static func make(seed: UInt64, anchors: Bool = true) -> String {
-    var maker = YAMLMaker(seed: seed, anchors: anchors)
+    var maker = YAMLGenerator(seed: seed, anchors: anchors)
     var result = maker.documents()
     if maker.chance(6) { result = result.replacing("\n", with: "\r\n") }
     if maker.chance(8), result.hasSuffix("\n"), !result.hasSuffix("\r\n") { result.removeLast() }

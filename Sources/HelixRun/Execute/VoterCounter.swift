@@ -5,7 +5,7 @@ import HelixPlan
 ///
 /// It sends no query of its own, and no decision depends on it. Between two quorum checks it follows the steps, so it
 /// does not detect a member that fails for another reason.
-struct VoterCensus {
+struct VoterCounter {
   private var tracker: QuorumTracker
   private var hasChecked = false
   /// The nodes whose member a running step can stop.
@@ -18,14 +18,14 @@ struct VoterCensus {
   /// The current member counts; nil before the first quorum check.
   var voters: Event.Voters? {
     guard hasChecked else { return nil }
-    let healthy = tracker.votes.well.subtracting(failed)
+    let healthy = tracker.votes.healthyVoters.subtracting(failed)
     return Event.Voters(
       healthy: healthy.subtracting(changing).count,
       changing: healthy.intersection(changing).count, total: tracker.votes.voters.count)
   }
 
   mutating func record(_ answers: [HostName: EtcdStatus]) {
-    tracker.take(answers, at: .zero)
+    tracker.record(answers, at: .zero)
     hasChecked = true
     failed = []
   }
@@ -36,7 +36,7 @@ struct VoterCensus {
 
   mutating func end(_ step: Step, _ outcome: StepOutcome) {
     let isHealthy = outcome == .done || outcome.isRolledBack
-    if isHealthy { tracker.suppose(step) }
+    if isHealthy { tracker.assumeSuccess(step) }
     guard let node = node(of: step) else { return }
     changing.remove(node)
     if !isHealthy { failed.insert(node) }

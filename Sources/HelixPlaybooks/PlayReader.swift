@@ -6,7 +6,7 @@ import HelixSpec
 ///
 /// A play runs natively only if all of it is supported. Otherwise it is delegated to `ansible-playbook`. The
 /// variable `helix_engine` overrides this choice.
-struct PlayReading {
+struct PlayReader {
   private enum Engine: String, CaseIterable {
     case native, ansible
   }
@@ -17,7 +17,7 @@ struct PlayReading {
   private let source: PlaySource
   private let problems: Problems
   /// The problems that prevent the play from running natively.
-  private let own = Problems()
+  private let nativeProblems = Problems()
   private let play: PlaySyntax?
   private let renderer: PlayRenderer
   private let call: PlayCall?
@@ -32,7 +32,7 @@ struct PlayReading {
     self.source = source
     problems = context.problems
     var context = context
-    context.problems = own
+    context.problems = nativeProblems
     play = PlayParser(entry, context: context).parse()
     renderer = PlayRenderer(context: context, inventoryScope: scope, selection: selection)
     call = play.flatMap(renderer.playCall)
@@ -52,7 +52,8 @@ struct PlayReading {
     if let requestedEngine, engine == nil { problems.add(wrongEngine(requestedEngine)) }
     let isNative = play?.roles.isEmpty == false
     let first =
-      Diagnostics(own.all).all.reasonForAnsible(afterOthers: afterOthers) ?? encryptedTemplate
+      Diagnostics(nativeProblems.all).all.reasonForAnsible(afterOthers: afterOthers)
+      ?? encryptedTemplate
     let reason =
       switch engine {
       case .native: nil as Diagnostic?
@@ -63,13 +64,13 @@ struct PlayReading {
       case nil: first
       }
     guard let reason else {
-      for problem in own.all { problems.add(problem) }
+      for problem in nativeProblems.all { problems.add(problem) }
       var call = call
       if engine == nil, !isNative { call?.source = source }
       return call
     }
     guard !isNative else {
-      problems.add(besideRole(reason))
+      problems.add(builtInRoleConflict(reason))
       return nil
     }
     let name =
@@ -108,11 +109,11 @@ struct PlayReading {
     return nil
   }
 
-  private func besideRole(_ reason: Diagnostic) -> Diagnostic {
+  private func builtInRoleConflict(_ reason: Diagnostic) -> Diagnostic {
     var diagnostic = reason
     diagnostic.reason = "this requires ansible-playbook, which cannot run the play's built-in role"
     diagnostic.remedy =
-      entry.followsUnknown
+      entry.followsUnresolvedImport
       ? "move the import after the play on line \(entry.location.line) of \(entry.file)"
       : "move it to a separate play, without \(play?.roles.first?.role.name ?? "the role")"
     return diagnostic

@@ -1,21 +1,21 @@
 /// Sample output of k3s, kubectl and etcd for the facts of `status`.
-enum StatusPages {
+enum StatusSamples {
   /// Certificates that expire on 1 November 2024, 10 November 2023 and 8 November 2052.
-  static let year =
+  static let oneYearCertificate =
     "MIIBSDCB7gIBATAKBggqhkjOPQQDAjAwMRUwEwYDVQQDDAxzeXN0ZW06YWRtaW4xFzAVBgNVBAoMDnN5c3Rl"
     + "bTptYXN0ZXJzMB4XDTIzMTEwMTAwMDAwMFoXDTI0MTEwMTAwMDAwMFowMDEVMBMGA1UEAwwMc3lzdGVtOmFk"
     + "bWluMRcwFQYDVQQKDA5zeXN0ZW06bWFzdGVyczBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABHU3wzWu8VvE"
     + "HwjfOf+AGijOlYHWGMjV8eSFp6ipTu/E5Ei5Lpkb10u4AKuRoRFBYHEtyNpDcuxzmt6WRmG9LWMwCgYIKoZI"
     + "zj0EAwIDSQAwRgIhAJBfEwE9YrmkVLH9JfnjRG5vuZif9ndB2+35I5Iwg3lFAiEAt6CJpYyKZOipFfA9qsEC"
     + "m8dM7v7fbqhmIEfTKr9LbVs="
-  static let ended =
+  static let expiredCertificate =
     "MIIBVDCB+gIBAjAKBggqhkjOPQQDAjA2MR0wGwYDVQQDDBRzeXN0ZW06bm9kZTptYXN0ZXItMjEVMBMGA1UE"
     + "CgwMc3lzdGVtOm5vZGVzMB4XDTIyMTExMDAwMDAwMFoXDTIzMTExMDAwMDAwMFowNjEdMBsGA1UEAwwUc3lz"
     + "dGVtOm5vZGU6bWFzdGVyLTIxFTATBgNVBAoMDHN5c3RlbTpub2RlczBZMBMGByqGSM49AgEGCCqGSM49AwEH"
     + "A0IABCAjS1IQwN2x8QsntlZ1N+PyGethMbsZ9LK/i8YhQxeoTqmShvEpMmhHMRIvDVrnVY9NfPhPPLvQ+G+r"
     + "qkkYp2UwCgYIKoZIzj0EAwIDSQAwRgIhAJ+ZS/kK45ZJ0WVK+6lnqiFuP6y0bnCFuufSw69cmm5XAiEA643R"
     + "Y3Iqe0pZsjbdTM41PY/WNKs4p1tb5iFrLtmNhL4="
-  static let decades =
+  static let longLivedCertificate =
     "MIIBLjCB1gIBAzAKBggqhkjOPQQDAjAjMSEwHwYDVQQDDBhrM3Mtc2VydmVyLWNhQDE2NjkwMDAwMDAwIBcN"
     + "MjIxMTEwMDAwMDAwWhgPMjA1MjExMDgwMDAwMDBaMCMxITAfBgNVBAMMGGszcy1zZXJ2ZXItY2FAMTY2OTAw"
     + "MDAwMDBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABP6fGIh2eMF8OhUAWhkswP+70CmlBvE+Epb1MpEb7Koz"

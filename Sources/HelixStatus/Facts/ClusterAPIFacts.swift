@@ -2,7 +2,7 @@ import HelixModel
 import HelixPlan
 
 /// The state of the cluster beyond the list of its nodes, from a server's API.
-struct ClusterMessages: Sendable, Hashable {
+struct ClusterAPIFacts: Sendable, Hashable {
   /// The conditions by node name; nil if the API did not respond.
   var conditions: [String: NodeSummary]?
   var plans: [UpgradePlanState]
@@ -20,7 +20,7 @@ struct ClusterMessages: Sendable, Hashable {
   var hasNodesAndPods: Bool { conditions != nil && pods != nil }
 
   /// The fact, which requires a server whose API is ready.
-  static let fact = Fact<ClusterMessages>(
+  static let fact = Fact<ClusterAPIFacts>(
     "k3s-api", command: command, parse: parse,
     summary: { $0.conditions == nil ? "no answer" : "answers" })
 
@@ -35,7 +35,7 @@ struct ClusterMessages: Sendable, Hashable {
     + #"{.status.conditions[?(@.type=="Failed")].status}{"\n"}{end}"#
 
   @Sendable
-  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> ClusterMessages {
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> ClusterAPIFacts {
     let lines = answer.output.split(separator: "\n")
     guard lines.last == "asked" else {
       throw Diagnostic(
@@ -48,7 +48,7 @@ struct ClusterMessages: Sendable, Hashable {
     func failure(_ key: String) -> String? {
       words.has(key) ? words[key] ?? "kubectl failed or timed out" : nil
     }
-    return ClusterMessages(
+    return ClusterAPIFacts(
       conditions: answered.contains("objects") || !nodes.isEmpty ? nodes : nil,
       plans: UpgradePlanState.read(rows),
       pods: answered.contains("pods") ? PodsNotReady(rows, lines: words) : nil,

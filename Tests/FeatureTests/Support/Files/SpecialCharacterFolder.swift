@@ -3,7 +3,7 @@ import HelixModel
 import HelixRun
 
 /// A temporary directory whose name needs shell quoting; it is deleted when the test ends.
-final class AwkwardFolder: Sendable {
+final class SpecialCharacterFolder: Sendable {
   let path: String
   private let outer: String
 

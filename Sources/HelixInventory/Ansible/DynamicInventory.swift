@@ -5,13 +5,13 @@ internal import HelixYAML
 ///
 /// The user's `ansible-inventory` receives all hosts files together, since plugins such as `constructed` build on
 /// earlier sources. Its output excludes group_vars/ and host_vars/.
-struct InventoryPrograms {
-  private static let data = [".yaml", ".yml", ".json", ".ini", ".config"]
+struct DynamicInventory {
+  private static let dataExtensions = [".yaml", ".yml", ".json", ".ini", ".config"]
 
   let reader: any SourceReader
 
   /// Returns whether a file is an executable script or a plugin configuration.
-  func isProgram(_ path: String) -> Bool {
+  func isDynamic(_ path: String) -> Bool {
     guard let bytes = bytes(of: path) else { return false }
     return isScript(bytes, path) && reader.isExecutable(path)
       || configuration(bytes, path)?["plugin"]?.text != nil
@@ -21,18 +21,18 @@ struct InventoryPrograms {
 
   private func isScript(_ bytes: [UInt8], _ path: String) -> Bool {
     bytes.starts(with: "\u{7F}ELF".utf8)
-      || bytes.starts(with: "#!".utf8) && !Self.data.contains(where: path.hasSuffix)
+      || bytes.starts(with: "#!".utf8) && !Self.dataExtensions.contains(where: path.hasSuffix)
   }
 
   private func configuration(_ bytes: [UInt8], _ path: String) -> Mapping? {
-    guard Self.data.contains(where: path.hasSuffix) else { return nil }
+    guard Self.dataExtensions.contains(where: path.hasSuffix) else { return nil }
     let text = String(decoding: bytes, as: UTF8.self)
     guard text.contains("plugin") else { return nil }
     return ((try? YAMLReader.readOne(text, file: path)) ?? nil)?.mapping
   }
 
   /// Returns an error if a hosts file is vault-encrypted or is a script without execute permission.
-  func obstacle(in path: String) -> Diagnostic? {
+  func unreadableSourceProblem(in path: String) -> Diagnostic? {
     guard let bytes = bytes(of: path) else { return nil }
     let top = SourceLocation(file: path)
     if VaultedValues.isEncrypted(String(decoding: bytes.prefix(20), as: UTF8.self)) {
@@ -53,11 +53,11 @@ struct InventoryPrograms {
 
 // MARK: - Output of ansible-inventory
 
-extension InventoryPrograms {
+extension DynamicInventory {
   /// Runs `ansible-inventory` on all files together.
   ///
   /// - Throws: a diagnostic on any failure, so that missing hosts are never mistaken for removed hosts.
-  func answer(of files: [String]) throws(Diagnostic) -> InventoryAnswer {
+  func output(of files: [String]) throws(Diagnostic) -> InventoryOutput {
     for file in files {
       let options = bytes(of: file).flatMap { configuration($0, file) }
       guard let option = options?.entry("use_vars_plugins"), option.value.value == .bool(true)
@@ -75,7 +75,7 @@ extension InventoryPrograms {
   ///
   /// Values that a plugin derived from secrets in the hosts files also become secrets.
   func inventory(
-    from answer: InventoryAnswer, of files: [String]
+    from answer: InventoryOutput, of files: [String]
   ) throws(Diagnostics) -> YAMLNode {
     let list = try YAMLReader.readJSON(answer.text, file: answer.source).mapping ?? Mapping()
     let secrets = VaultedValues(reader).plaintexts(in: files)
@@ -109,7 +109,7 @@ extension InventoryPrograms {
     _ secrets: [String], amongVariables node: YAMLNode, _ name: SecretName
   ) -> YAMLNode {
     let variables = (node.mapping ?? Mapping()).mapValues { entry in
-      ConnectionVariables.plain.contains(entry.key)
+      ConnectionVariables.nonSecret.contains(entry.key)
         ? entry.value : hiding(secrets, in: entry.value, name.entry(entry.key))
     }
     return YAMLNode(.mapping(variables), at: node.location)
@@ -134,8 +134,8 @@ extension InventoryPrograms {
   }
 
   /// Attributes a problem in the `ansible-inventory` output to a host, since it has no file location.
-  static func placed(
-    _ problem: Diagnostic, at host: HostName, in answer: InventoryAnswer, of files: [String]
+  static func attributed(
+    _ problem: Diagnostic, at host: HostName, in answer: InventoryOutput, of files: [String]
   ) -> Diagnostic {
     guard problem.location?.file == answer.source else { return problem }
     var problem = problem
