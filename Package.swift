@@ -22,13 +22,17 @@ let cryptoExtras: Target.Dependency = .product(name: "CryptoExtras", package: "s
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let yams: Target.Dependency = .product(name: "Yams", package: "Yams")
 
-/// A library; the files in its `Scripts` directory are embedded as `PackageResources`.
-func module(_ name: String, _ dependencies: [Target.Dependency] = [], hasScripts: Bool = false)
+/// A library in a layer of docs/architecture.md; the files in its `Scripts` directory are embedded as `PackageResources`.
+func module(
+  _ name: String, in layer: String, _ dependencies: [Target.Dependency] = [],
+  hasScripts: Bool = false
+)
   -> Target
 {
   let isOptimised = isDevelopment && ["HelixModel", "HelixPlan", "HelixRun"].contains(name)
   return .target(
-    name: name, dependencies: dependencies, resources: hasScripts ? [.embedInCode("Scripts")] : [],
+    name: name, dependencies: dependencies, path: "Sources/\(layer)/\(name)",
+    resources: hasScripts ? [.embedInCode("Scripts")] : [],
     // `-Xfrontend` overrides the optimisation level of the configuration.
     swiftSettings: strict + (isOptimised ? [.unsafeFlags(["-Xfrontend", "-O"])] : []))
 }
@@ -50,7 +54,7 @@ func testLibrary(_ name: String, _ dependencies: [Target.Dependency] = [], path:
 }
 
 func program(
-  _ name: String, _ dependencies: [Target.Dependency], path: String? = nil, exclude: [String] = []
+  _ name: String, _ dependencies: [Target.Dependency], path: String, exclude: [String] = []
 ) -> Target {
   .executableTarget(
     name: name, dependencies: dependencies, path: path, exclude: exclude, swiftSettings: strict)
@@ -61,7 +65,7 @@ let package = Package(
   products: [
     .executable(name: "helix-infra", targets: ["helix-infra"]),
     // For helix-autoscaler, whose package is in Autoscaler/.
-    .library(name: "HelixCloud", targets: ["HelixCloud"]),
+    .library(name: "HelixLinodeAPI", targets: ["HelixLinodeAPI"]),
   ],
   dependencies: [
     .package(url: "https://github.com/apple/swift-argument-parser", exact: "1.8.2"),
@@ -70,100 +74,141 @@ let package = Package(
     .package(url: "https://github.com/jpsim/Yams", exact: "6.2.2"),
   ],
   targets: [
-    program("helix-infra", ["HelixCLI"]),
+    program("helix-infra", ["HelixCLI"], path: "Sources/CLI/helix-infra"),
     module(
-      "HelixCLI",
+      "HelixCLI", in: "CLI",
       [
-        "HelixAge", "HelixAnsible", "HelixApp", "HelixCloud", "HelixFailover", "HelixInventory",
-        "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixManifests", "HelixModel", "HelixPlan",
-        "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets", "HelixSpec", "HelixStatus",
-        "HelixSystem", "HelixUpgradeController", argumentParser,
+        "HelixAdoption", "HelixAge", "HelixAnsible", "HelixApp", "HelixCluster", "HelixFailover",
+        "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixLinodeAPI",
+        "HelixManifests", "HelixModel", "HelixPlan", "HelixRun", "HelixSOPS", "HelixSSH",
+        "HelixSecrets", "HelixSpec", "HelixStatus", "HelixSupportBundle", "HelixSystem",
+        "HelixUpgradeController", argumentParser,
+      ], hasScripts: true),
+
+    module(
+      "HelixFailover", in: "Application",
+      [
+        "HelixApp", "HelixArtifacts", "HelixCluster", "HelixK3s", "HelixK3sOps", "HelixKubernetes",
+        "HelixLinode", "HelixModel", "HelixPlan", "HelixPreflight", "HelixRun", "HelixSSH",
+        "HelixSpec", "HelixStatus", "HelixSystem",
       ], hasScripts: true),
     module(
-      "HelixFailover",
+      "HelixSupportBundle", in: "Application",
       [
-        "HelixApp", "HelixArtifacts", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode",
-        "HelixModel", "HelixPlan", "HelixRun", "HelixSSH", "HelixSpec", "HelixStatus",
-        "HelixSystem",
+        "HelixApp", "HelixCluster", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixRun",
+        "HelixSSH", "HelixSpec", "HelixStatus", "HelixSystem",
       ], hasScripts: true),
     module(
-      "HelixApp",
+      "HelixApp", in: "Application",
       [
-        "HelixAge", "HelixAnsible", "HelixArtifacts", "HelixCloud", "HelixHost", "HelixInventory",
-        "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixManifests", "HelixModel", "HelixPlan",
-        "HelixPlaybooks", "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets", "HelixSpec",
+        "HelixAdoption", "HelixAge", "HelixAnsible", "HelixArtifacts", "HelixCluster", "HelixHost",
+        "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixLinode", "HelixLinodeAPI",
+        "HelixManifests", "HelixModel", "HelixOSUpdate", "HelixPlan", "HelixPlaybooks",
+        "HelixRollout", "HelixRun", "HelixSOPS", "HelixSSH", "HelixSecrets", "HelixSpec",
         "HelixSystem", "HelixUpgradeController", "HelixYAML", logging,
       ]),
 
-    // Features
     module(
-      "HelixLinode",
+      "HelixAdoption", in: "Features",
+      ["HelixCluster", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
+    module(
+      "HelixAnsible", in: "Features", ["HelixCluster", "HelixModel", "HelixPlan", "HelixSpec"],
+      hasScripts: true),
+    module(
+      "HelixHost", in: "Features", ["HelixModel", "HelixPackages", "HelixPlan", "HelixSpec"],
+      hasScripts: true),
+    module(
+      "HelixK3s", in: "Features",
       [
-        "HelixCloud", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixManifests", "HelixModel",
-        "HelixPlan", "HelixSpec",
+        "HelixCluster", "HelixKubernetes", "HelixModel", "HelixPackages", "HelixPlan",
+        "HelixPreflight", "HelixRollout", "HelixSpec", "HelixYAML",
       ], hasScripts: true),
     module(
-      "HelixStatus",
+      "HelixK3sOps", in: "Features",
       [
-        "HelixHost", "HelixK3s", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan",
+        "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixRollout",
         "HelixSpec",
-        "HelixUpgradeController",
       ], hasScripts: true),
     module(
-      "HelixUpgradeController",
-      ["HelixK3s", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan", "HelixSpec"],
+      "HelixLinode", in: "Features",
+      [
+        "HelixCluster", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinodeAPI",
+        "HelixManifests", "HelixModel", "HelixPlan", "HelixRollout", "HelixSpec",
+      ], hasScripts: true),
+    module(
+      "HelixManifests", in: "Features",
+      ["HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"],
       hasScripts: true),
     module(
-      "HelixManifests", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"],
-      hasScripts: true),
+      "HelixOSUpdate", in: "Features",
+      [
+        "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPackages", "HelixPlan",
+        "HelixRollout", "HelixSpec",
+      ], hasScripts: true),
     module(
-      "HelixK3sOps", ["HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"],
-      hasScripts: true),
-    module("HelixAnsible", ["HelixK3s", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
+      "HelixPreflight", in: "Features",
+      ["HelixCluster", "HelixModel", "HelixPlan", "HelixRollout", "HelixSpec"], hasScripts: true),
     module(
-      "HelixK3s",
-      ["HelixKubernetes", "HelixModel", "HelixPackages", "HelixPlan", "HelixSpec", "HelixYAML"],
-      hasScripts: true),
-    module("HelixKubernetes", ["HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
+      "HelixStatus", in: "Features",
+      [
+        "HelixCluster", "HelixHost", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan",
+        "HelixSpec", "HelixUpgradeController",
+      ], hasScripts: true),
     module(
-      "HelixHost", ["HelixModel", "HelixPackages", "HelixPlan", "HelixSpec"], hasScripts: true),
-    module("HelixPackages", ["HelixModel"], hasScripts: true),
+      "HelixUpgradeController", in: "Features",
+      [
+        "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan",
+        "HelixPreflight", "HelixRollout", "HelixSpec",
+      ], hasScripts: true),
 
-    // The user's files
     module(
-      "HelixPlaybooks",
+      "HelixRollout", in: "Domain",
+      ["HelixCluster", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
+    module(
+      "HelixCluster", in: "Domain",
+      ["HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec", "HelixYAML"], hasScripts: true),
+    module(
+      "HelixKubernetes", in: "Domain", ["HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
+    module("HelixPackages", in: "Domain", ["HelixModel"], hasScripts: true),
+
+    module(
+      "HelixPlaybooks", in: "Input",
       ["HelixInventory", "HelixModel", "HelixSpec", "HelixTemplates", "HelixYAML"]),
     module(
-      "HelixInventory", ["HelixModel", "HelixRE2", "HelixSpec", "HelixTemplates", "HelixYAML"]),
-    module("HelixSpec", ["HelixModel"]),
-    module("HelixTemplates", ["HelixModel"]),
+      "HelixInventory", in: "Input",
+      ["HelixModel", "HelixRE2", "HelixSpec", "HelixTemplates", "HelixYAML"]),
+    module("HelixSpec", in: "Input", ["HelixModel"]),
 
-    // Engine
-    module("HelixRun", ["HelixModel", "HelixPlan", "HelixSystem"], hasScripts: true),
-    module("HelixPlan", ["HelixModel"], hasScripts: true),
-    module("HelixModel"),
+    module("HelixArtifacts", in: "Access", ["CLibCurl", "HelixModel", "HelixSystem", crypto]),
+    module("HelixLinodeAPI", in: "Access", ["HelixModel", "HelixSystem"]),
+    module("HelixSSH", in: "Access", ["CLibSSH2", "HelixModel", "HelixSystem"], hasScripts: true),
+    module(
+      "HelixSecrets", in: "Access",
+      ["HelixAge", "HelixModel", "HelixSOPS", "HelixSystem", crypto, cryptoExtras]),
+    module(
+      "HelixSOPS", in: "Access",
+      ["HelixAge", "HelixModel", "HelixRE2", "HelixSystem", "HelixYAML", crypto]),
+    module("HelixAge", in: "Access", ["CLibSSH2", "HelixModel", crypto, cryptoExtras]),
+    .systemLibrary(
+      name: "CLibCurl", path: "Sources/Access/CLibCurl", pkgConfig: "libcurl",
+      providers: [.apt(["libcurl4-openssl-dev"])]),
+    .systemLibrary(
+      name: "CLibSSH2", path: "Sources/Access/CLibSSH2", pkgConfig: "libssh2",
+      providers: [.apt(["libssh2-1-dev"])]),
 
-    // Support
-    module("HelixCloud", ["HelixModel", "HelixSystem"]),
-    module("HelixArtifacts", ["CLibCurl", "HelixModel", "HelixSystem", crypto]),
-    module("HelixSSH", ["CLibSSH2", "HelixModel", "HelixSystem"], hasScripts: true),
-    module(
-      "HelixSecrets", ["HelixAge", "HelixModel", "HelixSOPS", "HelixSystem", crypto, cryptoExtras]),
-    module(
-      "HelixSOPS", ["HelixAge", "HelixModel", "HelixRE2", "HelixSystem", "HelixYAML", crypto]),
-    module("HelixAge", ["CLibSSH2", "HelixModel", crypto, cryptoExtras]),
-    module("HelixYAML", ["HelixModel"]),
-    module("HelixRE2", ["CRE2"]),
-    module("HelixSystem", ["CHelixSystem", "HelixModel"], hasScripts: true),
-    // docs/decisions/0015-real-re2.md says why. `:libre2.a` puts it into the program.
+    module("HelixTemplates", in: "Syntax", ["HelixModel"]),
+    module("HelixYAML", in: "Syntax", ["HelixModel"]),
+    module("HelixRE2", in: "Syntax", ["CRE2"]),
+    // docs/decisions/0015-real-re2.md has the reasons. `:libre2.a` links it statically.
     .target(
-      name: "CRE2",
+      name: "CRE2", path: "Sources/Syntax/CRE2",
       linkerSettings: [.linkedLibrary(Context.environment["HELIX_RE2"] ?? "re2")]),
-    .systemLibrary(name: "CHelixSystem"),
-    .systemLibrary(
-      name: "CLibCurl", pkgConfig: "libcurl", providers: [.apt(["libcurl4-openssl-dev"])]),
-    .systemLibrary(
-      name: "CLibSSH2", pkgConfig: "libssh2", providers: [.apt(["libssh2-1-dev"])]),
+
+    module("HelixRun", in: "Engine", ["HelixModel", "HelixPlan", "HelixSystem"], hasScripts: true),
+    module("HelixPlan", in: "Engine", ["HelixModel"], hasScripts: true),
+    module("HelixSystem", in: "Engine", ["CHelixSystem", "HelixModel"], hasScripts: true),
+    module("HelixModel", in: "Engine"),
+    .systemLibrary(name: "CHelixSystem", path: "Sources/Engine/CHelixSystem"),
 
     tests(
       "DocsTests",
@@ -172,32 +217,103 @@ let package = Package(
         "helix-infra", argumentParser,
       ]),
     tests(
-      "FeatureTests",
+      "HelixAdoptionTests",
       [
-        "HelixAge", "HelixAnsible", "HelixApp", "HelixCloud", "HelixFailover", "HelixHost",
-        "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode",
-        "HelixManifests", "HelixModel", "HelixPackages", "HelixPlan", "HelixPlaybooks", "HelixRun",
-        "HelixSOPS", "HelixSecrets", "HelixSpec", "HelixStatus", "HelixUpgradeController",
+        "HelixAdoption", "HelixCluster", "HelixModel", "HelixSpec", "ResourceTestSupport",
         "TestSupport",
-      ], exclude: ["Fixtures"]),
+      ]),
     tests(
       "HelixAgeTests",
       ["FuzzTargets", "HelixAge", "HelixModel", "HelixSSH", "TestSupport", crypto],
       exclude: ["Fixtures"]),
+    tests(
+      "HelixAnsibleTests",
+      [
+        "HelixAnsible", "HelixModel", "HelixPlan", "HelixSpec", "ResourceTestSupport",
+        "TestSupport",
+      ]),
+    tests(
+      "HelixAppTests",
+      [
+        "HelixApp", "HelixCLI", "HelixCluster", "HelixK3s", "HelixManifests", "HelixModel",
+        "HelixPlan", "HelixRollout", "HelixRun", "HelixSecrets", "HelixSpec", "HelixStatus",
+        "HelixUpgradeController", "ResourceTestSupport", "TestSupport",
+      ], exclude: ["Fixtures"]),
     tests("HelixArtifactsTests", ["HelixArtifacts", "HelixModel", "TestSupport", crypto]),
     tests(
       "HelixCLITests",
       [
-        "HelixApp", "HelixCLI", "HelixFailover", "HelixInventory", "HelixK3s", "HelixModel",
-        "HelixPlan", "HelixRun",
-        "HelixSSH", "HelixSecrets", "HelixSpec", "HelixStatus", "HelixUpgradeController",
-        "RecordedHosts", "TestSupport", "helix-infra",
+        "HelixApp", "HelixCLI", "HelixCluster", "HelixFailover", "HelixInventory", "HelixK3s",
+        "HelixModel", "HelixPlan", "HelixRun", "HelixSSH", "HelixSecrets", "HelixSpec",
+        "HelixStatus", "HelixUpgradeController", "RecordedHosts", "ResourceTestSupport",
+        "TestSupport", "helix-infra",
       ], exclude: ["Fixtures", "Scripts"]),
-    tests("HelixCloudTests", ["HelixCloud", "HelixModel", "TestSupport"]),
+    tests(
+      "HelixClusterTests",
+      [
+        "HelixCluster", "HelixFailover", "HelixInventory", "HelixK3s", "HelixK3sOps", "HelixModel",
+        "HelixPlan", "HelixRollout", "HelixRun", "HelixSpec", "HelixStatus", "ResourceTestSupport",
+        "TestSupport",
+      ], exclude: ["Fixtures"]),
+    tests(
+      "HelixFailoverTests",
+      [
+        "HelixApp", "HelixCluster", "HelixFailover", "HelixKubernetes", "HelixModel", "HelixPlan",
+        "HelixRun", "HelixSpec", "HelixStatus", "ResourceTestSupport", "TestSupport",
+      ]),
+    tests(
+      "HelixHostTests",
+      [
+        "HelixApp", "HelixHost", "HelixModel", "HelixPackages", "HelixPlan", "HelixPlaybooks",
+        "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
+      ], exclude: ["Fixtures"]),
     tests(
       "HelixInventoryTests",
       ["HelixInventory", "HelixModel", "HelixSpec", "HelixYAML", "TestSupport"],
       exclude: ["Fixtures"]),
+    tests(
+      "HelixK3sOpsTests",
+      [
+        "HelixCluster", "HelixK3s", "HelixK3sOps", "HelixModel", "HelixPlan", "HelixRollout",
+        "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
+      ]),
+    tests(
+      "HelixK3sTests",
+      [
+        "HelixApp", "HelixCluster", "HelixFailover", "HelixHost", "HelixK3s", "HelixK3sOps",
+        "HelixLinode", "HelixModel", "HelixPlan", "HelixRollout", "HelixRun", "HelixSpec",
+        "ResourceTestSupport", "TestSupport",
+      ], exclude: ["Fixtures"]),
+    tests(
+      "HelixKubernetesTests",
+      ["HelixKubernetes", "HelixModel", "HelixPlan", "ResourceTestSupport", "TestSupport"]),
+    tests("HelixLinodeAPITests", ["HelixLinodeAPI", "HelixModel", "TestSupport"]),
+    tests(
+      "HelixLinodeTests",
+      [
+        "HelixApp", "HelixCluster", "HelixK3s", "HelixLinode", "HelixModel", "HelixPlan",
+        "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
+      ]),
+    tests(
+      "HelixManifestsTests",
+      [
+        "HelixAge", "HelixApp", "HelixCluster", "HelixInventory", "HelixKubernetes",
+        "HelixManifests", "HelixModel", "HelixPlan", "HelixRun", "HelixSOPS", "HelixSecrets",
+        "HelixSpec", "HelixUpgradeController", "ResourceTestSupport", "TestSupport",
+      ]),
+    tests("HelixModelTests", ["HelixModel", "TestSupport"]),
+    tests(
+      "HelixOSUpdateTests",
+      [
+        "HelixModel", "HelixOSUpdate", "HelixPlan", "HelixRun", "ResourceTestSupport",
+        "TestSupport",
+      ]),
+    tests(
+      "HelixPackagesTests",
+      [
+        "HelixHost", "HelixModel", "HelixOSUpdate", "HelixPackages", "HelixPlan", "HelixSpec",
+        "ResourceTestSupport", "TestSupport",
+      ]),
     tests("HelixPlanTests", ["HelixModel", "HelixPlan", "TestSupport"]),
     tests(
       "HelixPlaybooksTests",
@@ -205,10 +321,25 @@ let package = Package(
         "HelixApp", "HelixInventory", "HelixModel", "HelixPlaybooks", "HelixSpec", "HelixTemplates",
         "HelixYAML", "TestSupport",
       ], exclude: ["Fixtures"]),
+    tests(
+      "HelixPreflightTests",
+      [
+        "HelixCluster", "HelixK3s", "HelixModel", "HelixPlan", "HelixPreflight", "HelixSpec",
+        "HelixStatus", "ResourceTestSupport", "TestSupport",
+      ], exclude: ["Fixtures"]),
     tests("HelixRE2Tests", ["HelixRE2"]),
     tests(
-      "HelixRunTests", ["HelixModel", "HelixPlan", "HelixRun", "HelixSystem", "TestSupport"],
-      exclude: ["Fixtures"]),
+      "HelixRolloutTests",
+      [
+        "HelixApp", "HelixCluster", "HelixK3s", "HelixModel", "HelixPlan", "HelixRollout",
+        "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
+      ]),
+    tests(
+      "HelixRunTests",
+      [
+        "HelixCLI", "HelixModel", "HelixPlan", "HelixRun", "HelixSystem", "ResourceTestSupport",
+        "TestSupport",
+      ], exclude: ["Fixtures"]),
     tests(
       "HelixSOPSTests", ["HelixAge", "HelixModel", "HelixSOPS", "TestSupport"],
       exclude: ["Fixtures", "Reference"]),
@@ -219,10 +350,37 @@ let package = Package(
       "HelixSecretsTests", ["HelixAge", "HelixModel", "HelixSOPS", "HelixSecrets", "TestSupport"],
       exclude: ["Reference"]),
     tests(
+      "HelixStatusTests",
+      [
+        "HelixApp", "HelixCLI", "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel",
+        "HelixPlan", "HelixRun", "HelixSpec", "HelixStatus", "HelixUpgradeController",
+        "ResourceTestSupport", "TestSupport",
+      ], exclude: ["Fixtures"]),
+    tests(
+      "HelixSupportBundleTests",
+      [
+        "HelixApp", "HelixCLI", "HelixCluster", "HelixModel", "HelixPlan", "HelixRun", "HelixSpec",
+        "HelixSupportBundle", "TestSupport",
+      ]),
+    tests(
       "HelixTemplatesTests", ["HelixModel", "HelixTemplates", "TestSupport"], exclude: ["Fixtures"]),
+    tests(
+      "HelixUpgradeControllerTests",
+      [
+        "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixRollout",
+        "HelixSpec", "HelixUpgradeController", "ResourceTestSupport", "TestSupport",
+      ], exclude: ["Fixtures"]),
     tests("HelixYAMLTests", ["HelixModel", "HelixYAML", "TestSupport", yams]),
     tests("HouseRulesTests"),
     tests("LabTests", ["TestSupport", "helix-infra"], exclude: ["Layouts", "Twins"]),
+    tests(
+      "ResourceTestSupport",
+      [
+        "HelixAdoption", "HelixApp", "HelixCluster", "HelixHost", "HelixK3s", "HelixK3sOps",
+        "HelixKubernetes", "HelixLinode", "HelixLinodeAPI", "HelixManifests", "HelixModel",
+        "HelixOSUpdate", "HelixPlan", "HelixRollout", "HelixRun", "HelixSecrets", "HelixSpec",
+        "HelixStatus", "HelixUpgradeController", "TestSupport",
+      ], exclude: ["Fixtures"]),
     testLibrary(
       "FuzzTargets", ["HelixAge", "HelixSOPS", "TestSupport"], path: "Tests/Fuzz/Targets"),
     testLibrary(

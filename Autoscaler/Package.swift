@@ -29,7 +29,7 @@ let package = Package(
   targets: [
     .executableTarget(
       name: "helix-autoscaler",
-      dependencies: ["AutoscalerServer", .product(name: "HelixCloud", package: "helix-infra")],
+      dependencies: ["AutoscalerServer", .product(name: "HelixLinodeAPI", package: "helix-infra")],
       swiftSettings: strict),
     .target(
       name: "AutoscalerServer",
@@ -39,7 +39,7 @@ let package = Package(
         .product(name: "GRPCCore", package: "grpc-swift-2"),
         .product(name: "GRPCNIOTransportHTTP2Posix", package: "grpc-swift-nio-transport"),
         .product(name: "GRPCProtobuf", package: "grpc-swift-protobuf"),
-        .product(name: "HelixCloud", package: "helix-infra"),
+        .product(name: "HelixLinodeAPI", package: "helix-infra"),
         .product(name: "NIOCore", package: "swift-nio"),
         .product(name: "NIOHTTP1", package: "swift-nio"),
         .product(name: "NIOPosix", package: "swift-nio"),

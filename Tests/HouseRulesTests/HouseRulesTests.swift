@@ -1,15 +1,26 @@
 import Foundation
 import Testing
 
+/// The directories of `Sources`, from the top layer to the bottom one.
+private let layers = [
+  "CLI", "Application", "Features", "Domain", "Input", "Access", "Syntax", "Engine",
+]
+
+/// The index in `layers` of each module.
+private let layerOfModule: [String: Int] = Dictionary(
+  uniqueKeysWithValues: layers.enumerated().flatMap { index, layer in
+    entries(of: "Sources/\(layer)").map { ($0, index) }
+  })
+
 /// The Swift modules; Package.swift declares what each may import, and the build enforces it.
-private let modules =
-  ((try? FileManager.default.contentsOfDirectory(atPath: root + "/Sources")) ?? [])
-  .filter { !$0.hasPrefix("C") }.sorted()
+private let modules = layerOfModule.keys.filter { !$0.hasPrefix("C") }.sorted()
 
 /// Pure modules that import nothing from the platform, not even Foundation.
 private let platformIndependentModules: Set<String> = [
-  "HelixAnsible", "HelixHost", "HelixK3s", "HelixK3sOps", "HelixKubernetes", "HelixLinode",
-  "HelixManifests", "HelixModel", "HelixPackages", "HelixPlan", "HelixRE2", "HelixSpec",
+  "HelixAdoption", "HelixAnsible", "HelixCluster", "HelixHost", "HelixK3s", "HelixK3sOps",
+  "HelixKubernetes", "HelixLinode",
+  "HelixManifests", "HelixModel", "HelixOSUpdate", "HelixPackages", "HelixPlan", "HelixPreflight",
+  "HelixRE2", "HelixRollout", "HelixSpec",
   "HelixStatus", "HelixTemplates", "HelixUpgradeController", "HelixYAML",
 ]
 
@@ -18,6 +29,19 @@ private let pureModules = platformIndependentModules.union(["HelixInventory", "H
 
 @Suite("source code conventions")
 struct HouseRulesTests {
+  @Test("every module is in a layer, and imports nothing from a higher one")
+  func layering() throws {
+    #expect(entries(of: "Sources").sorted() == layers.sorted())
+    for (module, layer) in layerOfModule {
+      for file in try sources(of: module) {
+        for imported in file.lines.prefix(40).compactMap(importedModule) {
+          #expect(
+            layerOfModule[imported, default: .max] >= layer, "\(file.path) imports \(imported)")
+        }
+      }
+    }
+  }
+
   @Test(
     "platform-independent modules import no platform library",
     arguments: platformIndependentModules.sorted())
@@ -138,12 +162,19 @@ private struct SourceFile {
 private let root = URL(fileURLWithPath: #filePath)
   .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent().path
 
+private func entries(of directory: String) -> [String] {
+  let names = (try? FileManager.default.contentsOfDirectory(atPath: "\(root)/\(directory)")) ?? []
+  return names.filter { !$0.hasPrefix(".") }
+}
+
 private func sources(of module: String) throws -> [SourceFile] {
-  let folder = "\(root)/Sources/\(module)"
+  let layer = layers[try #require(layerOfModule[module])]
+  let folder = "\(root)/Sources/\(layer)/\(module)"
   let names = try FileManager.default.subpathsOfDirectory(atPath: folder)
   return try names.filter { $0.hasSuffix(".swift") }.sorted().map { name in
     let text = try String(contentsOfFile: "\(folder)/\(name)", encoding: .utf8)
-    return SourceFile(path: "Sources/\(module)/\(name)", lines: text.components(separatedBy: "\n"))
+    return SourceFile(
+      path: "Sources/\(layer)/\(module)/\(name)", lines: text.components(separatedBy: "\n"))
   }
 }
 

@@ -97,7 +97,7 @@ extension EndToEndTests {
     @discardableResult
     private func task(_ name: String, _ arguments: String...) throws -> ProcessResult {
       let environment = moto.environment.merging([
-        "PATH": "\(repository.path)/Tests/AWS:\(moto.environment["PATH"] ?? "")",
+        "PATH": "\(repository.path)/Tests/Doubles/AWS:\(moto.environment["PATH"] ?? "")",
         "LAB_FOLDER": lab.folder.path, "LAB_NAME": lab.name, "LAB_SPARE": "master-2 master-3",
         "LINODE_URL": LabLinode.url, "LINODE_TOKEN": FakeLinode.token, "HELIX": helixInfra,
       ]) { $1 }

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  /// A k3s cluster on master-4 serves the API of moto's EKS, and Tests/Velero simulates Velero in both clusters.
+  /// A k3s cluster on master-4 serves the API of moto's EKS, and Tests/Doubles/Velero simulates Velero in both clusters.
   @Suite("failover to EKS", .long)
   struct FailoverEKSTests {
     private var site: FailoverLab
@@ -40,7 +40,8 @@ extension EndToEndTests {
       site.environment["EKS_KUBECONFIG"] =
         eks.folder.appending(path: ".helix-infra/kubeconfig").path
       for (path, name) in [
-        ("Tests/FeatureTests/Fixtures/velero-fields.yaml", "1"), ("Tests/Velero/install.yaml", "2"),
+        ("Tests/Doubles/Velero/velero-fields.yaml", "1"),
+        ("Tests/Doubles/Velero/install.yaml", "2"),
       ] {
         try home.write(try FailoverLab.text(of: path), to: "eks/\(name).yaml")
         try site.apply([try FailoverLab.text(of: path)], on: "master-1")
@@ -60,7 +61,7 @@ extension EndToEndTests {
         ], name: "warm", platform: "eks")
       velero = try [home, eks].map {
         try home.start(
-          repository.appending(path: "Tests/Velero/server").path,
+          repository.appending(path: "Tests/Doubles/Velero/server").path,
           [
             home.folder.appending(path: "bucket").path,
             $0.folder.appending(path: ".helix-infra/kubeconfig").path,

@@ -6,7 +6,7 @@ import Testing
 struct FailoverLab {
   let lab: Lab
   let workingCopy: WorkingCopy
-  /// Additional environment variables for Tests/AWS/aws.
+  /// Additional environment variables for Tests/Doubles/AWS/aws.
   var environment = ["LAB_SPARE": "worker-3 worker-4"]
   private let moto: Moto
   private var policy: URL { workingCopy.folder.appending(path: "policy.json") }
@@ -23,7 +23,7 @@ struct FailoverLab {
   /// Starts a program against moto; helix-infra is restricted to the IAM policy that `failover policy` prints.
   func start(_ program: String, _ arguments: [String]) throws -> RunningProcess {
     var environment = moto.environment.merging(environment) { $1 }
-    environment["PATH"] = "\(repository.path)/Tests/AWS:\(environment["PATH"] ?? "")"
+    environment["PATH"] = "\(repository.path)/Tests/Doubles/AWS:\(environment["PATH"] ?? "")"
     environment["LAB_FOLDER"] = lab.folder.path
     environment["LAB_NAME"] = lab.name
     if program == helixInfra { environment["STRICT_AWS_POLICY"] = policy.path }

@@ -139,7 +139,7 @@ final class LabLinode {
   }
 
   private func start() throws {
-    let tools = repository.appending(path: "Tests/LinodeAPI")
+    let tools = repository.appending(path: "Tests/Doubles/LinodeAPI")
     let arguments =
       [
         "LAB_FOLDER=\(lab.folder.path)", "LAB_NAME=\(lab.name)",

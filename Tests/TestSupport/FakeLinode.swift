@@ -1,10 +1,10 @@
 package import Foundation
 
-/// Runs the fake Linode API in `Tests/LinodeAPI` until deinitialization; its state survives server restarts.
+/// Runs the fake Linode API in `Tests/Doubles/LinodeAPI` until deinitialization; its state survives server restarts.
 package final class FakeLinode {
   package static let token = "linode-token-of-the-tests"
   private static let folder = URL(fileURLWithPath: #filePath)
-    .deletingLastPathComponent().deletingLastPathComponent().appending(path: "LinodeAPI")
+    .deletingLastPathComponent().deletingLastPathComponent().appending(path: "Doubles/LinodeAPI")
 
   package let state: URL
   package private(set) var address = ""

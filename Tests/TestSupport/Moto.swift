@@ -17,7 +17,7 @@ package final class Moto {
     start: (String, [String]) throws -> RunningProcess = { try RunningProcess($0, $1) }
   ) throws {
     folder = try ScratchFolder()
-    let program = repository.appending(path: "Tests/AWS/moto").path
+    let program = repository.appending(path: "Tests/Doubles/AWS/moto").path
     let running = try start(program, [folder.path] + address)
     self.running = running
     let file = folder.file("endpoint")

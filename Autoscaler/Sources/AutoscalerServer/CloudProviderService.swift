@@ -1,5 +1,5 @@
 internal import GRPCCore
-internal import HelixCloud
+internal import HelixLinodeAPI
 
 /// Implements cluster-autoscaler's gRPC cloud provider service with Linode pools.
 struct CloudProviderService: ProtoCloudProvider.SimpleServiceProtocol {

@@ -1,6 +1,6 @@
 internal import Foundation
 internal import GRPCCore
-internal import HelixCloud
+internal import HelixLinodeAPI
 
 /// Writes one line to stderr, which journald reads.
 package func log(_ message: String) {

@@ -1,5 +1,5 @@
 public import GRPCCore
-public import HelixCloud
+public import HelixLinodeAPI
 
 extension ProtoNodeGroup {
   init(_ group: NodeGroup) {

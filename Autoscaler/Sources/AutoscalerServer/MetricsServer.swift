@@ -1,4 +1,4 @@
-internal import HelixCloud
+internal import HelixLinodeAPI
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix

@@ -1,6 +1,6 @@
 internal import Crypto
 internal import Foundation
-package import HelixCloud
+package import HelixLinodeAPI
 internal import X509
 
 extension TLSKeyPair {

@@ -3,7 +3,7 @@ internal import Dispatch
 internal import Foundation
 internal import GRPCCore
 internal import GRPCNIOTransportHTTP2Posix
-package import HelixCloud
+package import HelixLinodeAPI
 
 /// The server for cluster-autoscaler, with its options.
 package struct AutoscalerServer: ParsableArguments {

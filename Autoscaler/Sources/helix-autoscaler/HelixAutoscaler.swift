@@ -1,6 +1,6 @@
 internal import ArgumentParser
 internal import AutoscalerServer
-internal import HelixCloud
+internal import HelixLinodeAPI
 
 @main
 struct HelixAutoscaler: AsyncParsableCommand {

@@ -1,0 +1,291 @@
+package import HelixCluster
+import HelixModel
+package import HelixPlan
+package import HelixRun
+import HelixSSH
+import HelixSpec
+
+/// One run that takes the lock, plans, asks for approval and applies.
+package struct ApplyRun: Sendable {
+  /// The name of the command, for the lock and the run record.
+  private let command: String
+  /// The operation to apply; nil applies the playbooks of the request.
+  package var operation: (any ClusterOperation)?
+  package var settings: RunSettings
+  private let ui: any ApplyInterface
+  /// The saved plan to apply, whose request overrides the one in `settings`.
+  package var saved: SavedPlan?
+  /// Whether the cluster's name has to be typed to approve.
+  package var asksForClusterName = false
+  /// The operation that this run is a phase of; nil if it is the whole command.
+  package var parent: Parent?
+  /// The digest of the source files at the time an earlier round was approved.
+  var approvedDigest: String?
+
+  /// The state shared by the runs of a longer operation, such as a failover.
+  package struct Parent: Sendable {
+    package var record: RunRecord
+    /// A check that runs before each step and throws to stop the run.
+    package var permit: @Sendable () async throws -> Void
+    /// Whether the run skips unreachable hosts, and continues without the lock if they prevent acquiring it.
+    package var skipsUnreachableHosts = false
+
+    package init(record: RunRecord, permit: @escaping @Sendable () async throws -> Void) {
+      self.record = record
+      self.permit = permit
+    }
+  }
+
+  package init(
+    _ command: String, _ operation: (any ClusterOperation)? = nil, settings: RunSettings,
+    ui: any ApplyInterface
+  ) {
+    self.command = command
+    self.operation = operation
+    self.settings = settings
+    self.ui = ui
+  }
+
+  /// - Returns: The plan that was applied, and a digest of the files that it was made from.
+  @discardableResult
+  package func run() async throws -> (plan: Plan, digest: String) {
+    let project = try Project.load(
+      saved?.request ?? settings.request, operation: operation, catalogue: settings.catalogue,
+      vault: settings.vault)
+    if let approvedDigest, approvedDigest != project.digest {
+      throw Failure(.refused, changedFilesError)
+    }
+    do {
+      return try await RunLock.withLock(for: project.inventory.cluster?.name.value) {
+        try await apply(project)
+      }
+    } catch let taken as RunLock.HeldError {
+      throw Failure(.locked, taken.diagnostic)
+    }
+  }
+
+  private func apply(
+    _ project: Project
+  ) async throws -> (plan: Plan, digest: String) {
+    let progress = ui.makeProgress()
+    let session = try await CommandContext(
+      project, settings.connection, secretsDirectory: settings.secretsDirectory, events: progress)
+    if let saved { try saved.refuseChangedSources(now: project.sources) }
+    let cancellation = StopRequest()
+    let signals = StopSignals(cancellation)
+    defer { signals.end() }
+    let run = RunIdentity.current(command)
+    let lock = session.clusterLock(for: run)
+    let (held, lockErrors) = try await unlessStopped(cancellation) {
+      try await acquire(lock, for: project)
+    }
+    let approvalStop = StopRequest()
+    signals.forward(to: approvalStop)
+    do {
+      // A signal may have arrived while the handler was being swapped.
+      if cancellation.isRequested { throw Failure(.interrupted) }
+      let (plan, overview, applied) = try await unlessStopped(approvalStop) {
+        try await planAndApprove(session, lockErrors: lockErrors)
+      }
+      if approvalStop.isRequested { throw Failure(.interrupted) }
+      await applied?.writeMissingRecords(session.connections.shells, fence: held?.fence)
+      var summary: RunSummary?
+      if !plan.pending.isEmpty {
+        summary = try await execute(plan, overview, applied, session, run, held, progress, signals)
+      } else {
+        if let applied { await session.storeAppliedState(plan, applied, nil, fence: held?.fence) }
+        try await recordDeferred(plan, overview, session, run)
+      }
+      await held?.release()
+      if (summary?.verdict ?? .done) == .done {
+        if parent == nil { await checkEndpoint(after: plan, session, signals) }
+        await session.close()
+      }
+      try conclude(RunOutcome(plan: plan, summary: summary), lost: await held?.loss)
+      return (plan, project.digest)
+    } catch {
+      await held?.release()
+      throw error
+    }
+  }
+
+  /// Warns about an endpoint that does not answer; a failed or interrupted check does not change the exit code.
+  private func checkEndpoint(
+    after plan: Plan, _ session: CommandContext, _ signals: StopSignals
+  ) async {
+    let stop = StopRequest()
+    signals.forward(to: stop)
+    let warning = try? await unlessStopped(stop) {
+      try await session.endpointWarning(afterChanges: !plan.pending.isEmpty)
+    }
+    if let warning { ui.report([warning]) }
+  }
+
+  /// Acquires the cluster lock, if the project involves a cluster.
+  ///
+  /// The lock needs root on the servers. If the project may not need root, access errors are returned, not thrown.
+  private func acquire(
+    _ lock: ClusterLock?, for project: Project
+  ) async throws -> (held: HeldLock?, errors: [Diagnostic]) {
+    do {
+      let held = try await lock?.acquire()
+      for holder in held?.staleHolders ?? [] {
+        ui.note("replaced the stale lock of \(holder.description), whose process has exited\n")
+      }
+      return (held, [])
+    } catch let refusal as ClusterLock.AcquireError {
+      switch refusal {
+      case .taken(let diagnostic): throw Failure(.locked, diagnostic)
+      case .unreachable(let diagnostics):
+        if parent?.skipsUnreachableHosts == true { return (nil, []) }
+        guard project.operation != nil || project.desired.requiresRoot else {
+          return (nil, diagnostics)
+        }
+        throw Failure(.refused, diagnostics)
+      }
+    }
+  }
+
+  /// Computes and shows the plan, and returns it after approval; the applied state is nil if locking failed.
+  private func planAndApprove(
+    _ session: CommandContext, lockErrors: [Diagnostic]
+  ) async throws -> (Plan, RunOverview?, AppliedState?) {
+    let (currentPlan, applied) = try await session.plan(
+      isUnattended: settings.autoApprove && self.saved == nil)
+    let saved: SavedPlan? = try self.saved?.resolvingAddresses(as: currentPlan)
+    if let saved {
+      try saved.refuseApplied(now: currentPlan)
+      try saved.refuseChangedFacts(now: currentPlan, key: session.fingerprints)
+    }
+    var plan = saved?.plan ?? currentPlan
+    plan.notes = currentPlan.notes
+    if !lockErrors.isEmpty, plan.requiresLock { throw Failure(.refused, lockErrors) }
+    ui.report(plan.warnings)
+    // In a later round of an operation, printing "No changes" would contradict the earlier rounds.
+    if approvedDigest == nil || plan.changes.contains(where: \.isDifference) {
+      ui.show(plan, hostCount: session.project.hosts.count)
+    }
+    try refuseUnsafe(plan, isSaved: saved != nil)
+    if let saved {
+      try refuseUnsafe(currentPlan, isSaved: true)
+      try saved.refuseDifferingChanges(now: currentPlan, key: session.fingerprints)
+    }
+    if let question = plan.graph.steps.lazy.compactMap(\.question).first, !TerminalPrompter().canAsk
+    {
+      throw Failure(
+        .refused,
+        Diagnostic(
+          "cannot prompt for \"\(question)\" without a terminal",
+          reason: "a pause task without a duration waits for input",
+          remedy: "run helix-infra apply in a terminal, or set seconds on the pause task"))
+    }
+    // Read the Git revision first: the user may check out another commit while approval is pending.
+    let overview = await session.overview(of: plan)
+    let lost = (session.project.request.lost ?? []).joined(separator: ",")
+    let name = asksForClusterName ? session.project.inventory.cluster?.name.value : nil
+    if !plan.pending.isEmpty, !settings.autoApprove {
+      try await ui.awaitApproval(
+        of: lost.isEmpty
+          ? "Apply this plan?" : "Apply this plan? \(lost) must never be started again.",
+        typing: name ?? (lost.isEmpty ? "yes" : lost),
+        otherwise: "apply a saved plan with --auto-approve")
+      // A failover may have started while approval was pending.
+      try await session.runPreflights()
+    }
+    return (plan, overview, lockErrors.isEmpty ? applied : nil)
+  }
+
+  private func refuseUnsafe(
+    _ plan: Plan, isSaved: Bool
+  ) throws {
+    guard !plan.refusals.isEmpty else { return }
+    // Other commands operate on the whole cluster, and a saved plan does not accept `--limit`.
+    let canLimit = command == "apply" && !isSaved
+    let limit = canLimit ? plan.limitWithoutRefusals(settings.request.limit) : nil
+    let advice = limit.map { " To apply the changes on the other hosts, add: --limit '\($0)'" }
+    ui.note("Nothing was applied.\(advice ?? "")\n\n")
+    // Connection errors were printed while the facts were read.
+    throw Failure(.refused, plan.refusals.filter { !plan.notes.unreachable.values.contains($0) })
+  }
+
+  private var changedFilesError: Diagnostic {
+    Diagnostic(
+      "the inventory files have changed since \(command) started",
+      reason: "the new changes have not been approved",
+      remedy: "run the command again to resume")
+  }
+
+  private func execute(
+    _ plan: Plan, _ overview: RunOverview?, _ applied: AppliedState?, _ session: CommandContext,
+    _ run: RunIdentity, _ held: HeldLock?, _ progress: any RunProgress, _ signals: StopSignals
+  ) async throws -> RunSummary {
+    // Another run may have taken the lock while the approval was pending.
+    if let loss = await held?.loss { throw Failure(.locked, loss) }
+    let record = try parent?.record ?? RunRecord()
+    var sinks: [any EventSink] = [record]
+    sinks.append(ui.eventStream ?? progress)
+    await progress.expect(plan, parallelism: settings.parallelism)
+    let stop = StopRequest()
+    signals.forward(to: stop)
+    await held?.onLoss { stop.request() }
+    let summary = await session.apply(
+      plan, overview, as: run, fence: held?.fence, parallelism: settings.parallelism, stop: stop,
+      events: MultiplexEventSink(sinks), permit: parent?.permit, ask: progress.ask)
+    await progress.finish()
+    if let applied { await session.storeAppliedState(plan, applied, summary, fence: held?.fence) }
+    // Without the lock, the run has no root access to the servers, or does not connect to them.
+    if held != nil { await session.storeSummary(of: record) }
+    await held?.recheck(after: summary.failures.map(\.diagnostic))
+    // Release the lock before the summary is printed.
+    await held?.release()
+    if let failure = await record.failure { ui.report([failure]) }
+    ui.show(summary, recordPath: record.path)
+    // The causes are printed near the end, where users look first.
+    if !summary.failures.isEmpty { ui.note("\n") }
+    ui.report(summary.failures.map(\.diagnostic))
+    return summary
+  }
+
+  /// Records a run in which every change was deferred.
+  private func recordDeferred(
+    _ plan: Plan, _ overview: RunOverview?, _ session: CommandContext, _ run: RunIdentity
+  ) async throws {
+    guard parent == nil, !plan.deferredScopes.isEmpty else { return }
+    var sinks: [any EventSink] = [try RunRecord()]
+    if let stream = ui.eventStream { sinks.append(stream) }
+    _ = await session.apply(
+      plan, overview, as: run, fence: nil, parallelism: settings.parallelism, stop: StopRequest(),
+      events: MultiplexEventSink(sinks), permit: nil, ask: { _ in nil })
+  }
+
+  /// Prints the last lines, and throws the exit status unless the run did all that was requested.
+  private func conclude(_ outcome: RunOutcome, lost: Diagnostic?) throws {
+    let isLockLost = lost != nil && (outcome.summary?.verdict ?? .done) != .done
+    if let lost, isLockLost { ui.report([lost]) }
+    if parent == nil || outcome.summary != nil { ui.show(outcome, of: command) }
+    let status =
+      isLockLost
+      ? .locked : outcome.status(skipsUnreachableHosts: parent?.skipsUnreachableHosts == true)
+    guard status == .success else { throw Failure(status) }
+  }
+}
+
+extension Plan {
+  /// Whether any step runs as root, or on a host where the login user could become root.
+  var requiresLock: Bool {
+    graph.steps.contains { !$0.instructions.isEmpty && $0.user?.isFenced != false }
+  }
+
+  /// Returns a `--limit` pattern that excludes the hosts with refused changes; nil if that would not help.
+  func limitWithoutRefusals(_ limit: String?) -> String? {
+    var refused: Set<HostName> = []
+    for change in changes {
+      guard case .refused = change.status else { continue }
+      guard let host = change.address.host else { return nil }
+      refused.insert(host)
+    }
+    let others = pending.contains { $0.address.host.map { !refused.contains($0) } ?? false }
+    guard others, refused.count <= 5 else { return nil }
+    return ([limit ?? "all"] + refused.sorted().map { "!\($0)" }).joined(separator: ",")
+  }
+}

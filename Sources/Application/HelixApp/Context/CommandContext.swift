@@ -1,0 +1,244 @@
+import Foundation
+import HelixArtifacts
+import HelixCluster
+import HelixHost
+import HelixK3s
+import HelixLinode
+import HelixLinodeAPI
+import HelixModel
+package import HelixPlan
+package import HelixRun
+package import HelixSecrets
+import HelixSpec
+import HelixSystem
+
+/// The external dependencies of one command: hosts, secrets and artifacts.
+package struct CommandContext {
+  package let project: Project
+  package let fingerprints: KeyedFingerprinter
+  let connections: HostConnections
+  private let secretsContext: SecretsContext
+  private let secrets: CombinedSecretStore
+  /// The age identities for the cluster, selected once so that the plan and the apply use the same identities.
+  private let identities: ClusterAgeIdentities?
+  private let artifacts: ReleaseArtifactStore
+  /// The Linode API client; nil if the project does not use Linode.
+  private let linode: LinodeClient?
+  private let events: any EventSink
+  private let warn: @Sendable (Diagnostic) -> Void
+
+  /// - Throws: a `Diagnostic` if the fingerprint key cannot be read or created, or a password prompt fails.
+  package init(
+    _ project: Project, _ connection: ConnectionSettings, secretsDirectory: String,
+    events: any EventSink
+  ) async throws {
+    try project.refuseHostNameConflicts()
+    let environment = ProcessInfo.processInfo.environment
+    self.project = project
+    self.events = events
+    warn = connection.warn
+    secretsContext = SecretsContext(project.inventory)
+    identities = project.desired.needsIdentityCheck ? try secretsContext.clusterIdentities() : nil
+    self.secrets = secretsContext.store(directory: secretsDirectory, identities: identities)
+    fingerprints = KeyedFingerprinter(
+      key: try FingerprintKeyFile(environment: environment).key(), secrets: self.secrets)
+    let lockHosts = project.involvesCluster ? project.inventory.cluster?.k3s.servers : nil
+    connections = try await HostConnections(
+      project.inventory.hosts, connection, reaching: Set(project.contactedHosts),
+      changing: project.affectedHosts,
+      contacting: Set(project.desired.requiredFacts.keys + (lockHosts ?? [])),
+      ansible: try await project.ansibleEnvironment(), localHosts: project.catalogue.localHosts,
+      secrets: self.secrets)
+    artifacts = try ReleaseArtifactStore(
+      origin: project.inventory.cluster?.k3s.artifacts ?? .releases,
+      cache: ReleaseArtifactStore.defaultCache(environment: environment))
+    if project.desired.requiredFacts[.linode] != nil, let spec = project.inventory.linode {
+      linode = try LinodeClient(spec, secrets: self.secrets)
+    } else {
+      linode = nil
+    }
+  }
+
+  /// Reads the facts of every host, and the checksums of the artifacts that the hosts need.
+  func observe() async throws -> Observation {
+    await connections.shells.checkSudoPasswords(on: project.ansibleHosts)
+    let observer = Observer(shells: connections.shells, key: fingerprints.key, events: events)
+    var requests = project.desired.requiredFacts
+    for query in RootOnlyTasks(project.tasks).facts { requests[query.host]?.append(query.request) }
+    // Without a client, `linode` is an ordinary inventory host.
+    let fromLinode: [FactRequest]? =
+      self.linode == nil ? nil : requests.removeValue(forKey: .linode)
+    async let linode = linode?.observe(fromLinode ?? [])
+    var observation = try await observer.observe(
+      Dictionary(
+        uniqueKeysWithValues: requests.map { host, facts in
+          (host, host == .ansible ? facts : facts + [AppliedState.request])
+        }))
+    if let answers = await linode { observation.hosts[.linode] = answers }
+    withholdSecretFiles(from: &observation)
+    let needed = project.desired.artifacts(observation, fingerprints: fingerprints)
+    for artifact in needed.sorted(by: { ($0.release, $0.file) < ($1.release, $1.file) }) {
+      do {
+        observation.checksums[artifact] = try await artifacts.checksum(of: artifact)
+      } catch var diagnostic as Diagnostic {
+        diagnostic.place =
+          diagnostic.place ?? project.inventory.cluster?.place(of: artifact.release)
+        throw diagnostic
+      }
+    }
+    if let identities {
+      observation.identities = try secretsContext.identityCheck(of: identities, fingerprints)
+    }
+    return observation
+  }
+
+  /// Removes the content of files with secrets from the facts; secrets are decrypted only if a task removes a line.
+  private func withholdSecretFiles(from observation: inout Observation) {
+    var records = AppliedState(observation).known
+    var cached: Redactor?
+    SecretFiles.detect(in: observation, tasks: project.tasks, addingTo: &records) { text in
+      let redactor = cached ?? declaredSecretsRedactor()
+      cached = redactor
+      return redactor.redacted(text) != text
+    }
+    SecretFiles.withhold(records, from: &observation)
+  }
+
+  /// Returns a redactor for the project's secrets.
+  ///
+  /// Unlike `KnownSecrets`, it ignores environment variables, because a saved plan must not depend on them.
+  private func declaredSecretsRedactor() -> Redactor {
+    var values: [(name: String, value: SecretValue)] = []
+    for name in project.declaredSecrets {
+      // Encrypted files also contain Boolean settings; do not treat "false" as a secret.
+      guard let value = try? secrets.value(of: name), value != SecretValue("false") else {
+        continue
+      }
+      values.append((name.rawValue, value))
+    }
+    return Redactor(values: values)
+  }
+
+  /// Runs the catalogue's preflight checks, and returns their warnings.
+  @discardableResult
+  func runPreflights(_ observation: Observation? = nil) async throws -> [Diagnostic] {
+    guard project.involvesCluster else { return [] }
+    var warnings: [Diagnostic] = []
+    for check in project.catalogue.preflights {
+      warnings += try await check(project.inventory, secrets, observation)
+    }
+    return warnings
+  }
+
+  /// Returns the current plan and the applied state stored on the hosts; `path` receives the facts.
+  package func plan(
+    savingFactsTo path: String? = nil, isUnattended: Bool = false
+  ) async throws -> (plan: Plan, applied: AppliedState) {
+    let observation = try await observe()
+    let warnings = try await runPreflights(observation)
+    if let path { try save(observation, to: path) }
+    var plan = try Planner.plan(
+      project.desired, observation: observation, fingerprints: fingerprints,
+      warnings: warnings + project.warnings + RootOnlyTasks(project.tasks).warnings(observation),
+      isUnattended: isUnattended)
+    plan.cluster = project.inventory.cluster?.name.value
+    var applied = AppliedState(observation)
+    guard project.operation == nil, project.request.lost == nil else {
+      return (plan, applied)
+    }
+    let selected = Set(project.hosts)
+    applied.missingRecords = ServiceFiles.missingRecords(in: observation)
+      .filter { selected.contains($0.key) }
+    plan.warnings += project.managedFiles?.warnings(applied.known) ?? []
+    applied.attribute(&plan, sources: project.digest, except: Catalogue.selfDriftingTypes)
+    return (plan, applied)
+  }
+
+  /// Writes the facts for a bug report; they include files and objects that the hosts have not redacted.
+  private func save(_ observation: Observation, to path: String) throws {
+    var known = KnownSecrets(project.inventory, in: secrets)
+    known.add(passwordsOf: connections.shells)
+    let json = String(decoding: try JSONEncoder().encode(observation), as: UTF8.self)
+    // Exempt fact IDs such as `secret:default/db` from redaction, because they look like credentials.
+    var ids: Set<String> = []
+    for case .answered(let answers) in observation.hosts.values {
+      ids.formUnion(answers.keys.map(\.rawValue).filter { $0.hasPrefix("secret:") })
+    }
+    try OwnerOnlyFile.write(Data(known.redactor.redacted(json: json, except: ids).utf8), to: path)
+  }
+
+  /// Stores the applied state on the hosts, so that the next plan can distinguish drift from source changes.
+  func storeAppliedState(
+    _ plan: Plan, _ applied: AppliedState, _ summary: RunSummary?, fence: Fence?
+  ) async {
+    let done = summary?.stepResults.filter { $0.outcome == .done }.map(\.step) ?? []
+    if project.operation?.leavesDrift == true {
+      if !done.isEmpty {
+        await applied.store(applied.unsettledRecords, connections.shells, fence: fence)
+      }
+      return
+    }
+    let isWhole = plan.deferred.isEmpty && project.request.isUnfiltered && project.operation == nil
+    let isDone = (summary?.verdict ?? .done) == .done
+    var records = applied.records(
+      after: plan, done: Set(done), sources: isWhole && isDone ? project.digest : nil,
+      settledBy: K3sService.kind)
+    SecretFiles.record(after: plan, done: Set(done), in: &records)
+    project.managedFiles?.record(after: plan, done: Set(done), in: &records)
+    await applied.store(records, connections.shells, fence: fence)
+  }
+
+  /// Returns a warning if the run applied the k3s role and nothing answers on the cluster's endpoint.
+  ///
+  /// After changes it retries for 30 seconds, because a program such as kube-vip may only just have started.
+  func endpointWarning(afterChanges: Bool) async throws -> Diagnostic? {
+    guard project.plays.contains(where: { $0.roles.contains(RoleSpec.k3s.name) }),
+      let check = EndpointCheck(project.inventory)
+    else { return nil }
+    let observer = Observer(
+      shells: connections.shells, key: fingerprints.key, events: MultiplexEventSink([]))
+    let deadline = ContinuousClock.now + .seconds(afterChanges ? 30 : 0)
+    while let warning = check.warning(try await observer.observe(check.requests)) {
+      guard ContinuousClock.now < deadline else { return warning }
+      try await Task.sleep(for: .seconds(2))
+    }
+    return nil
+  }
+
+  /// Returns the cluster lock; nil if the project does not involve a cluster.
+  func clusterLock(for run: RunIdentity) -> ClusterLock? {
+    guard project.involvesCluster, let cluster = project.inventory.cluster else { return nil }
+    return ClusterLock(
+      cluster: cluster.name.value, servers: cluster.k3s.servers, agents: cluster.k3s.agents,
+      others: project.hosts, lost: project.request.lost ?? [], shells: connections.shells, run: run,
+      warn: warn)
+  }
+
+  /// Executes a plan, guarded by the fence of the cluster lock.
+  func apply(
+    _ plan: Plan, _ overview: RunOverview?, as run: RunIdentity, fence: Fence?, parallelism: Int,
+    stop: StopRequest, events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
+    ask: @escaping @Sendable (Question) async -> SecretValue?
+  ) async -> RunSummary {
+    let context = RunContext(
+      shells: connections.shells, secrets: secrets, artifacts: artifacts,
+      providers: [.linode(linode)], kubeconfigs: KubeconfigMerger(),
+      diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
+      run: run, fence: fence, permit: permit, ask: ask)
+    // A host's error output may contain a secret even if the step, such as a restart, writes none.
+    let confidential = project.declaredSecrets
+    return await Executor(
+      context: context, parallelism: parallelism, confidential: confidential, events: events
+    ).run(plan, overview: overview, stop: stop)
+  }
+
+  package func close() async { await connections.close() }
+}
+
+extension ClusterSpec {
+  /// Returns the source location that specifies a k3s version.
+  func place(of release: String) -> Diagnostic.Place? {
+    let written = [k3s.version] + (upgrade?.through ?? [])
+    return written.first { $0.value.description == release }.map { .source($0.location) }
+  }
+}

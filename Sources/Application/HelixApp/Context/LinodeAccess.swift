@@ -1,0 +1,77 @@
+import Foundation
+import HelixLinodeAPI
+import HelixLinode
+package import HelixModel
+package import HelixPlan
+import HelixRun
+import HelixSecrets
+package import HelixSpec
+
+extension LinodeClient {
+  /// Creates a client with the token that linode.yaml names.
+  package init(_ spec: LinodeSpec, secrets: any SecretStore) throws {
+    do {
+      try self.init(
+        environment: ProcessInfo.processInfo.environment,
+        token: try secrets.value(of: spec.token.value))
+    } catch var diagnostic as Diagnostic {
+      diagnostic.place = diagnostic.place ?? .source(spec.token.location)
+      throw diagnostic
+    }
+  }
+
+  /// Answers fact requests in the same format as a host.
+  package func observe(_ requests: [FactRequest]) async -> Observation.HostAnswers {
+    do {
+      var answers: [FactID: FactAnswer] = [:]
+      for request in requests {
+        guard let query = LinodeQuery(request.command) else { continue }
+        answers[request.id] = FactAnswer(status: 0, output: try await answer(query))
+      }
+      return .answered(answers)
+    } catch {
+      return .unreachable(error as? Diagnostic ?? Diagnostic("\(error)"))
+    }
+  }
+}
+
+extension ProviderHandler {
+  /// Applies changes through Linode's API; `client` is nil if the project does not use Linode.
+  static func linode(_ client: LinodeClient?) -> ProviderHandler {
+    ProviderHandler(for: LinodeChange.self) { change, fill in
+      guard let client else {
+        throw Diagnostic(
+          "cannot access the Linode API", reason: "the inventory no longer has a linode.yaml",
+          remedy: "run helix-infra plan again")
+      }
+      switch change {
+      case .create(let creation):
+        let cluster = try await fill(creation.cluster, "the Linodes' tags")
+        let userData = try await fill(creation.userData, "the Linodes' user data")
+        for name in creation.names {
+          try await client.create(
+            name, from: creation.template,
+            cluster: String(decoding: cluster.reveal(), as: UTF8.self), userData: userData)
+        }
+      case .delete(let id, _): try await client.deleteMachine(id)
+      case .write(let firewall): try await client.write(firewall)
+      }
+    }
+  }
+}
+
+/// Returns the `helix-autoscaler` binary next to the running executable; nil if there is none.
+func autoscalerProgram() throws(Diagnostics) -> LocalProgram? {
+  let executable =
+    (try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")) ?? ""
+  let path = URL(filePath: executable).deletingLastPathComponent().appending(
+    path: "helix-autoscaler"
+  ).path
+  guard FileManager.default.fileExists(atPath: path) else { return nil }
+  guard let data = FileManager.default.contents(atPath: path) else {
+    throw Diagnostics(
+      Diagnostic(
+        "cannot read \(path)", remedy: "make the file readable: chmod a+r \(shellQuoted(path))"))
+  }
+  return LocalProgram(path: path, sha256: sha256(of: Array(data)))
+}

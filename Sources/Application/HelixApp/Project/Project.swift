@@ -1,0 +1,259 @@
+import Foundation
+package import HelixCluster
+import HelixInventory
+import HelixLinode
+import HelixManifests
+package import HelixModel
+package import HelixPlan
+import HelixPlaybooks
+import HelixSSH
+package import HelixSecrets
+package import HelixSpec
+
+/// The validated inventory and playbooks, and the desired state that they describe.
+package struct Project {
+  package let request: PlanRequest
+  /// The operation of the command; nil for playbooks.
+  let operation: (any ClusterOperation)?
+  let catalogue: Catalogue
+  package let inventory: Inventory
+  package let plays: [PlayCall]
+  /// The hosts that the plays or the operation select, in order and without duplicates.
+  package let hosts: [HostName]
+  /// The names of the variables that `-e` sets.
+  let extraVariableNames: Set<String>
+  package let desired: DesiredState
+  /// Every file that was read, with its SHA-256.
+  package private(set) var sources: [String: String]
+  package private(set) var warnings: [Diagnostic]
+  /// The vault that decrypted the files; nil if the project was loaded through a custom reader.
+  private(set) var vault: AnsibleVault?
+
+  /// A digest of all source files, playbook names and extra variables.
+  var digest: String {
+    let files = sources.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+    return shortDigest((files + request.playbooks + request.extraVariables).joined(separator: "\n"))
+  }
+
+  /// Reads an inventory without playbooks.
+  package static func inventory(
+    _ directory: String, extraVariables: [String] = [], vault: AnsibleVault
+  ) throws(Diagnostics) -> Inventory {
+    try inventory(directory, extraVariables: extraVariables, reader: DiskSourceReader(vault: vault))
+  }
+
+  package static func inventory(
+    _ directory: String, extraVariables: [String] = [], reader: DiskSourceReader
+  ) throws(Diagnostics) -> Inventory {
+    let extraVariables = try ExtraVariables.read(extraVariables, reader: reader)
+    let inventory = try InventoryReader.read(
+      folder: directory, reader: reader, extraVariables: extraVariables)
+    return try applyingAdHocVariables(inventory, reader: reader, extraVariables: extraVariables)
+  }
+
+  /// Applies the connection variables in the working directory, as the ad hoc `ansible` command does.
+  private static func applyingAdHocVariables(
+    _ inventory: Inventory, reader: any SourceReader, extraVariables: Mapping
+  ) throws(Diagnostics) -> Inventory {
+    let seen = try InventoryReader.inventory(
+      inventory, besidePlaybooksIn: ".", reader: reader, extraVariables: extraVariables)
+    return try inventory.withConnections(as: [(seen, [])])
+  }
+
+  /// Reads the inventory and, unless there is an operation, the playbooks.
+  ///
+  /// - Throws: all errors in those files.
+  package static func load(
+    _ request: PlanRequest, operation: (any ClusterOperation)? = nil, catalogue: Catalogue,
+    vault: AnsibleVault
+  ) throws(Diagnostics) -> Project {
+    let reader = DiskSourceReader(vault: vault)
+    var project = try load(request, operation: operation, catalogue: catalogue, reader: reader)
+    project.vault = vault
+    project.sources = reader.sources
+    // Uses its own reader, so that a saved plan does not depend on other playbooks.
+    project.warnings += try project.unappliedSections(DiskSourceReader(vault: vault))
+    return project
+  }
+
+  /// Loads a project through the given reader.
+  package static func load(
+    _ request: PlanRequest, operation: (any ClusterOperation)? = nil, catalogue: Catalogue,
+    reader: any SourceReader
+  ) throws(Diagnostics) -> Project {
+    let extraVariables = try ExtraVariables.read(request.extraVariables, reader: reader)
+    var inventory = try InventoryReader.read(
+      folder: request.inventory, reader: reader, extraVariables: extraVariables
+    ).markingLost(request.lost ?? [])
+    var request = request
+    if request.playbooks.isEmpty {
+      request.playbooks = [inventory.cluster?.playbook?.value ?? PlanRequest.defaultPlaybook]
+    }
+    var plays: [PlayCall] = []
+    var warnings: [Diagnostic] = []
+    if operation == nil, !request.playbooks.allSatisfy(catalogue.hasRole) {
+      (plays, warnings, inventory) = try PlaybookReader(
+        inventory: inventory, catalogue: catalogue.specs, sources: reader,
+        options: request.playbookOptions(extraVariables)
+      ).read(request.playbooks)
+    } else {
+      inventory = try applyingAdHocVariables(
+        inventory, reader: reader, extraVariables: extraVariables)
+      if operation == nil { plays = request.playbooks.map { play(applying: $0, to: inventory) } }
+    }
+    let everyHost = inventory.hosts.map(\.name)
+    let desired: DesiredState
+    let hosts: [HostName]
+    if let operation {
+      desired = DesiredState(stages: [try catalogue.stage("operation", of: operation, inventory)])
+      hosts = operation.connectsToHosts ? everyHost : []
+    } else {
+      try refuseEmptySelection(plays, request)
+      if plays.contains(where: { $0.roles.contains(LinodePoolRole.role.name) }) {
+        inventory.autoscaler = try autoscalerProgram()
+      }
+      (plays, desired) = try PlayCompiler(request, catalogue, inventory).compile(plays)
+      hosts = ((request.lost == nil ? [] : everyHost) + plays.flatMap(\.hosts)).uniqued()
+    }
+    var project = Project(
+      request: request, operation: operation, catalogue: catalogue, inventory: inventory,
+      plays: plays, hosts: hosts, extraVariableNames: Set(extraVariables.keys),
+      desired: try desired.targeting(request.targets), sources: [:],
+      warnings: request.inventoryWarnings + inventory.warnings + warnings)
+    project.warnings += try checkConnections(
+      of: inventory, about: project.contactedHosts, changing: Array(project.affectedHosts))
+    return project
+  }
+
+  /// Returns the play of a playbook that applies one built-in role to every host.
+  private static func play(applying role: String, to inventory: Inventory) -> PlayCall {
+    let hosts = inventory.hosts.map(\.name)
+    let here = SourceLocation(file: role, line: 1, column: 1)
+    return PlayCall(
+      name: role, hosts: hosts, items: [.role(RoleCall(role: role, hosts: hosts, location: here))],
+      location: here)
+  }
+
+  /// Rejects a limit or tags that match nothing, which would otherwise look like a plan without changes.
+  private static func refuseEmptySelection(
+    _ plays: [PlayCall], _ request: PlanRequest
+  ) throws(Diagnostics) {
+    if let limit = request.limit, plays.allSatisfy(\.hosts.isEmpty) {
+      throw Diagnostics(
+        Diagnostic(
+          "--limit \"\(limit)\" matches no host of any play",
+          remedy: "list the hosts with: helix-infra inventory --graph"))
+    }
+    if !request.tags.isEmpty, plays.allSatisfy(\.items.isEmpty) {
+      throw Diagnostics(
+        Diagnostic(
+          "--tags \"\(request.tags.joined(separator: ","))\" matches no task or role of any play",
+          remedy: "correct the tags, or omit --tags"))
+    }
+  }
+
+  /// The hosts that a run may change.
+  var affectedHosts: Set<HostName> { Set(hosts + contactedHosts) }
+
+  /// The hosts that a run connects to directly; Ansible connects to the others.
+  var contactedHosts: [HostName] {
+    let cluster = involvesCluster ? inventory.clusterMembers : []
+    return desired.requiredFacts.keys + cluster
+  }
+
+  /// Whether a run reads or changes a host of the cluster.
+  ///
+  /// A role that calls the cluster's API runs on servers, whichever hosts its play selects.
+  var involvesCluster: Bool {
+    guard inventory.cluster?.k3s.servers.isEmpty == false else { return false }
+    let members = Set(inventory.clusterMembers)
+    return hosts.contains(where: members.contains)
+      || desired.requiredFacts.keys.contains(where: members.contains)
+  }
+
+  /// The native tasks of all plays.
+  var tasks: [TaskCall] {
+    plays.flatMap(\.items).flatMap { item -> [TaskCall] in
+      if case .tasks(let calls) = item { calls } else { [] }
+    }
+  }
+
+  /// Every secret in inventory and playbooks, whether or not a plan writes it.
+  var declaredSecrets: [SecretName] {
+    // Variables and tasks may use a secret in an encoded form.
+    let arguments = tasks.flatMap { $0.arguments.entries.flatMap(\.value.value.secrets) }
+    return (KnownSecrets.names(usedBy: inventory) + inventory.variableSecrets + arguments).uniqued()
+  }
+
+  /// Checks connection settings before any host is contacted.
+  ///
+  /// It reports unsupported options and unresolved settings of the hosts in `names`, and two hosts in `affectedHosts` that
+  /// are the same machine. Both lists default to the cluster's hosts.
+  ///
+  /// - Returns: Warnings.
+  @discardableResult package static func checkConnections(
+    of inventory: Inventory, about names: [HostName]? = nil, changing changed: [HostName]? = nil
+  ) throws(Diagnostics) -> [Diagnostic] {
+    let reached = Set(names ?? inventory.clusterMembers)
+    let found = ConnectionCheck.problems(
+      of: inventory.hosts.filter(\.connectionProblems.isEmpty), reaching: reached,
+      changing: Set(changed ?? inventory.clusterMembers))
+    var problems = found.filter { $0.severity == .error }
+    for host in inventory.hosts where reached.contains(host.name) {
+      problems += host.connectionProblems.filter { !problems.contains($0) }
+    }
+    guard problems.isEmpty else { throw Diagnostics(problems) }
+    return found
+  }
+
+}
+
+extension Inventory {
+  /// The servers and agents.
+  package var clusterMembers: [HostName] {
+    (cluster?.k3s.servers ?? []) + (cluster?.k3s.agents ?? [])
+  }
+}
+
+extension Project {
+  /// Returns a warning for each section of cluster.yaml whose role is in no playbook.
+  func unappliedSections(_ reader: some SourceReader) throws(Diagnostics) -> [Diagnostic] {
+    var warnings: [Diagnostic] = []
+    let (manifests, age) = (ManifestsRole.role.name, SOPSAgeRole.role.name)
+    let remedy = "add it to the roles of a play, after \(RoleSpec.k3s.name)"
+    if let section = inventory.cluster?.manifests, try isMissing(role: manifests, reader) {
+      warnings.append(
+        Diagnostic(
+          "the manifests in cluster.yaml will not be applied",
+          reason: "no playbook includes the role \(manifests)", remedy: remedy,
+          at: section.location, severity: .warning))
+    }
+    if let section = inventory.cluster?.secrets?.bootstrap, try isMissing(role: age, reader) {
+      warnings.append(
+        Diagnostic(
+          "apply will not create the Secrets of secrets.bootstrap",
+          reason: "no playbook includes the role \(age)", remedy: remedy,
+          at: section.name.location, severity: .warning))
+    }
+    return warnings
+  }
+
+  /// Returns whether the run installs k3s, and no playbook in the playbooks' directories has the role.
+  private func isMissing(role: String, _ reader: some SourceReader) throws(Diagnostics) -> Bool {
+    let roles = plays.flatMap(\.roles)
+    guard request.tags.isEmpty, request.skipTags.isEmpty, roles.contains(RoleSpec.k3s.name),
+      !roles.contains(role), !request.playbooks.allSatisfy(catalogue.hasRole)
+    else { return false }
+    do throws(Diagnostic) {
+      for parent in Set(request.playbooks.map { ($0 as NSString).deletingLastPathComponent }) {
+        let directory = parent.isEmpty ? "." : parent
+        for name in try reader.names(in: directory) ?? [] {
+          guard name.hasSuffix(".yaml") || name.hasSuffix(".yml") else { continue }
+          let text = try? reader.text(of: "\(directory)/\(name)")
+          if text?.contains(role) == true { return false }
+        }
+      }
+    } catch { throw Diagnostics(error) }
+    return true
+  }
+}

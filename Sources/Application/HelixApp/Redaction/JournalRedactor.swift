@@ -1,0 +1,23 @@
+import HelixCluster
+package import HelixModel
+
+/// Redacts the journals of several hosts batch by batch, although a value may span batches.
+package struct JournalRedactor: Sendable {
+  package let text: TextRedactor
+  /// The messages of each host's last log record, which the next batch may continue.
+  private var lastRecords: [HostName: [String]] = [:]
+
+  package init(_ text: TextRedactor) { self.text = text }
+
+  /// Redacts the next messages of a host.
+  package mutating func redacted(_ batch: [String], of host: HostName) -> [String] {
+    let messages = lastRecords[host, default: []] + batch
+    var size = 0
+    let start = messages.lastIndex { message in
+      size += message.utf8.count + 1
+      return size > LoggedObjects.maximumValueLength || LoggedObjects.startsRecord(message.utf8)
+    }
+    lastRecords[host] = Array(messages[(start ?? 0)...])
+    return text.redacted(messages: messages).suffix(batch.count)
+  }
+}

@@ -1,0 +1,79 @@
+import Foundation
+import HelixCluster
+package import HelixModel
+package import HelixRun
+package import HelixSecrets
+package import HelixSpec
+
+/// The secrets to remove from text that hosts and the cluster have written, such as logs.
+package struct KnownSecrets {
+  /// The errors for secrets that the inventory uses or the store has, but that cannot be read on this machine.
+  package private(set) var unreadable: [Diagnostic] = []
+  private var values: [(name: String, value: SecretValue)] = []
+  private var seen: Set<SecretValue> = []
+
+  /// Reads all stored secrets, and the plain-text credentials in the inventory and in the environment.
+  package init(
+    _ inventory: Inventory, in store: CombinedSecretStore,
+    environment: [String: String] = ProcessInfo.processInfo.environment
+  ) {
+    for name in (Self.names(usedBy: inventory) + store.names).uniqued() {
+      do throws(Diagnostic) {
+        var parts = LiteralCredentials()
+        parts.add(try store.value(of: name))
+        add(parts.values, named: name.rawValue)
+      } catch {
+        if !unreadable.contains(error) { unreadable.append(error) }
+      }
+    }
+    add(Self.literals(in: inventory), named: "in the inventory")
+    var variables = LiteralCredentials()
+    for (name, value) in environment { variables.add(value, named: name) }
+    add(variables.values, named: "in the environment")
+  }
+
+  /// Adds values; `name` replaces them in redacted text.
+  package mutating func add(_ secrets: [SecretValue], named name: String) {
+    for value in secrets where seen.insert(value).inserted {
+      // Encrypted files also contain Boolean settings; do not treat "false" as a secret.
+      guard String(decoding: value.reveal(), as: UTF8.self).lowercased() != "false" else {
+        continue
+      }
+      values.append((name, value))
+    }
+  }
+
+  /// Adds the login and sudo passwords, which the user may have typed.
+  package mutating func add(passwordsOf shells: HostShells) {
+    add(shells.passwords, named: "password")
+  }
+
+  package var redactor: TextRedactor { TextRedactor(values: values) }
+
+  static func names(usedBy inventory: Inventory) -> [SecretName] {
+    var names = (inventory.cluster?.k3s.secrets ?? []) + inventory.variableSecrets
+    if let token = inventory.linode?.token { names.append(token.value) }
+    var manifests = inventory.cluster?.secrets?.bootstrap?.manifests ?? []
+    manifests += inventory.cluster?.manifests?.objects.compactMap(\.secret) ?? []
+    // An application prints the decoded form of a value in `data`.
+    let values = manifests.flatMap(\.data).flatMap(\.value.parts).compactMap {
+      part -> SecretName? in
+      if case .secret(let name) = part { name } else { nil }
+    }
+    return (names + values).map(\.withoutCodings) + values.filter { $0 != $0.withoutCodings }
+  }
+
+  private static func literals(in inventory: Inventory) -> [SecretValue] {
+    var found = LiteralCredentials()
+    for entry in Set(inventory.hosts.flatMap(\.variables.entries)) {
+      found.add(entry.value, named: entry.key)
+    }
+    // Scan cluster.yaml too: hook commands, chart values and comments may contain credentials.
+    if let path = inventory.cluster?.location.file,
+      let text = try? String(contentsOfFile: path, encoding: .utf8)
+    {
+      found.add(yaml: text)
+    }
+    return found.values
+  }
+}

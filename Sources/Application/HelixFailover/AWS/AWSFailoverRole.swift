@@ -1,0 +1,92 @@
+import HelixCluster
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The built-in role that keeps the stacks of failover targets deployed and scaled to zero.
+package enum AWSFailoverRole: BuiltInRole {
+  package static let role = RoleSpec(name: "helix.infra.aws_failover")
+
+  package static func resources(
+    for call: RoleCall, inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let cluster = try call.clusterSpec(in: inventory, for: role).name.value
+    guard let spec = inventory.aws else { throw Diagnostics(noTargets(call)) }
+    let targets = try spec.targets.map { (target) throws(Diagnostics) in
+      try stack(of: target, cluster, spec)
+    }
+    let buckets = bucketStack(cluster, spec)
+    let regions = Set(spec.targets.map(\.region.value) + [spec.region?.value].compactMap(\.self))
+    let former = regions.sorted().map { region in
+      FormerStacks(
+        region: region, account: spec.account, cluster: cluster,
+        declared: targets.map(\.template.name) + [BucketTemplate.stackName(cluster)])
+    }
+    return buckets + targets + former
+  }
+
+  static func stack(
+    of target: AWSSpec.Target, _ cluster: String, _ spec: AWSSpec
+  ) throws(Diagnostics) -> CloudStack {
+    let template = TargetTemplate(target: target, spec: spec, cluster: cluster)
+    var stack = CloudStack(
+      template: template.template, machines: nil, region: target.region.value,
+      account: spec.account, cluster: cluster, location: target.name.location)
+    switch target.platform {
+    case .ec2:
+      try refuseUnreachable(target, spec)
+      stack.machines = template
+    case .eks: stack.isScaledUp = fact(EKSState.fact(template)) { $0.nodes > 0 }
+    case .ecs: stack.isScaledUp = fact(ECSState.fact(template)) { $0.tasks > 0 }
+    }
+    return stack
+  }
+
+  /// Returns a fact that applies a predicate to the value of another fact.
+  private static func fact<State>(
+    _ state: Fact<State>, _ test: @escaping @Sendable (State) -> Bool
+  ) -> Fact<Bool> {
+    Fact<Bool>(
+      state.request.id.rawValue, command: state.request.command,
+      parse: { (answer) throws(Diagnostic) in test(try state.parse(answer)) },
+      summary: { "\($0)" })
+  }
+
+  private static func bucketStack(_ cluster: String, _ spec: AWSSpec) -> [CloudStack] {
+    guard let first = spec.buckets.first,
+      let region = spec.region ?? spec.targets.first?.region
+    else { return [] }
+    return [
+      CloudStack(
+        template: BucketTemplate(buckets: spec.buckets.map(\.value), cluster: cluster).template,
+        machines: nil, region: region.value, account: spec.account, cluster: cluster,
+        location: first.location)
+    ]
+  }
+
+  /// Rejects a target without SSH access, whose machines would be billed but unusable.
+  private static func refuseUnreachable(
+    _ target: AWSSpec.Target, _ spec: AWSSpec
+  ) throws(Diagnostics) {
+    let missing =
+      (spec.authorizedKeys.isEmpty
+        ? [("authorized-keys", "[\"ssh-ed25519 AAAA…\"] (your public SSH keys)")] : [])
+      + (spec.allowedNetworks.isEmpty
+        ? [("allow", "[203.0.113.0/24] (the networks that you connect from)")] : [])
+    guard !missing.isEmpty else { return }
+    throw Diagnostics(
+      missing.map { key, example in
+        Diagnostic(
+          "missing key \"\(key)\" in aws.yaml",
+          reason: "helix-infra configures the instances of target \(target.name.value) over SSH",
+          remedy: "add \(key): \(example)", at: target.name.location)
+      })
+  }
+
+  private static func noTargets(_ call: RoleCall) -> Diagnostic {
+    Diagnostic(
+      "role \(role.name) has no failover targets", reason: "the inventory has no aws.yaml",
+      remedy: "create aws.yaml (see docs/guides/failover.md), or remove the role from the playbook",
+      at: call.location)
+  }
+}

@@ -1,0 +1,182 @@
+import HelixCluster
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// A target in aws.yaml that the cluster can fail over to.
+package struct FailoverTarget: Sendable {
+  package let target: AWSSpec.Target
+  let template: TargetTemplate
+
+  /// - Throws: `Diagnostics` when the inventory has no target with this name.
+  package init(_ name: SiteName, in inventory: Inventory) throws(Diagnostics) {
+    let (spec, cluster) = try inventory.failoverSpecs()
+    guard let target = spec.targets.first(where: { $0.site == name }) else {
+      throw Diagnostics(
+        Diagnostic(
+          "unknown target \"\(name)\" in aws.yaml",
+          remedy: suggestion(for: name.rawValue, among: spec.targets.map(\.name.value))
+            ?? "use one of these targets: \(spec.targets.map(\.name.value).joined(separator: ", "))"
+        ))
+    }
+    self.target = target
+    template = TargetTemplate(target: target, spec: spec, cluster: cluster.name.value)
+  }
+
+  var name: SiteName { target.site }
+
+  /// The CloudFormation template in YAML.
+  package var templateText: String { template.template.text }
+
+  /// The architecture of the target's machines, as `uname -m` prints it.
+  package var architecture: String { template.isARM ? "aarch64" : "x86_64" }
+
+  /// An example of the target's servers, with a documentation address (RFC 5737).
+  package var exampleServer: TargetMachine {
+    // EC2's public DNS names have a different format in us-east-1.
+    let region = target.region.value
+    let domain = region == "us-east-1" ? "compute-1" : "\(region).compute"
+    return TargetMachine(
+      role: .server, id: "\(target.name.value)-server-1",
+      publicName: "ec2-192-0-2-1.\(domain).amazonaws.com", publicAddress: "192.0.2.1",
+      hostKey: "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
+  }
+
+  /// The error for an EKS target that lacks the settings for a failover.
+  var notASite: Diagnostic {
+    Diagnostic(
+      "target \(target.name.value) has no \"restore\"",
+      reason: "a failover to EKS restores namespaces from a Velero backup",
+      remedy: "set restore and manifests; see docs/guides/eks.md", at: target.name.location)
+  }
+
+  /// The fact requests for the target's stack, machines and DNS record.
+  package var stateRequests: [FactRequest] {
+    let stack = StackState.fact(template.template, region: target.region.value).request
+    return [stack] + (target.platform == .ec2 ? machinesRequests : [])
+      + (record.map { [$0.current.request] } ?? [])
+  }
+
+  private var record: DNSRecord? {
+    guard case .route53(let zone, let name, let home) = target.dns else { return nil }
+    return DNSRecord(
+      zone: zone, name: name, addresses: home, region: target.region.value,
+      location: target.name.location)
+  }
+
+  /// Returns problems with the DNS record, which would otherwise appear only at the end of a failover.
+  func dnsObstacles(_ observation: Observation) throws(Diagnostic) -> [Diagnostic] {
+    guard let record,
+      let problem = record.problem(try record.current.value(in: observation, of: .aws))
+    else { return [] }
+    return [problem]
+  }
+
+  /// Returns a problem for each k3s setting that does not work on EC2.
+  func k3sObstacles(_ inventory: Inventory) -> [Diagnostic] {
+    guard let spec = inventory.cluster,
+      let cluster = try? K3sCluster(spec, inventory: inventory, managed: [])
+    else { return [] }
+    guard cluster.keysFromHosts.isEmpty else { return [notInherited(cluster)] }
+    var problems: [Diagnostic] = []
+    if case .folder = spec.k3s.artifacts, target.autoscale != nil { problems.append(noMirror) }
+    let settings = cluster.serverSettings
+    // k3s exits if the interface is missing. host-gw needs all nodes in one subnet, and the stack has two.
+    if settings["flannel-iface"] != nil {
+      problems.append(
+        unsupportedSetting("flannel-iface", "EC2 instances have different network interfaces"))
+    }
+    if settings["flannel-backend"]?.texts == ["host-gw"] {
+      problems.append(
+        unsupportedSetting(
+          "flannel-backend: host-gw",
+          "host-gw needs a single subnet, but the EC2 instances are in several"))
+    }
+    if !target.ports.isEmpty, settings["disable"]?.texts.contains("servicelb") == true {
+      var problem = unsupportedSetting(
+        "disable: servicelb", "without ServiceLB, the target's ports may have no listener")
+      problem.severity = .warning
+      problems.append(problem)
+    }
+    return problems
+  }
+
+  var noMirror: Diagnostic {
+    Diagnostic(
+      "the elastic group of \(target.name.value) cannot install k3s from a directory on this machine",
+      reason: "cluster.yaml sets k3s.artifacts.folder, but its instances download k3s themselves",
+      remedy: "serve the directory over HTTP, and set k3s.artifacts.mirror to its URL instead",
+      at: target.name.location)
+  }
+
+  private func notInherited(_ cluster: K3sCluster) -> Diagnostic {
+    Diagnostic(
+      "target \(target.name.value) needs these settings in cluster.yaml: "
+        + cluster.keysFromHosts.joined(separator: ", "),
+      reason: "they are set in k3s_config, which the target's hosts may not inherit",
+      remedy: "move them to k3s.server-config", at: .source(target.name.location))
+  }
+
+  private func unsupportedSetting(_ setting: String, _ reason: String) -> Diagnostic {
+    Diagnostic(
+      "target \(target.name.value) would inherit \"\(setting)\" from cluster.yaml", reason: reason,
+      remedy: "move the setting to k3s_config in the host variables of the primary site",
+      at: .source(target.name.location))
+  }
+
+  /// Returns a description of the stack, and an error if it is not up to date.
+  package func state(
+    _ observation: Observation
+  ) throws(Diagnostic) -> (description: String, problem: Diagnostic?) {
+    let state = try StackState.fact(template.template, region: target.region.value)
+      .value(in: observation, of: .aws)
+    guard state != .current else { return (template.name, nil) }
+    let summary = "\(state)".prefix { $0 != ":" }
+    return (
+      "\(template.name) \(summary)",
+      Diagnostic(
+        "the CloudFormation stack of target \(target.name.value) does not match aws.yaml",
+        reason: "stack state: \(state)",
+        remedy: "apply a playbook with the role \(AWSFailoverRole.role.name)",
+        at: .source(target.name.location))
+    )
+  }
+
+  /// The fact requests for the target's machines.
+  package var machinesRequests: [FactRequest] {
+    [account.request, machinesFact.request]
+  }
+
+  var account: Fact<String> { AWSAccount.fact(region: target.region.value) }
+
+  var machinesFact: Fact<TargetMachines> { TargetMachines.fact(template) }
+
+  package func machines(_ observation: Observation) throws(Diagnostic) -> TargetMachines {
+    try value(of: machinesFact, in: observation)
+  }
+
+  func value<Value>(of fact: Fact<Value>, in observation: Observation) throws(Diagnostic) -> Value {
+    // The wrong account would list no machines, which would look like an absent cluster.
+    let account = try account.value(in: observation, of: .aws)
+    if let why = AWSAccount.refusal(account, wanted: template.spec.account) { throw why }
+    return try fact.value(in: observation, of: .aws)
+  }
+}
+
+extension AWSSpec.Target {
+  package var site: SiteName { SiteName(name.value) }
+}
+
+extension Inventory {
+  /// - Throws: `Diagnostics` when the inventory has no aws.yaml or no cluster.yaml.
+  func failoverSpecs() throws(Diagnostics) -> (aws: AWSSpec, cluster: ClusterSpec) {
+    guard let aws, let cluster else {
+      throw Diagnostics(
+        Diagnostic(
+          "no failover targets are configured",
+          reason: "the inventory has no \(cluster == nil ? "cluster" : "aws").yaml",
+          remedy: "create the file; see docs/guides/failover.md"))
+    }
+    return (aws, cluster)
+  }
+}

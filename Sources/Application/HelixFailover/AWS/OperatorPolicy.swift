@@ -1,0 +1,230 @@
+import HelixCluster
+package import HelixModel
+package import HelixSpec
+
+/// The IAM policy that allows an operator to deploy the stacks of aws.yaml and to run the failover commands.
+///
+/// The resource types and condition keys of each action are those of AWS's Service Authorization Reference, as shipped
+/// with cfn-lint (AdditionalSpecs/Policies.json).
+package struct OperatorPolicy: Sendable {
+  /// The resources and the condition of one statement; the raw value is its `Sid`.
+  enum Scope: String, CaseIterable, Sendable {
+    /// The scope of actions that IAM cannot limit to named resources.
+    case anyResource = "AnyResource"
+    /// The scope of EC2 resources, whose ARNs contain generated IDs instead of names.
+    case viaCloudFormation = "ViaCloudFormation"
+    case stacks = "Stacks"
+    case groups = "Groups"
+    case instances = "Instances"
+    case images = "Images"
+    case roles = "Roles"
+    case serviceRoles = "ServiceRoles"
+    case eks = "EKS"
+    case ecs = "ECS"
+    case logs = "Logs"
+    case joinScripts = "JoinScripts"
+    case buckets = "Buckets"
+    case backupUser = "BackupUser"
+    case snapshots = "Snapshots"
+    case clusterRecord = "ClusterRecord"
+    case dns = "DNS"
+  }
+
+  typealias Permissions = [Scope: [String]]
+
+  /// The maximum size of a managed policy, without whitespace (IAM User Guide, "IAM and AWS STS quotas").
+  static let sizeLimit = 6144
+
+  let spec: AWSSpec
+  let cluster: String
+  /// The snapshot bucket; nil if there is none, or if helix-infra accesses it with the S3 keys of k3s.
+  let snapshotBucket: String?
+
+  /// The policy document in JSON.
+  package var text: String {
+    let needed: [Permissions] = commandPermissions + resourceTypes.compactMap { Self.handlers[$0] }
+    let statements = Scope.allCases.compactMap { (scope: Scope) -> String? in
+      let actions: [String] = needed.flatMap { $0[scope] ?? [] }
+      return actions.isEmpty ? nil : statement(scope, actions.uniqued().sorted())
+    }
+    return """
+      {
+        "Version": "2012-10-17",
+        "Statement": [
+      \(statements.joined(separator: ",\n").indented(by: 4))
+        ]
+      }
+
+      """
+  }
+
+  /// A warning if IAM would reject the document as a managed policy.
+  package var warnings: [Diagnostic] {
+    let size = text.unicodeScalars.count { !$0.properties.isWhitespace }
+    guard size > Self.sizeLimit else { return [] }
+    return [
+      Diagnostic(
+        "the policy is too large for one managed policy",
+        reason: "it has \(size) characters without whitespace, and IAM allows \(Self.sizeLimit)",
+        remedy: "divide its statements between two policies, and attach both", severity: .warning)
+    ]
+  }
+
+  /// The CloudFormation resource types in all stacks.
+  var resourceTypes: [String] {
+    var templates = spec.targets.map {
+      TargetTemplate(target: $0, spec: spec, cluster: cluster).template
+    }
+    if !spec.buckets.isEmpty {
+      templates.append(
+        BucketTemplate(buckets: spec.buckets.map(\.value), cluster: cluster).template)
+    }
+    return templates.flatMap(\.resources).map(\.type).uniqued()
+  }
+
+  /// The permissions for the requests that helix-infra sends itself; `sts:GetCallerIdentity` needs none.
+  private var commandPermissions: [Permissions] {
+    var all = [Self.stackCommands]
+    if uses(.ec2) { all.append(Self.machineCommands) }
+    if snapshotBucket != nil { all.append(Self.bucketCommands) }
+    if !records.isEmpty { all.append(Self.dnsCommands) }
+    return all
+  }
+
+  private func uses(_ platform: AWSSpec.Platform) -> Bool {
+    spec.targets.contains { $0.platform == platform }
+  }
+
+  private var records: [(zone: String, name: String)] {
+    spec.targets.compactMap { (target: AWSSpec.Target) -> (zone: String, name: String)? in
+      guard case .route53(let zone, let name, _) = target.dns else { return nil }
+      return (zone: zone, name: name)
+    }
+  }
+}
+
+extension OperatorPolicy {
+  /// - Throws: `Diagnostics` when the inventory has no aws.yaml or no cluster.yaml.
+  package init(_ inventory: Inventory) throws(Diagnostics) {
+    let (spec, cluster) = try inventory.failoverSpecs()
+    let bucket = try SnapshotBucket(cluster, inventory)
+    self.init(
+      spec: spec, cluster: cluster.name.value,
+      snapshotBucket: bucket?.hasKeys == false ? bucket?.name : nil)
+  }
+}
+
+// MARK: - Statements
+
+extension OperatorPolicy {
+  private func statement(_ scope: Scope, _ actions: [String]) -> String {
+    var fields = [
+      "\"Sid\": \(quoted(scope.rawValue))", "\"Effect\": \"Allow\"",
+      "\"Action\": \(Self.list(actions))", "\"Resource\": \(Self.list(resources(of: scope)))",
+    ]
+    if let condition = condition(of: scope) { fields.append("\"Condition\": \(condition)") }
+    return "{\n\(fields.joined(separator: ",\n").indented(by: 2))\n}"
+  }
+
+  private static func list(_ texts: [String]) -> String {
+    let items: [String] = texts.uniqued().map { quoted($0) }
+    if items.count == 1 { return items[0] }
+    return "[\n\(items.joined(separator: ",\n").indented(by: 2))\n]"
+  }
+
+  /// The pattern of the cluster's stack names, which also matches the stacks of removed targets.
+  private var names: String { "\(StackTemplate.name(cluster, ""))*" }
+
+  private var partition: String {
+    let region = (spec.region ?? spec.targets.first?.region)?.value ?? ""
+    if region.hasPrefix("cn-") { return "aws-cn" }
+    return region.hasPrefix("us-gov-") ? "aws-us-gov" : "aws"
+  }
+
+  private func arn(_ service: String, _ resource: String) -> String {
+    let region = service == "iam" ? "" : "*"
+    return "arn:\(partition):\(service):\(region):\(spec.account?.value ?? "*"):\(resource)"
+  }
+
+  private func resources(of scope: Scope) -> [String] {
+    let s3 = "arn:\(partition):s3:::"
+    let store = s3 + (snapshotBucket ?? "")
+    switch scope {
+    case .anyResource, .viaCloudFormation: return ["*"]
+    case .stacks: return [arn("cloudformation", "stack/\(names)")]
+    case .groups: return [arn("autoscaling", "autoScalingGroup:*:autoScalingGroupName/\(names)")]
+    case .instances: return [arn("ec2", "instance/*")]
+    case .images: return ["arn:\(partition):ssm:*::parameter/aws/service/debian/*"]
+    case .roles:
+      // CloudFormation shortens the stack name in a generated role name, which has 64 characters for the stack name,
+      // the logical ID and a suffix of 14 (cloudtools/troposphere#428).
+      let generated = "\(StackTemplate.name(cluster, "").prefix(25))*"
+      return [arn("iam", "role/\(generated)"), arn("iam", "instance-profile/\(generated)")]
+    case .serviceRoles:
+      // EKS reads its role as the caller, and a role that does not exist yet has no path
+      // (terraform-aws-modules/terraform-aws-eks#823).
+      return linkedServices.map { arn("iam", "role/aws-service-role/\($0).amazonaws.com/*") }
+        + (uses(.eks) ? [arn("iam", "role/AWSServiceRoleForAmazonEKS*")] : [])
+    case .eks:
+      return ["cluster", "nodegroup", "addon", "podidentityassociation", "access-entry"].map {
+        arn("eks", "\($0)/\(names)")
+      }
+    case .ecs:
+      let types = ["cluster", "service", "service-deployment", "task-definition"]
+      return types.map { arn("ecs", "\($0)/\(names)") }
+    case .logs: return [arn("logs", "log-group:/ecs/\(names)")]
+    case .joinScripts: return [arn("secretsmanager", "secret:\(names)")]
+    case .buckets: return spec.buckets.map { s3 + $0.value }
+    case .backupUser: return [arn("iam", "user/\(StackTemplate.name(cluster, "backup"))")]
+    case .snapshots: return [store, "\(store)/*"]
+    case .clusterRecord:
+      let targets = spec.targets.filter(\.isSite).map(\.site)
+      return SiteSnapshots.prunedDirectories(of: cluster, targets: targets).map {
+        "\(store)/\($0)/*"
+      }
+    case .dns:
+      // The aws CLI accepts a zone ID with or without the prefix "/hostedzone/".
+      let zones: [String] = records.map { "hostedzone/\($0.zone.split(separator: "/").last ?? "")" }
+      return (zones + ["change/*"]).map { "arn:\(partition):route53:::\($0)" }
+    }
+  }
+
+  /// The services that create a service-linked role when the account first uses them.
+  private var linkedServices: [String] {
+    var services: [String] = []
+    if uses(.ec2) { services.append("autoscaling") }
+    if uses(.eks) { services += ["eks", "eks-nodegroup"] }
+    if uses(.ecs) { services += ["ecs", "elasticloadbalancing"] }
+    return services
+  }
+
+  private func condition(of scope: Scope) -> String? {
+    switch scope {
+    case .viaCloudFormation:
+      return Self.test(
+        "ForAnyValue:StringEquals", "aws:CalledVia", ["cloudformation.amazonaws.com"])
+    case .instances:
+      return Self.test("StringLike", "ec2:ResourceTag/aws:autoscaling:groupName", [names])
+    case .dns:
+      // `ForAllValues` is also true for the read requests, which have no such key.
+      return Self.test(
+        "ForAllValues:StringEquals", "route53:ChangeResourceRecordSetsNormalizedRecordNames",
+        records.map { Self.normalized($0.name) })
+    case .anyResource, .stacks, .groups, .images, .roles, .serviceRoles, .eks, .ecs, .logs,
+      .joinScripts, .buckets,
+      .backupUser, .snapshots, .clusterRecord:
+      return nil
+    }
+  }
+
+  private static func test(_ comparison: String, _ key: String, _ values: [String]) -> String {
+    "{ \(quoted(comparison)): { \(quoted(key)): \(flowList(values.uniqued())) } }"
+  }
+
+  /// Returns a record name as Route 53 passes it to IAM: in lower case, without the final dot, and with an octal escape
+  /// for a wildcard (Route 53 Developer Guide, "Using IAM policy conditions for fine-grained access control").
+  private static func normalized(_ name: String) -> String {
+    let relative = name.hasSuffix(".") ? String(name.dropLast()) : name
+    return relative.lowercased().replacing("*", with: "\\052")
+  }
+}

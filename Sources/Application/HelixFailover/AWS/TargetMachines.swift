@@ -1,0 +1,218 @@
+import HelixCluster
+package import HelixModel
+import HelixPlan
+
+/// The failover state that versions without a cluster record stored in a tag of the target's server group.
+package enum TargetStage: Sendable, Hashable {
+  /// A failover was in progress, and the primary site still had the current data.
+  case starting
+  case drill
+  /// The cluster was stopped everywhere, and this snapshot was its state.
+  case moving(snapshot: String)
+  case serving
+  /// The cluster was restored at the primary site, and traffic had not been switched back yet.
+  case returned
+  case idle
+
+  init?(_ text: String) {
+    let moving = "moving "
+    switch text {
+    case "starting": self = .starting
+    case "drill": self = .drill
+    case "serving": self = .serving
+    case "returned": self = .returned
+    case "idle": self = .idle
+    case _ where text.hasPrefix(moving) && text != moving:
+      self = .moving(snapshot: String(text.dropFirst(moving.count)))
+    default: return nil
+    }
+  }
+}
+
+/// A running machine of a target.
+package struct TargetMachine: Sendable, Hashable {
+  package enum Role: String, Sendable, CaseIterable { case server, agent }
+
+  package var role: Role
+  package var id: String
+  /// The DNS name, which resolves to the private address inside AWS and to the public address elsewhere.
+  package var publicName: String
+  package var publicAddress: String
+  /// The node name; nil until the machine is set up.
+  package var node: String?
+  /// `ssh-ed25519 AAAA…`; nil until the machine has printed it on its console.
+  package var hostKey: String?
+  /// Whether the machine is tagged with both its node name and its host key.
+  package var isSetUp = false
+  /// The error if AWS denied access to the machine's console output.
+  var consoleDenial: Diagnostic?
+  var zone = ""
+}
+
+/// The running machines of a target: servers first, then agents, each in launch order.
+package struct TargetMachines: Sendable, Hashable {
+  package var stage: TargetStage?
+  package var all: [TargetMachine]
+  /// The number of machines that were set up but are stopping, stopped or restarting.
+  package var stopped = 0
+  /// The number of machines of each role, whether or not they run.
+  var sizes: [TargetMachine.Role: Int] = [:]
+
+  package var exist: Bool { stopped > 0 || !all.isEmpty }
+
+  package init(stage: TargetStage?, all: [TargetMachine], stopped: Int = 0) {
+    self.stage = stage
+    self.all = all
+    self.stopped = stopped
+  }
+
+  static func fact(_ template: TargetTemplate) -> Fact<TargetMachines> {
+    Fact<TargetMachines>(
+      "aws-machines:\(template.name)",
+      command: renderScript(PackageResources.aws_machines_fact_sh, using: [library(template)]),
+      parse: { (answer) throws(Diagnostic) in try parse(answer, of: template) },
+      summary: { "\($0.all.map(\.id).joined(separator: " "))" })
+  }
+
+  /// Returns a script that succeeds when every new machine has printed its host keys.
+  static func haveKeys(_ template: TargetTemplate) -> String {
+    renderScript(PackageResources.aws_host_keys_printed_sh, using: [library(template)])
+  }
+
+  /// Returns a script that succeeds when every machine is listed with its host key tag; EC2's API is eventually
+  /// consistent (botocore's description of DescribeInstances).
+  static func haveTags(_ template: TargetTemplate) -> String {
+    """
+    \(library(template))
+    untagged=$(helix_machines_without_key aws) && [ -z "$untagged" ]
+    """
+  }
+
+  private static let nodeTag = "helix-node"
+  fileprivate static let keyTag = "helix-host-key"
+
+  private static func library(_ template: TargetTemplate) -> ScriptLibrary {
+    ScriptLibrary(
+      "aws-target.sh", PackageResources.aws_target_sh,
+      [
+        "server_group": template.group("servers"), "agent_group": template.group("agents"),
+        "key_tag": keyTag,
+      ], using: [.awsCLI(region: template.target.region.value)])
+  }
+
+  @Sendable
+  private static func parse(
+    _ answer: FactAnswer, of template: TargetTemplate
+  ) throws(Diagnostic) -> TargetMachines {
+    let answers = try AWSCommand.answers(answer, count: 2)
+    let consoles = answers.dropFirst(2).compactMap(\.mapping)
+    var machines: [(started: String, machine: TargetMachine)] = []
+    var found = TargetMachines(stage: answers[0].text.flatMap(TargetStage.init), all: [])
+    for instance in answers[1].list ?? [] {
+      let tags = AWSTags(instance)
+      guard let id = instance.mapping?["id"]?.text,
+        let role = TargetMachine.Role.allCases.first(where: {
+          tags["aws:autoscaling:groupName"] == template.group("\($0)s")
+        })
+      else { continue }
+      let text = { (key: String) in instance.mapping?[key]?.text ?? "" }
+      found.sizes[role, default: 0] += 1
+      guard text("state") == "running" else {
+        if tags[nodeTag] != nil { found.stopped += 1 }
+        continue
+      }
+      guard !text("name").isEmpty else { throw missingPublicName(id) }
+      let printed = consoles.last { $0["id"]?.text == id && hostKey(on: $0) != nil }
+      let denied: YAMLNode? = consoles.last { $0["id"]?.text == id }?["denied"]
+      let node = try checked(tags, nodeTag, of: id, isNodeName)
+      let key = try checked(tags, keyTag, of: id, isHostKey)
+      let machine = TargetMachine(
+        role: role, id: id, publicName: text("name"), publicAddress: text("address"), node: node,
+        hostKey: key ?? printed.flatMap(hostKey), isSetUp: node != nil && key != nil,
+        consoleDenial: denied.flatMap { AWSCommand.failure(in: $0) }, zone: text("zone"))
+      machines.append((text("started"), machine))
+    }
+    found.all = TargetMachine.Role.allCases.flatMap { role in
+      machines.filter { $0.machine.role == role }
+        .sorted { ($0.started, $0.machine.id) < ($1.started, $1.machine.id) }.map(\.machine)
+    }
+    return found
+  }
+
+  private static func missingPublicName(_ id: String) -> Diagnostic {
+    Diagnostic(
+      "instance \(id) has no public DNS name",
+      reason: "nodes connect to each other by public DNS name, but the VPC does not assign one",
+      remedy: "enable DNS hostnames for the VPC, and public IP addresses for its subnets")
+  }
+
+  /// Returns the validated value of a helix-infra tag, which any authorized user of the account can edit.
+  private static func checked(
+    _ tags: AWSTags, _ key: String, of id: String, _ isValid: (String) -> Bool
+  ) throws(Diagnostic) -> String? {
+    guard let value = tags[key], !value.isEmpty else { return nil }
+    guard !isValid(value) else { return value }
+    throw Diagnostic(
+      "invalid value in tag \(key) of instance \(id)",
+      reason: "helix-infra did not write the value \(quoted(value))",
+      remedy:
+        "find out who changed the tag, then remove it so that helix-infra sets up the instance again"
+    )
+  }
+
+  private static func isHostKey(_ text: String) -> Bool { hostKey(in: text) == text }
+
+  /// Extracts a key of the form `ssh-ed25519 AAAA…` from a line.
+  private static func hostKey(in line: some StringProtocol) -> String? {
+    let type = "ssh-ed25519 "
+    guard let start = line.firstRange(of: type) else { return nil }
+    let key = String(line[start.upperBound...].prefix { !$0.properties.isWhitespace })
+    return key.isEmpty || Base64.decode(key) == nil ? nil : type + key
+  }
+
+  /// Extracts the host key that cloud-init prints between two markers (cloudinit/config/cc_keys_to_console.py).
+  private static func hostKey(on console: Mapping) -> String? {
+    let lines = (console["console"]?.text ?? "").split(whereSeparator: \.isNewline)
+    let start = lines.lastIndex { $0.contains("BEGIN SSH HOST KEY KEYS") } ?? lines.endIndex
+    return lines[start...].prefix { !$0.contains("END SSH HOST KEY KEYS") }
+      .compactMap { hostKey(in: $0) }.last
+  }
+
+  /// Assigns node names to new machines, and returns a script that stores the names and host keys in tags; nil if no
+  /// machine is new.
+  ///
+  /// - Throws: a `Diagnostic` when the host key of a new machine is unknown.
+  mutating func assignNames(_ target: String, region: String) throws(Diagnostic) -> String? {
+    var calls: [String] = []
+    for index in all.indices where !all[index].isSetUp {
+      let role = all[index].role.rawValue
+      let taken = Set(all.compactMap(\.node))
+      let free = (1...).lazy.map { "\(target)-\(role)-\($0)" }.first { !taken.contains($0) }
+      let name = all[index].node ?? free ?? role
+      all[index].node = name
+      let tags = [(Self.nodeTag, name), (Self.keyTag, try all[index].requiredHostKey())].map {
+        "{\"Key\": \(quoted($0)), \"Value\": \(quoted($1))}"
+      }
+      calls.append(
+        "aws ec2 create-tags --resources \(shellQuoted(all[index].id))"
+          + " --tags \(shellQuoted("[\(tags.joined(separator: ", "))]"))")
+    }
+    guard !calls.isEmpty else { return nil }
+    return (["set -e", ScriptLibrary.awsCLI(region: region).description] + calls).joined(
+      separator: "\n")
+  }
+}
+
+extension TargetMachine {
+  /// Returns the host key, without which no login is attempted.
+  package func requiredHostKey() throws(Diagnostic) -> String {
+    if let hostKey { return hostKey }
+    if let consoleDenial { throw consoleDenial }
+    throw Diagnostic(
+      "the SSH host key of instance \(id) is unknown",
+      reason:
+        "the key is in neither the instance's \(TargetMachines.keyTag) tag nor its console output",
+      remedy: "if the instance is still booting, run the command again; otherwise set the tag"
+        + " to the key in its /etc/ssh/ssh_host_ed25519_key.pub, without the comment")
+  }
+}

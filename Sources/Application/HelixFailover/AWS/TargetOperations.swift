@@ -1,0 +1,135 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// An operation on a failover target.
+///
+/// It only calls AWS, so it works while no host is reachable.
+protocol TargetOperation: ClusterOperation {}
+
+extension TargetOperation {
+  var connectsToHosts: Bool { false }
+}
+
+/// Updates the stack of a target and, for EC2, starts its fixed machines.
+struct StartMachines: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let stack = try AWSFailoverRole.stack(of: target.target, spec.name.value, target.template.spec)
+    return [stack] + target.groups(after: [stack.address]) { .run($0) }
+  }
+}
+
+/// Waits for the host keys on the machines' consoles.
+struct AwaitHostKeys: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    [ConsoleHostKeys(target: target)]
+  }
+}
+
+/// Tags the machines with their node names and host keys.
+struct NameMachines: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    [MachineNames(target: target)]
+  }
+}
+
+/// Stops the machines, which keep their disks.
+struct StopMachines: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    target.withElasticGroup(target.groups { _ in .stop })
+  }
+}
+
+/// Terminates the machines and deletes their disks.
+struct TerminateMachines: TargetOperation {
+  let target: FailoverTarget
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    target.withElasticGroup(target.groups { _ in .terminate })
+  }
+}
+
+/// Waits until the checks of a target pass.
+struct CheckTarget: TargetOperation {
+  let target: FailoverTarget
+  let addresses: [String]
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    target.checks(of: addresses)
+  }
+}
+
+/// Waits until the checks pass, then points the DNS record at the addresses.
+struct SwitchTraffic: TargetOperation {
+  let target: FailoverTarget
+  let addresses: [String]
+  /// The site that has these addresses.
+  let site: SiteName
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let checks = target.checks(of: addresses)
+    return checks
+      + target.trafficSwitch(to: addresses, site: site, after: checks.map(\.address))
+  }
+}
+
+/// Points the DNS record of a former target at the addresses of the primary site, without any check.
+struct ResetTraffic: TargetOperation {
+  let target: FailoverTarget
+  let addresses: [String]
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    target.trafficSwitch(to: addresses, site: .home, after: [])
+  }
+}
+
+extension FailoverTarget {
+  fileprivate func groups(
+    after: [ResourceAddress] = [],
+    _ purpose: (Int) -> MachineGroup.Purpose
+  ) -> [any Resource] {
+    let sizes = [("servers", target.servers), ("agents", target.agents)]
+    return sizes.filter { $0.1 > 0 && target.platform == .ec2 }.map { role, size in
+      group(role, purpose(size), after: after)
+    }
+  }
+
+  /// Appends the termination of the elastic group, which must wait until the servers and their autoscaler stop.
+  fileprivate func withElasticGroup(_ fixed: [any Resource]) -> [any Resource] {
+    // The group may exist although aws.yaml no longer has it.
+    fixed + [group(ElasticGroup.name, .terminate, after: fixed.map(\.address))]
+  }
+
+  private func group(
+    _ role: String, _ purpose: MachineGroup.Purpose, after: [ResourceAddress]
+  ) -> MachineGroup {
+    MachineGroup(
+      name: template.group(role), region: target.region.value, account: template.spec.account,
+      purpose: purpose, after: after, location: target.name.location, hasServers: role == "servers")
+  }
+}

@@ -1,0 +1,138 @@
+import HelixCluster
+import HelixK3s
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Lets the instances of an EC2 target's elastic group join, and starts their autoscaler.
+struct StartElasticAgents: ClusterOperation {
+  let group: ElasticGroup
+  let leavesDrift = true
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    guard case .mirror(let mirror) = spec.k3s.artifacts else {
+      throw Diagnostics(group.target.noMirror)
+    }
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    return [ElasticAgents(group: group, api: ClusterAPI(cluster: cluster), mirror: mirror)]
+  }
+}
+
+/// The join script in Secrets Manager, the autoscaler, and the minimum size of the group.
+struct ElasticAgents: Resource {
+  private static let token = LearnedName("elastic join token")
+  private static let unit = "helix-elastic-nodes"
+
+  let group: ElasticGroup
+  let api: ClusterAPI
+  /// The base URL of the k3s release files.
+  let mirror: String
+
+  private var cluster: K3sCluster { api.cluster }
+  private var template: TargetTemplate { group.target.template }
+  private var awsCLI: ScriptLibrary { .awsCLI(region: template.target.region.value) }
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "elastic-group") }
+  var requiredFacts: [FactQuery] { api.requiredFacts }
+
+  func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    JoinScript.artifacts(of: cluster, machine: group.target.architecture, &facts)
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let server: HostName
+    switch try api.availability(&facts) {
+    case .unavailable(let why): return .refused(why)
+    case .available(let host), .starting(let host): server = host
+    }
+    let artifacts = artifacts(&facts)
+    let script = joinScript(
+      try JoinScript.installs(of: artifacts, in: cluster, group: ElasticGroup.name, facts))
+    let kubernetes = KubernetesAPI(server: server)
+    // The autoscaler comes first: the next site deletes the token only if it finds the autoscaler.
+    let join = step(
+      "token", "start cluster-autoscaler, and create a join token on \(server)", on: server,
+      [
+        kubernetes.apply(
+          group.autoscalerObjects(minor: cluster.version.value.minor, onServers: true),
+          titled: "apply cluster-autoscaler"),
+        ElasticGroup.tokenDeletion(kubernetes),
+        .learn(
+          Self.token,
+          script:
+            "\(K3sPaths.binary) token create --ttl 0 --description \(ElasticGroup.tokenDescription) | tail -n 1"
+        ),
+      ], timeout: 300)
+    let cleanups = cluster.servers.map(\.host).filter { facts.isReachable($0) }.map {
+      step(
+        "timer-\($0)", "install the timer that deletes lost elastic nodes on \($0)", on: $0, timer)
+    }
+    return .change(
+      ResourceChange(
+        .update,
+        fields: [
+          FieldChange(
+            template.group(ElasticGroup.name), after: "at least \(group.minimum) instances")
+        ],
+        reason: "aws.yaml sets autoscale",
+        steps: cleanups + [
+          join,
+          step(
+            "script", "store the join script in Secrets Manager", on: .aws, after: [join.id],
+            publication(script)),
+        ]))
+  }
+
+  private func joinScript(_ installs: [ArtifactInstall]) -> JoinScript {
+    JoinScript(
+      cluster: cluster,
+      group: JoinScript.Group(
+        Located(ElasticGroup.name, at: template.target.name.location),
+        labels: [ElasticGroup.key: "true"],
+        taints: ["\(ElasticGroup.key)=true:NoSchedule"], identity: PackageResources.aws_identity_sh),
+      mirror: mirror, installs: installs, token: "\(learned: Self.token)")
+  }
+
+  private func publication(_ script: JoinScript) -> [Instruction] {
+    // The script's own stdin is a socket, which cannot be opened by name.
+    let store = """
+      \(awsCLI)
+      cat | aws secretsmanager put-secret-value --secret-id \(template.joinSecret) --secret-string file:///dev/stdin
+      """
+    // A higher minimum also raises the desired capacity (botocore's description of UpdateAutoScalingGroup).
+    // AZRebalance would terminate nodes without draining them (kubernetes/autoscaler#1744).
+    let resize = """
+      \(awsCLI)
+      set -- --auto-scaling-group-name \(template.group(ElasticGroup.name))
+      aws autoscaling suspend-processes "$@" --scaling-processes AZRebalance &&
+        aws autoscaling update-auto-scaling-group "$@" --min-size \(group.minimum)
+      """
+    return [
+      .feed(StdinScript("store the join script", script: store, input: script.script)),
+      .run(titled: "set the minimum size of the elastic group", resize),
+    ]
+  }
+
+  private var timer: [Instruction] {
+    let path = "/var/lib/helix-infra/\(Self.unit)"
+    let script = renderScript(
+      PackageResources.delete_elastic_nodes_sh, ["label": ElasticGroup.key], using: [.kubectl])
+    let description = "[Unit]\nDescription=Deletes the nodes of terminated elastic instances\n\n"
+    let files = [
+      (path, script + "\n"),
+      (
+        "/etc/systemd/system/\(Self.unit).service",
+        "\(description)[Service]\nType=oneshot\nExecStart=/bin/sh \(path)\n"
+      ),
+      (
+        "/etc/systemd/system/\(Self.unit).timer",
+        "\(description)[Timer]\nOnCalendar=minutely\n\n[Install]\nWantedBy=timers.target\n"
+      ),
+    ]
+    return files.map { .write(FileWrite(path: $0, content: TemplateText($1))) }
+      + [.run(script: "systemctl daemon-reload\nsystemctl enable --quiet --now \(Self.unit).timer")]
+  }
+}

@@ -1,0 +1,148 @@
+import HelixApp
+import HelixK3sOps
+import HelixModel
+import HelixRun
+import HelixSpec
+
+/// The phases of a move at the real sites; `SitePlatform` implements the platform-specific parts.
+final class FailoverSites: ClusterSites {
+  let home: Site
+  /// The target named on the command line, whose checks, restore and DNS record are used.
+  let target: FailoverTarget
+  let ui: any FailoverInterface
+  let choices: FailoverChoices
+  private let snapshots: SiteSnapshots
+  let held: HeldRecord
+  let runner: PhaseRunner
+
+  init(_ failover: Failover, _ held: HeldRecord, started: ContinuousClock.Instant) throws {
+    home = failover.home
+    target = failover.target
+    choices = failover.choices
+    ui = failover.ui
+    snapshots = failover.snapshots
+    self.held = held
+    runner = try PhaseRunner(home.settings, ui, started: started)
+    runner.permit = { try await held.check() }
+  }
+
+  /// Loads the hosts of a site that runs k3s; throws for an EKS target, which has no hosts file.
+  func loadSite(_ site: SiteName) throws -> Site { try K3sSite(name: site, home: home).hosts() }
+
+  func failoverTarget(_ name: SiteName) throws -> FailoverTarget {
+    try FailoverTarget(name, in: home.inventory)
+  }
+
+  /// The names of the targets that can be the active site.
+  var siteTargets: [SiteName] { home.inventory.siteTargets.map(\.site) }
+
+  func hasEtcd(_ site: SiteName) -> Bool { home.platform(of: site).hasEtcd }
+
+  // MARK: - Steps of a move
+
+  func prepare(_ site: SiteName) async throws {
+    try await home.platform(of: site).prepare(in: self)
+  }
+
+  func install(at site: SiteName) async throws {
+    try await home.platform(of: site).install(in: self)
+  }
+
+  func verify(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws {
+    guard try !snapshots.requireUsable(snapshot) else { return }
+    try await runner.apply(
+      "verify snapshot \(snapshot.name)", VerifySnapshot(snapshot: snapshot), at: loadSite(site))
+  }
+
+  func saveLastSnapshot(at site: SiteName) async throws -> ClusterRecord.Snapshot {
+    let before = try snapshots.newest(of: site)
+    let name = site == .home ? "failover" : "back"
+    try await runner.apply(
+      "save a final snapshot", SaveSnapshot(name: name, copyDirectory: nil),
+      at: loadSite(site))
+    guard let newest = try snapshots.newest(of: site), newest != before,
+      newest.name.hasPrefix("\(name)-")
+    else {
+      throw Diagnostic(
+        "k3s saved the final snapshot but did not upload it to S3; nothing was stopped",
+        reason: "newest snapshot in S3: \(before?.name ?? "none")",
+        remedy: "check the upload error: helix-infra status"
+          + (site == .home ? "" : " -i \(shellQuoted(home.hostsFile(of: site).path))"))
+    }
+    return newest
+  }
+
+  func keep(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot {
+    try snapshots.keep(snapshot)
+  }
+
+  func stop(_ site: SiteName, movedTo destination: SiteName) async throws {
+    try await home.platform(of: site).stop(movedTo: destination, in: self)
+  }
+
+  func restore(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws {
+    try await restore(snapshot, at: site, disablesScheduler: restoresVolumes)
+  }
+
+  func restore(
+    _ snapshot: ClusterRecord.Snapshot, at site: SiteName, disablesScheduler: Bool
+  ) async throws {
+    try await markRestore(at: loadSite(site))
+    try await runner.apply(
+      "restore snapshot \(snapshot.name)",
+      RestoreSiteData(snapshot: snapshot, disablesScheduler: disablesScheduler), at: loadSite(site))
+  }
+
+  func start(_ site: SiteName) async throws {
+    try await runner.apply(
+      "allow k3s to start at site \(site)", FenceSite(movedTo: nil, generation: held.record.number),
+      at: loadSite(site),
+      skipsUnreachableHosts: true)
+    try await runner.apply("start k3s", StartRestoredServer(), at: loadSite(site))
+  }
+
+  func join(_ site: SiteName) async throws {
+    try await runner.apply(
+      "join the remaining nodes", nil, at: loadSite(site), skipsUnreachableHosts: true)
+  }
+
+  func terminateMachines(except site: SiteName) async throws {
+    for name in siteTargets where name != site { try await terminateMachines(of: name) }
+  }
+
+  func terminateMachines(of name: SiteName) async throws {
+    try await home.platform(of: name).terminateMachines(in: self)
+  }
+
+  /// Saves a snapshot after a failback, so that the next failover does not restore outdated data.
+  func completeFailback() async throws {
+    // The newest backup is from EKS, and has only some namespaces.
+    if !hasEtcd(target.name) {
+      try await runner.attempt(
+        "no backup was taken after the failback", remedy: "take one from the schedule with velero"
+      ) { _ = try await backUpVolumes(at: .home) }
+    }
+    try await runner.attempt(
+      "no snapshot was saved after the failback", remedy: "save one: helix-infra etcd save"
+    ) {
+      try await runner.apply(
+        "save a snapshot", SaveSnapshot(name: "after-failback", copyDirectory: nil), at: home,
+        skipsUnreachableHosts: true)
+    }
+    try await runner.attempt(
+      "old snapshots of failovers and drills were not deleted",
+      remedy: "allow s3:DeleteObject in the bucket, or delete them yourself"
+    ) { try snapshots.prune(targets: siteTargets) }
+  }
+
+  func drill(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws {
+    // Clean up after an earlier drill.
+    try await terminateMachines(except: .home)
+    runner.restartTiming()
+    let platform = home.platform(of: site)
+    try await platform.startDrill(snapshot, in: self)
+    try await runner.apply(
+      "run health checks on the drill cluster",
+      CheckTarget(target: failoverTarget(site), addresses: platform.addresses()), at: home)
+  }
+}

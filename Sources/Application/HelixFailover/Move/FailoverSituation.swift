@@ -1,0 +1,247 @@
+import Foundation
+import HelixApp
+import HelixCluster
+import HelixModel
+import HelixPlan
+
+/// The observed state from which a failover command decides what to do.
+package struct FailoverSituation {
+  var stored: StoredRecord
+  /// The state of the active site.
+  var state: ClusterRecord.SiteState
+  /// Whether any server of the active site is unreachable over SSH.
+  var hasUnreachableServers: Bool
+  package var survey: SiteSurvey
+  /// Whether the record's `fallbackSite` still has its data.
+  var fallbackHasData: Bool
+  /// The newest snapshot of the active site.
+  package var newest: ClusterRecord.Snapshot?
+  /// The newest snapshot of each site, regardless of its token.
+  package var others: [ClusterRecord.Snapshot]
+
+  package var record: ClusterRecord { stored.record }
+
+  /// Returns the sites that a move stops first, because the record does not allow them to run.
+  package func straySites(except destination: SiteName) -> [SiteName] {
+    survey.straySites(by: record).filter { $0 != destination }
+  }
+}
+
+extension Failover {
+  /// Combines a survey with the snapshots; a plan passes the record that a repair would write.
+  ///
+  /// - Throws: a `Failure` when the record cannot be trusted.
+  func situation(
+    _ survey: SiteSurvey, _ replacement: StoredRecord? = nil
+  ) throws -> FailoverSituation {
+    let stored: StoredRecord
+    switch (replacement, survey.record) {
+    case (let replacement?, _): stored = replacement
+    case (nil, .success(let record)): stored = StoredRecord(record, version: survey.version)
+    case (nil, .failure(let problem)): throw Failure(.refused, problem)
+    }
+    let site = stored.record.place
+    if site != .home { try survey.writeHostsFile(of: site, home) }
+    return FailoverSituation(
+      stored: stored, state: try survey.state(of: site),
+      hasUnreachableServers: survey.report(of: site)?.unreachableServers.isEmpty == false,
+      survey: survey, fallbackHasData: try hasData(stored.record.fallbackSite, survey),
+      newest: try snapshots.newest(of: site),
+      others: try snapshots.newestOfEach([.home] + file.targets))
+  }
+
+  private func hasData(_ site: SiteName?, _ survey: SiteSurvey) throws -> Bool {
+    guard let site else { return false }
+    // An interrupted run may have started a target's machines again.
+    if let report = survey.report(of: site) { return report.siteState != .gone }
+    return try survey.machines(of: site).stopped > 0
+  }
+
+  /// Returns the repair that `--place` asks for.
+  func repair(_ survey: SiteSurvey) throws -> RecordRepair? {
+    guard let site = choices.activeSite else { return nil }
+    let request = RecordRepair.Request(
+      cluster: cluster, site: site, target: name,
+      snapshots: try snapshots.newestOfEach([.home] + file.targets),
+      kept: try snapshots.kept().max { $0.saved < $1.saved })
+    return try RecordRepair(request, survey)
+  }
+
+  /// Returns the source of the data that the cluster starts from at the destination.
+  ///
+  /// - Throws: a `Failure` or `Diagnostic` if the move is impossible or unnecessary.
+  func origin(
+    for destination: SiteName, _ situation: FailoverSituation, isPlanned: Bool
+  ) throws -> ClusterRecord.Origin {
+    let record = situation.record
+    let isHome = record.place == .home
+    if destination == .home {
+      guard !isHome || record.destination != nil || record.stage == .moving else {
+        throw Failure(.refused, alreadyHomeRefusal)
+      }
+      let away = isHome ? record.target ?? record.destination ?? name : record.place
+      guard name == away else { throw Failure(.refused, wrongTargetRefusal(away)) }
+    } else if isHome, !record.isRestorePending {
+      if situation.state == .running, !isPlanned { throw Failure(.refused, healthyRefusal(record)) }
+      // A planned move that has already stopped the cluster resumes with the same command line.
+      if situation.state != .running, isPlanned, record.stage == .serving {
+        throw Failure(.refused, cannotBePlanned)
+      }
+    }
+    if let origin = try originAfterEKS(for: destination, situation) { return origin }
+    if let name = choices.snapshot {
+      guard name == record.snapshot?.name, let chosen = record.snapshot else {
+        return .snapshot(try snapshots.named(name, of: [.home] + file.targets))
+      }
+      // An earlier run may have restored the snapshot there already.
+      return destination == record.place && situation.state != .gone ? .ownData : .snapshot(chosen)
+    }
+    // Unreachable machines may be the stopped site with its data, or new ones.
+    if destination == record.fallbackSite, destination != .home,
+      let failures = situation.survey.report(of: destination)?.unreachableServers, !failures.isEmpty
+    {
+      throw Failure(.refused, failures)
+    }
+    guard
+      let origin = record.origin(
+        for: destination, situation.state, newest: situation.newest,
+        fallbackHasData: situation.fallbackHasData)
+    else { throw noSnapshot(record.place) }
+    // A site whose restore is pending has not served traffic.
+    guard !record.isRestorePending else { return origin }
+    // It is unknown whether the unreachable active site has served traffic.
+    if origin == .ownData, destination == record.former, situation.hasUnreachableServers,
+      let snapshot = situation.newest ?? record.snapshot
+    {
+      throw Failure(.refused, unreachableRefusal(record.place, situation, snapshot))
+    }
+    // The target's machines are running and may be serving traffic.
+    if case .snapshot(let snapshot) = origin, !isHome, record.stage == .serving,
+      situation.state == .down
+    {
+      throw Failure(.refused, unreachableRefusal(record.place, situation, snapshot))
+    }
+    return origin
+  }
+
+  /// Returns the origin of a failback from a restored EKS target; nil for any other move.
+  ///
+  /// - Throws: a `Failure` for a move between an EKS target and another target.
+  private func originAfterEKS(
+    for destination: SiteName, _ situation: FailoverSituation
+  ) throws -> ClusterRecord.Origin? {
+    let record = situation.record
+    let away = [record.place, record.restore?.source, destination].compactMap(\.self).uniqued()
+      .filter { $0 != .home }
+    if away.count > 1, !away.allSatisfy({ home.platform(of: $0).hasEtcd }) {
+      throw Failure(
+        .refused,
+        Diagnostic(
+          "cannot move cluster \(cluster) from \(away[0]) to \(destination)",
+          reason: "an eks target has only some namespaces, and no etcd snapshot",
+          remedy: "fail back first: helix-infra failover back \(away[0])"))
+    }
+    guard !home.platform(of: record.place).hasEtcd, destination == .home, !record.isRestorePending
+    else { return nil }
+    let state = choices.backup == nil ? situation.state : .down
+    if state != .running, choices.backup == nil, record.stage == .serving {
+      throw Failure(
+        .refused,
+        Diagnostic(
+          "active site \(record.place) has no running nodes",
+          reason: "a final backup cannot be taken",
+          remedy:
+            "to discard what was written after an existing backup, add --backup NAME; otherwise,"
+            + " start the nodes first: helix-infra failover apply \(record.place)"))
+    }
+    if let name = choices.snapshot {
+      return .volumes(
+        isFinal: state == .running, try snapshots.named(name, of: [.home]))
+    }
+    guard
+      let origin = record.originAfterEKS(
+        state, homeHasData: situation.survey.home.siteState != .gone)
+    else { throw noSnapshot(.home) }
+    return origin
+  }
+
+  private func healthyRefusal(_ record: ClusterRecord) -> Diagnostic {
+    Diagnostic(
+      "cluster \(cluster) is still running at the primary site",
+      reason: "a failover would start a second copy of the cluster",
+      remedy: "to save a final snapshot and move the cluster anyway, add --planned; "
+        + (record.destination == nil
+          ? "to test a failover, run: helix-infra failover drill \(name)"
+          : "to abort the failover in progress, run: \(record.abortCommand)"))
+  }
+
+  private var cannotBePlanned: Diagnostic {
+    Diagnostic(
+      "cannot save a final snapshot: cluster \(cluster) is not responding at the primary site",
+      reason: "--planned requires a healthy cluster",
+      remedy:
+        "if the site is lost, omit --planned to restore the newest snapshot; otherwise, find the"
+        + " cause: helix-infra status"
+    )
+  }
+
+  private var alreadyHomeRefusal: Diagnostic {
+    Diagnostic(
+      "cluster \(cluster) is already at the primary site",
+      reason: "no failover is in progress, so there is nothing to fail back",
+      remedy: "check the active site: helix-infra failover status")
+  }
+
+  private func wrongTargetRefusal(_ site: SiteName) -> Diagnostic {
+    Diagnostic(
+      "cannot fail back cluster \(cluster) from \(name)",
+      reason: "the cluster is at site \(site), or is being moved there",
+      remedy: "run: helix-infra failover back \(site)")
+  }
+
+  private func unreachableRefusal(
+    _ site: SiteName, _ situation: FailoverSituation, _ newest: ClusterRecord.Snapshot
+  ) -> Diagnostic {
+    let remedy =
+      situation.hasUnreachableServers
+      ? "check that \"allow\" in aws.yaml has your network, and apply playbooks/failover.yaml"
+      : "find the cause: helix-infra status -i \(shellQuoted(home.hostsFile(of: site).path))"
+    return Diagnostic(
+      situation.hasUnreachableServers
+        ? "the servers of cluster \(cluster) at active site \(site) are running but unreachable over SSH"
+        : "k3s is not responding in cluster \(cluster) at active site \(site)",
+      reason: "a final snapshot cannot be saved",
+      remedy: remedy
+        + "; or, to discard all changes of the last"
+        + " \(DurationText(seconds: max(0, Int(Date().timeIntervalSince1970) - newest.saved)).oneUnit()), add"
+        + " --snapshot \(newest.name)")
+  }
+
+  func heldRefusal(by run: RunIdentity) -> Diagnostic {
+    Diagnostic(
+      "\(run.userAndHost) holds the failover lock of cluster \(cluster)",
+      reason: "the lock holder may still be running",
+      remedy: "wait for that run to finish; if it is no longer running, add --take-over")
+  }
+
+  func inUseRefusal(_ record: ClusterRecord) -> Diagnostic {
+    Diagnostic(
+      "cannot run a drill: cluster \(cluster) is at site"
+        + " \(record.place)\(record.destination.map { " and is being moved to \($0)" } ?? "")",
+      reason: "a drill would terminate instances that the cluster may need",
+      remedy: record.nextCommand.map { "finish the move first: \($0)" }
+        ?? "fail back first: helix-infra failover back \(record.place)")
+  }
+
+  func noSnapshot(_ site: SiteName) -> Diagnostic {
+    let token = snapshots.cluster.k3s.token.value.rawValue
+    return Diagnostic(
+      "site \(site) has no snapshot in bucket \(snapshots.bucket.name) that the token"
+        + " in secret \"\(token)\" can decrypt",
+      reason:
+        "a snapshot can only be restored with the token that the cluster had when it was saved",
+      remedy: "check that the secret contains the cluster's token; if it does, save a snapshot:"
+        + " helix-infra etcd save"
+        + (site == .home ? "" : " -i \(shellQuoted(home.hostsFile(of: site).path))"))
+  }
+}

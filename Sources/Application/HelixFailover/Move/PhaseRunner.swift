@@ -1,0 +1,104 @@
+import HelixApp
+import HelixCluster
+import HelixK3s
+import HelixModel
+import HelixRun
+import HelixSpec
+
+/// Runs each phase of a failover command as one apply, without prompting: the user has approved the whole command.
+final class PhaseRunner {
+  private let settings: RunSettings
+  let ui: any FailoverInterface
+  private let record: RunRecord
+  private var completed: FailoverNotice.Phases = []
+  private var started: ContinuousClock.Instant
+  /// Runs before each step, and throws if another run has taken over.
+  var permit: @Sendable () async throws -> Void = {}
+
+  init(
+    _ settings: RunSettings, _ ui: any FailoverInterface, started: ContinuousClock.Instant = .now
+  ) throws {
+    self.settings = settings
+    self.ui = ui
+    self.started = started
+    record = try RunRecord(hasPhases: true)
+  }
+
+  /// Discards the recorded durations, and restarts the timer.
+  func restartTiming() { (completed, started) = ([], .now) }
+
+  /// The completed phases and their durations, which add up to the time since the start.
+  var phases: FailoverNotice.Phases {
+    let elapsed = Int((ContinuousClock.now - started).components.seconds)
+    return completed + [("checks between phases", completed.reduce(elapsed) { $0 - $1.seconds })]
+  }
+
+  /// Runs all phases of a command, and adds its result to the run record.
+  func recordingResult(_ phases: () async throws -> Void) async throws {
+    do {
+      try await phases()
+      await recordResult(.done)
+    } catch {
+      let isInterrupted = Failure(classifying: error)?.status == .interrupted
+      await recordResult(isInterrupted ? .interrupted : .failed)
+      throw error
+    }
+  }
+
+  private func recordResult(_ verdict: RunSummary.Verdict) async {
+    await record.endPhases(verdict)
+    for path in await record.sharedInventories.sorted() {
+      // The hosts file of a target is deleted with its machines.
+      try? await Site(path, settings).storeSummary(of: record)
+    }
+  }
+
+  /// Applies an operation at a site; nil applies the role.
+  func apply(
+    _ title: String, _ operation: (any ClusterOperation)?, at site: Site,
+    role: RoleSpec = K3sRole.role, skipsUnreachableHosts: Bool = false
+  ) async throws {
+    ui.note("\n== \(title)\n")
+    let start = ContinuousClock.now
+    var run = ApplyRun("failover", operation, settings: settings, ui: ui)
+    run.settings.request.inventory = site.path
+    run.settings.request.playbooks = [role.name]
+    run.settings.autoApprove = true
+    // The check of the active site would refuse the move that changes it.
+    run.settings.catalogue.preflights = []
+    run.parent = ApplyRun.Parent(record: record, permit: permit)
+    run.parent?.skipsUnreachableHosts = skipsUnreachableHosts
+    do {
+      try await run.run()
+    } catch {
+      // Reported now, because the cleanup after a failure prints its own plans.
+      guard let failure = Failure(classifying: error) else { throw error }
+      ui.report(failure.diagnostics)
+      throw Failure(failure.status)
+    }
+    completed.append((title, Int((ContinuousClock.now - start).components.seconds)))
+  }
+
+  /// Runs work that the move does not depend on, and reports its failure as a warning.
+  func attempt(
+    _ summary: String, remedy: String, _ work: () async throws -> Void
+  ) async throws {
+    do {
+      try await work()
+    } catch {
+      guard let failure = Failure(classifying: error), failure.status != .interrupted else {
+        throw error
+      }
+      let reason = failure.diagnostics.first.map { $0.reason ?? $0.summary }
+      ui.report([
+        Diagnostic(
+          summary, reason: reason ?? "see the error above", remedy: remedy, severity: .warning)
+      ])
+    }
+  }
+
+  func apply(_ change: PhaseChange, at site: Site, skipsUnreachableHosts: Bool = false) async throws
+  {
+    try await apply(change.title, change, at: site, skipsUnreachableHosts: skipsUnreachableHosts)
+  }
+}

@@ -1,0 +1,206 @@
+import Foundation
+import HelixCluster
+import HelixModel
+import HelixRun
+import HelixSpec
+import HelixSystem
+
+/// The store of the cluster record in the snapshot bucket.
+///
+/// The record is outside the snapshot directory, where k3s treats every object as a snapshot (pkg/etcd/s3/s3.go).
+struct ClusterRecordFile: ClusterRecordStore {
+  let bucket: SnapshotBucket
+  let secrets: any SecretStore
+  let cluster: String
+  /// The failover targets that can be the active site.
+  let targets: [SiteName]
+  /// Whether writes are conditional; false for a store that rejects conditional writes.
+  var sendsConditions = true
+
+  /// The content of the object at the record's key.
+  enum Content {
+    case missing
+    case record(StoredRecord)
+    case undecodable(reason: String, version: String)
+    case newerFormat(Int)
+
+    /// The ETag of an object that may be replaced.
+    var version: String? {
+      switch self {
+      case .record(let stored): stored.version
+      case .undecodable(_, let version): version
+      case .missing, .newerFormat: nil
+      }
+    }
+  }
+
+  var key: String { ClusterRecordPath.key(cluster) }
+
+  /// - Throws: a `Diagnostic` when the installed aws CLI lacks conditional writes; the check sends no request to S3.
+  func refuseOlderCLI() throws {
+    let skeleton = try bucket.runS3API(["put-object", "--generate-cli-skeleton"], secrets)
+    guard skeleton.status == 0, !skeleton.output.contains("IfMatch") else { return }
+    throw Diagnostic(
+      "the aws CLI is too old for failovers",
+      reason: "it does not support put-object --if-match, which prevents concurrent failovers",
+      remedy: "install an aws CLI version from December 2024 or later")
+  }
+
+  /// - Throws: a `Diagnostic` only when the record cannot be reached.
+  func fetch() async throws -> Content {
+    let file = try SecretFile([])
+    defer { withExtendedLifetime(file) {} }
+    let answer = try await ask(["get-object", "--key", key, file.path])
+    if answer.status != 0 {
+      guard !answer.errors.contains("(NoSuchKey)") else { return .missing }
+      throw unreachable(answer.errors)
+    }
+    guard let version = try JSONReader.read(answer.output).mapping?["ETag"]?.text,
+      let body = FileManager.default.contents(atPath: file.path)
+    else { throw unreachable("cannot parse the output of the aws CLI") }
+    return Self.decode(body, version: version)
+  }
+
+  /// Decodes the format first, because a newer one may have any other fields.
+  private static func decode(_ body: Data, version: String) -> Content {
+    struct Format: Decodable { let version: Int }
+    do {
+      let format = try JSONDecoder().decode(Format.self, from: body).version
+      guard format <= ClusterRecord.currentVersion else { return .newerFormat(format) }
+      let record = try JSONDecoder().decode(ClusterRecord.self, from: body)
+      return .record(StoredRecord(record, version: version))
+    } catch {
+      return .undecodable(reason: "\(error)", version: version)
+    }
+  }
+
+  func read() async throws -> StoredRecord? {
+    switch try await fetch() {
+    case .missing: nil
+    case .record(let stored): stored
+    case .undecodable(let reason, _): throw diagnostic(.undecodable(reason: reason))
+    case .newerFormat(let format): throw unsupportedFormat(format)
+    }
+  }
+
+  func currentVersion() async throws -> String? {
+    let content = try await fetch()
+    if case .newerFormat(let format) = content { throw unsupportedFormat(format) }
+    return content.version
+  }
+
+  func write(_ record: ClusterRecord, over version: String?) async throws -> String? {
+    let encoder = JSONEncoder()
+    // Servers parse the record line by line.
+    encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+    let file = try SecretFile(Array(try encoder.encode(record)))
+    defer { withExtendedLifetime(file) {} }
+    let condition = version.map { ["--if-match", $0] } ?? ["--if-none-match", "*"]
+    let answer = try await ask(
+      ["put-object", "--key", key, "--body", file.path] + (sendsConditions ? condition : []))
+    if answer.status == 0 {
+      // The record has changed, whether or not its marker can be written.
+      _ = try? await ask(["put-object", "--key", "\(generationPrefix)\(record.number)"])
+      return try JSONReader.read(answer.output).mapping?["ETag"]?.text
+    }
+    let refusals = Self.failedConditions + ["(NoSuchKey)"]
+    guard refusals.contains(where: answer.errors.contains) else { throw unreachable(answer.errors) }
+    return nil
+  }
+
+  /// The prefix of one empty marker object per generation, which survives a deletion or rollback of the record.
+  private var generationPrefix: String { "\(ClusterRecordPath.directory(cluster))/generations/" }
+
+  /// Returns the highest generation that the bucket has had; nil if it shows no trace of a record.
+  ///
+  /// Call it before `fetch()`, so that a concurrent write cannot make the record look outdated.
+  func highestGeneration() async throws -> Int? {
+    let directory = "\(ClusterRecordPath.directory(cluster))/"
+    let answer = try await ask([
+      "list-objects-v2", "--prefix", directory, "--query", "Contents[].Key",
+    ])
+    // Credentials that may only read the record are enough for a plan.
+    if answer.errors.contains("(AccessDenied)") { return nil }
+    guard answer.status == 0 else { throw unreachable(answer.errors) }
+    let keys = try JSONReader.readAll(answer.output).flatMap { $0.list ?? [] }.compactMap(\.text)
+    return keys.compactMap { key in
+      if key.hasPrefix(generationPrefix) { return Int(key.dropFirst(generationPrefix.count)) }
+      // Snapshots are copied here only under a record, also by versions that write no markers.
+      return snapshotTime(in: key) == nil || key.dropFirst(directory.count).contains("/") ? nil : 0
+    }.max()
+  }
+
+  /// Runs the CLI on a separate thread, so that steps continue during the half second that it takes.
+  func ask(_ arguments: [String]) async throws -> (status: Int, output: String, errors: String) {
+    do {
+      return try await onOwnThread { try bucket.runS3API(arguments, secrets) }
+    } catch let why as Diagnostic where why.severity == .warning {
+      throw unreachable(why.reason ?? why.summary)
+    }
+  }
+
+  func unreachable(_ reason: String) -> Diagnostic {
+    if !bucket.hasKeys, reason.contains("(AccessDenied)") {
+      return Diagnostic(
+        "cannot access the cluster record of \(cluster)", reason: reason,
+        remedy: AWSCommand.denialRemedy)
+    }
+    let credentials =
+      bucket.hasKeys
+      ? "etcd-s3-access-key and etcd-s3-secret-key in cluster.yaml" : "its credentials"
+    return Diagnostic(
+      "cannot access the cluster record of \(cluster)", reason: reason,
+      remedy: "check that the aws CLI is installed, and that \(credentials) can read and write"
+        + " s3://\(bucket.name)/\(key)")
+  }
+
+  /// Describes a fault, with one repair command for each site; only the operator knows the right one.
+  func diagnostic(_ fault: RecordFault) -> Diagnostic {
+    let address = "s3://\(bucket.name)/\(key)"
+    let (summary, reason) =
+      switch fault {
+      case .missing:
+        (
+          "is missing",
+          "\(address) does not exist, although it existed before or a failover target is in use"
+        )
+      case .undecodable(let reason): ("cannot be decoded", "\(address): \(reason)")
+      case .outdated(let generation, let seen):
+        (
+          "is outdated",
+          "\(address) has generation \(generation), but generation \(seen) has already been seen"
+        )
+      case .unexplainedMachines(let targets):
+        (
+          "does not account for the instances at \(targets.joined(separator: " and "))",
+          "\(address) lists no failover or drill there, so it may be outdated"
+        )
+      }
+    let commands =
+      ["for the primary site: helix-infra failover back \(targets[0]) --place home"]
+      + targets.map { "for \($0): helix-infra failover apply \($0) --place \($0)" }
+    return Diagnostic(
+      "the cluster record of \(cluster) \(summary)", reason: reason,
+      remedy:
+        "find out which site has the current data, then repair the record with that site's command; "
+        + commands.joined(separator: "; "))
+  }
+
+  func unsupportedFormat(_ version: Int) -> Diagnostic {
+    Diagnostic(
+      "the cluster record of \(cluster) has unsupported format version \(version)",
+      reason: "this helix-infra supports format version \(ClusterRecord.currentVersion)",
+      remedy: "upgrade helix-infra to the version that wrote the record, or newer")
+  }
+}
+
+extension ClusterRecordFile {
+  /// Returns nil if the inventory is not configured for failovers with a cluster record.
+  init?(_ inventory: Inventory, _ secrets: any SecretStore) throws(Diagnostics) {
+    let targets = inventory.siteTargets.map(\.site)
+    guard let aws = inventory.aws, aws.version >= 2, let spec = inventory.cluster, !targets.isEmpty,
+      let bucket = try SnapshotBucket(spec, inventory)
+    else { return nil }
+    self.init(bucket: bucket, secrets: secrets, cluster: spec.name.value, targets: targets)
+  }
+}

@@ -1,0 +1,45 @@
+import HelixCluster
+import HelixModel
+
+/// A store's support for conditional writes, which let only one of two concurrent writers succeed.
+enum ConditionalWrites {
+  case enforced
+  /// The store accepts the write although its condition is false.
+  case ignored
+  /// The store answers 501 Not Implemented.
+  case rejected
+}
+
+extension ClusterRecordFile {
+  /// Writes to a scratch key with conditions that are false, for which S3 answers 412
+  /// (botocore's description of PutObject, `IfMatch` and `IfNoneMatch`).
+  func probeConditionalWrites() async throws -> ConditionalWrites {
+    let put = ["put-object", "--key", "\(ClusterRecordPath.directory(cluster))/probe/conditions"]
+    let created = try await ask(put)
+    guard created.status == 0 else { throw unreachable(created.errors) }
+    let otherETag = "\"\(String(repeating: "0", count: 32))\""
+    var result = ConditionalWrites.enforced
+    for condition in [["--if-match", otherETag], ["--if-none-match", "*"]] {
+      let answer = try await ask(put + condition)
+      if answer.status == 0 {
+        result = .ignored
+      } else if ["(NotImplemented)", "(501)"].contains(where: answer.errors.contains) {
+        return .rejected
+      } else if !Self.failedConditions.contains(where: answer.errors.contains) {
+        throw unreachable(answer.errors)
+      }
+    }
+    return result
+  }
+
+  /// The error codes of a failed conditional write; the second of two concurrent writes gets 409.
+  static let failedConditions = ["(PreconditionFailed)", "(ConditionalRequestConflict)"]
+
+  var unenforcedConditions: Diagnostic {
+    Diagnostic(
+      "the object store for s3://\(bucket.name) does not enforce conditional writes",
+      reason: "two operators who start at the same time could both move cluster \(cluster)",
+      remedy: "make sure that no other failover is running, and approve this one in a terminal",
+      severity: .warning)
+  }
+}

@@ -1,0 +1,49 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// Stops a drill cluster's workloads that have external side effects; it is applied while the scheduler is disabled.
+struct DrillIsolation: Resource {
+  let host: HostName
+  /// Further deployments, stateful sets and daemon sets to stop, as `namespace/name`.
+  let others: [String]
+  /// Whether Velero keeps running to restore volumes; the pause then makes its locations read-only.
+  var keepsVelero = false
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "quiet") }
+  var requiredFacts: [FactQuery] { [FactQuery(K3sHostState.fact, on: host)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    .change(
+      ResourceChange(
+        .update, fields: [FieldChange("workloads with external side effects", after: "stopped")],
+        reason: "production cluster is still running",
+        steps: [
+          step(
+            "stop", "stop workloads that could affect production", on: host, [stop], timeout: 600)
+        ]))
+  }
+
+  /// Substrings of the image names of workloads with external side effects: GitOps, DNS records, certificates, tunnels,
+  /// machines, volumes, backups, upgrades and alerts.
+  static func sideEffectImages(keepingVelero keepsVelero: Bool) -> [String] {
+    WorkloadPause.gitOpsImages + (keepsVelero ? [] : ["velero"]) + [
+      "external-dns", "cert-manager", "cloudflared", "tailscale", "cluster-autoscaler", "karpenter",
+      "cloud-controller-manager", "csi-provisioner", "csi-attacher", "system-upgrade-controller",
+      "alertmanager", "prometheus-operator/",
+    ]
+  }
+
+  var stop: Instruction {
+    .run(
+      titled: "stop workloads with external side effects",
+      renderScript(
+        PackageResources.quiet_copy_sh,
+        [
+          "actors": Self.sideEffectImages(keepingVelero: keepsVelero).joined(separator: "|"),
+          "others": others.joined(separator: " "),
+        ],
+        using: [.kubectl]))
+  }
+}

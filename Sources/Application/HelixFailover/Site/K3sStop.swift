@@ -1,0 +1,87 @@
+import HelixCluster
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Stops k3s on a host because another site is active, or lets it start if `movedTo` is nil.
+struct K3sStop: Resource {
+  let host: HostName
+  let movedTo: SiteName?
+
+  var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-place") }
+  var requiredFacts: [FactQuery] { [FactQuery(K3sHostState.fact, on: host)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let state = try facts.read(K3sHostState.fact, on: host)
+    let runs = state.units.values.contains { $0.isActive || $0.isStarting || $0.isEnabled }
+    guard state.movedTo != movedTo?.rawValue || movedTo != nil && runs else {
+      return .unchanged(reason: movedTo == nil ? "k3s is allowed to start" : "k3s is not running")
+    }
+    let title = movedTo == nil ? "allow k3s to start on \(host)" : "stop k3s on \(host)"
+    return .change(
+      ResourceChange(
+        .update,
+        fields: [
+          FieldChange(
+            "cluster", before: state.movedTo ?? "here", after: movedTo?.rawValue ?? "here")
+        ],
+        reason: movedTo.map { "cluster belongs at site \($0)" } ?? "this site is the active site",
+        disruption: movedTo == nil ? nil : "stops k3s and all pods on \(host)",
+        steps: [
+          step(
+            movedTo == nil ? "free" : "stop", title, on: host,
+            [movedTo.map(stop) ?? .run(script: "rm -f \(K3sPaths.movedMarker)")], timeout: 300)
+        ]))
+  }
+
+  func outcome(
+    whenUnreachable cause: Diagnostic, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    guard movedTo != nil else { return .deferred(cause) }
+    return .deferred(
+      Diagnostic(
+        "\(host) is unreachable, so k3s may still be running on it",
+        reason: cause.summary,
+        remedy:
+          "power off the host, unless it is a server that can read the cluster record;"
+          + " such a server stops k3s itself",
+        at: .host(host, address: nil)))
+  }
+
+  func stop(activeSite: SiteName) -> Instruction {
+    .run(
+      titled: "stop k3s and all containers",
+      renderScript(
+        PackageResources.fence_host_sh, ["active_site": activeSite.rawValue], using: [.killK3s]))
+  }
+}
+
+/// Stores the generation that stops or starts a server, so that an older record cannot reverse that decision.
+///
+/// The server may be powered off before it reads that record itself.
+struct StoredGeneration: Resource {
+  let host: HostName
+  let generation: Int
+
+  var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-place-generation") }
+  var requiredFacts: [FactQuery] { [FactQuery(InstalledSiteCheck.fact, on: host)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let seen = try facts.read(InstalledSiteCheck.fact, on: host).generation
+    guard seen ?? -1 < generation else {
+      return .unchanged(reason: "stored generation is up to date")
+    }
+    return .change(
+      ResourceChange(
+        .update,
+        fields: [FieldChange("generation", before: seen.map { "\($0)" }, after: "\(generation)")],
+        reason: "the server must ignore older cluster records",
+        steps: [
+          // A disk that is full or read-only must not prevent a failover.
+          step(
+            "write", "store the generation of the cluster record on \(host)", on: host,
+            run: "\(ScriptLibrary.siteGeneration)\nremember \(generation) || true")
+        ]))
+  }
+}

@@ -1,0 +1,118 @@
+import HelixCluster
+import HelixModel
+import HelixSpec
+
+/// Detects services that a failover needs, but that appear to be at the primary site and would be lost with it.
+///
+/// It compares only names and addresses. It does not query DNS, whose answers depend on the operator's network.
+struct OnSiteServices {
+  /// The names and addresses of the primary site's hosts and of the cluster's endpoint.
+  let siteHosts: [String]
+
+  /// Private (RFC 1918, RFC 4193), shared (RFC 6598), loopback and link-local networks.
+  private static let localNetworks: [CIDR] = [
+    "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7", "100.64.0.0/10", "127.0.0.0/8",
+    "::1/128", "169.254.0.0/16", "fe80::/10",
+  ].compactMap { (text: String) in CIDR(text) }
+
+  private static let localDomains = [
+    ".local", ".localhost", ".lan", ".internal", ".home.arpa", ".svc",
+  ]
+
+  /// Returns warnings for the snapshot bucket, the k3s mirror and the registries.
+  static func warnings(_ inventory: Inventory) -> [Diagnostic] {
+    guard let cluster = inventory.cluster else { return [] }
+    var hosts: [String] = inventory.hosts.flatMap { [$0.name.rawValue, $0.connection.address] }
+    if let endpoint = cluster.k3s.endpoint { hosts.append(endpoint.value) }
+    let services = OnSiteServices(siteHosts: hosts)
+    let single = [services.bucketWarning(cluster, inventory), services.mirrorWarning(cluster)]
+    return single.compactMap { $0 } + services.registryWarnings(cluster)
+  }
+
+  /// Returns why a URL or `HOST:PORT` appears to be at the primary site; nil if it does not.
+  func evidence(for url: String) -> String? {
+    let host = Self.host(of: url)
+    guard !host.isEmpty else { return nil }
+    if siteHosts.contains(where: { Self.host(of: $0) == host }) {
+      return "\(host) is a host of the inventory or the cluster's endpoint"
+    }
+    if let address = IPAddress(host) {
+      let isLocal = Self.localNetworks.contains { $0.contains(address) }
+      return isLocal ? "\(host) is not a public address" : nil
+    }
+    let isLocal = !host.contains(".") || Self.localDomains.contains { host.hasSuffix($0) }
+    return isLocal ? "\(host) is not a public DNS name" : nil
+  }
+
+  /// Returns the host in lower case, without credentials, port, brackets or final dot.
+  private static func host(of url: String) -> String {
+    var rest: Substring = url[...]
+    if let scheme = rest.firstRange(of: "://") { rest = rest[scheme.upperBound...] }
+    rest = rest.prefix { $0 != "/" }
+    if let mark = rest.lastIndex(of: "@") { rest = rest[mark...].dropFirst() }
+    if rest.hasPrefix("[") {
+      rest = rest.dropFirst().prefix { $0 != "]" }
+    } else if IPAddress(rest) == nil {
+      rest = rest.prefix { $0 != ":" }
+    }
+    if rest.hasSuffix(".") { rest = rest.dropLast() }
+    return rest.lowercased()
+  }
+
+  private func bucketWarning(_ cluster: ClusterSpec, _ inventory: Inventory) -> Diagnostic? {
+    // The snapshot check reports invalid settings.
+    guard let bucket = try? SnapshotBucket(cluster, inventory), let endpoint = bucket.endpoint
+    else { return nil }
+    let key = "etcd-s3-endpoint"
+    let setting = cluster.k3s.serverConfig[key] ?? cluster.k3s.config[key]
+    return warning(
+      "the snapshot bucket", endpoint, effect: "without the bucket, a failover is impossible",
+      remedy: "set \(key) to an object store outside the primary site", at: setting?.location)
+  }
+
+  private func mirrorWarning(_ cluster: ClusterSpec) -> Diagnostic? {
+    guard case .mirror(let url) = cluster.k3s.artifacts else { return nil }
+    return warning(
+      "the k3s mirror", url,
+      effect: "without the mirror, only a machine that has k3s in its cache can fail over",
+      remedy: "set k3s.artifacts.mirror in cluster.yaml to a mirror outside the primary site",
+      at: nil)
+  }
+
+  private func registryWarnings(_ cluster: ClusterSpec) -> [Diagnostic] {
+    guard let mirrors = cluster.k3s.registries?.value["mirrors"]?.mapping else { return [] }
+    var warnings: [Diagnostic?] = []
+    for registry in mirrors.entries {
+      let endpoints: [YAMLNode] = registry.value.mapping?["endpoint"]?.list ?? []
+      // Without an endpoint, images come from the registry itself.
+      if endpoints.isEmpty, registry.key != "*" {
+        warnings.append(
+          registryWarning("registry \(registry.key)", registry.key, at: registry.keyLocation))
+      }
+      for endpoint in endpoints {
+        guard let url = endpoint.text else { continue }
+        warnings.append(
+          registryWarning("a mirror of registry \(registry.key)", url, at: endpoint.location))
+      }
+    }
+    return warnings.compactMap { $0 }
+  }
+
+  private func registryWarning(
+    _ service: String, _ url: String, at location: SourceLocation
+  ) -> Diagnostic? {
+    warning(
+      service, url, effect: "after a failover, images that only it provides cannot be pulled",
+      remedy: "make sure that the images are also available outside the primary site", at: location)
+  }
+
+  private func warning(
+    _ service: String, _ url: String, effect: String, remedy: String, at location: SourceLocation?
+  ) -> Diagnostic? {
+    guard let reason = evidence(for: url) else { return nil }
+    let place: Diagnostic.Place? = location.map { .source($0) }
+    return Diagnostic(
+      "\(service) appears to be at the primary site", reason: "\(reason); \(effect)",
+      remedy: remedy, at: place, severity: .warning)
+  }
+}

@@ -1,0 +1,168 @@
+import Foundation
+import HelixApp
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixRun
+import HelixSpec
+import HelixStatus
+
+/// The hosts of one inventory, for queries that precede a plan and must work without a running cluster.
+struct Site {
+  /// The inventory's directory or hosts file.
+  let path: String
+  let inventory: Inventory
+  let settings: RunSettings
+
+  /// - Parameters:
+  ///   - path: The inventory's directory or hosts file.
+  ///   - settings: The command's settings.
+  ///   - text: The content of that hosts file, which is then not read from disk.
+  /// - Throws: the errors in the inventory.
+  init(_ path: String, _ settings: RunSettings, text: String? = nil) throws(Diagnostics) {
+    self.path = path
+    self.settings = settings
+    let reader = DiskSourceReader(vault: settings.vault, unsaved: text.map { [path: $0] } ?? [:])
+    inventory = try Project.inventory(path, reader: reader)
+    if inventory.aws != nil, let conflict: Diagnostic = inventory.nameConflict(with: .aws) {
+      throw Diagnostics(conflict)
+    }
+  }
+
+  private var nodes: [HostName] { inventory.clusterMembers }
+
+  var secrets: any SecretStore {
+    SecretsContext(inventory).store(directory: settings.secretsDirectory)
+  }
+
+  private func observe(
+    _ requests: [HostName: [FactRequest]],
+    followUp: (Observation) -> [HostName: [FactRequest]] = { _ in [:] }
+  ) async throws -> Observation {
+    try await HostConnections(
+      inventory.hosts, settings.connection, reaching: Set(nodes), contacting: Set(requests.keys),
+      localHosts: [.aws],
+      secrets: secrets
+    ).observe(requests, followUp: followUp)
+  }
+
+  /// Returns the status of the cluster, and the highest generation of its record that a server has seen.
+  ///
+  /// Unreachable hosts count as down.
+  func survey() async throws -> (status: StatusReport, generation: Int?) {
+    guard let cluster = inventory.cluster else { throw Diagnostics([]) }
+    let query = try StatusQuery(cluster, inventory: inventory, shown: nodes)
+    var requests = query.requiredFacts
+    for server in cluster.k3s.servers {
+      requests[server] = (requests[server, default: []] + [SeenGeneration.request]).uniqued()
+    }
+    let observation = try await observe(requests, followUp: query.followUp)
+    return (
+      query.report(observation, now: Int(Date().timeIntervalSince1970)),
+      SeenGeneration.highest(in: observation)
+    )
+  }
+
+  var firstServer: HostName? { servers.first }
+
+  var servers: [HostName] { inventory.cluster?.k3s.servers ?? [] }
+
+  /// Stores the summary of a run on the reachable servers; the timeout includes the login.
+  func storeSummary(of record: RunRecord) async throws {
+    let connections = try await HostConnections(
+      inventory.hosts, settings.connection, reaching: Set(servers), contacting: [], secrets: secrets
+    )
+    await connections.storeSummary(of: record, on: servers, timeout: .seconds(10))
+    await connections.close()
+  }
+
+  /// Returns the mark of a pending restore; nil if there is none.
+  ///
+  /// - Throws: a `Diagnostic` when the first server is unreachable.
+  func restoreMark() async throws -> RestoreMark? {
+    guard let server = firstServer else { return nil }
+    let observation = try await observe([server: [RestoreMark.fact.request]])
+    return try RestoreMark.fact.value(in: observation, of: server)
+  }
+
+  /// Returns whether the API of any server is ready.
+  func isServed() async throws -> Bool {
+    servingServer(in: try await observe(servingRequests)) != nil
+  }
+
+  /// Lists the objects through the first server whose API is ready.
+  func objects() async throws -> ClusterObjects {
+    let observation = try await observe(servingRequests) { observation in
+      guard let server = servingServer(in: observation) else { return [:] }
+      let request = ClusterObjects.fact(through: KubernetesAPI(server: server)).request
+      return observation.answer(request.id, on: server) == nil ? [server: [request]] : [:]
+    }
+    guard let server = servingServer(in: observation) else {
+      throw Diagnostic(
+        "no server at site \(inventory.site) is responding",
+        reason: "volumes and workloads are listed through the Kubernetes API",
+        remedy: "find the cause: helix-infra status -i \(shellQuoted(path))")
+    }
+    return try ClusterObjects.fact(through: KubernetesAPI(server: server)).value(
+      in: observation, of: server)
+  }
+
+  private var servingRequests: [HostName: [FactRequest]] {
+    Dictionary(uniqueKeysWithValues: servers.map { ($0, [ClusterObjects.isServed.request]) })
+  }
+
+  private func servingServer(in observation: Observation) -> HostName? {
+    servers.first { observation.value(of: ClusterObjects.isServed, on: $0) == true }
+  }
+
+  /// Reads facts with the aws CLI.
+  func queryAWS(_ requests: [FactRequest]) async throws -> Observation {
+    try await observe([.aws: requests])
+  }
+
+  /// Returns the hosts file of a failover target, which is next to this inventory.
+  func hostsFile(of target: SiteName) -> TargetHostsFile {
+    TargetHostsFile(target, beside: inventory)
+  }
+
+  /// Returns a target's site with these machines, without writing its hosts file.
+  func site(of target: SiteName, with machines: [TargetMachine]) throws -> Site {
+    let file = hostsFile(of: target)
+    return try Site(file.path, settings, text: file.text(machines, for: .failover))
+  }
+
+  /// Reads a fact about a target, after checking the account.
+  func read<Value>(_ fact: Fact<Value>, of target: FailoverTarget) async throws -> Value {
+    try target.value(of: fact, in: await queryAWS([target.account.request, fact.request]))
+  }
+}
+
+extension Inventory {
+  /// The targets that can be the active site.
+  var siteTargets: [AWSSpec.Target] { (aws?.targets ?? []).filter(\.isSite) }
+}
+
+extension StatusReport {
+  /// The state of the site; a failover also marks empty hosts, which makes their status unclear rather than new.
+  var siteState: ClusterRecord.SiteState { mayServe ? .running : hasNoData ? .gone : .down }
+
+  /// Whether k3s runs on a server, with or without quorum.
+  var runsK3s: Bool {
+    mayServe
+      || nodes.contains {
+        $0.role == .server && ["active", "activating"].contains($0.service?.state)
+      }
+  }
+
+  /// The reasons why servers could not be reached.
+  var unreachableServers: [Diagnostic] {
+    nodes.filter { $0.role == .server }.compactMap(\.unreachable)
+  }
+
+  /// Whether the cluster may be serving: it is running, or its status is unclear and k3s is active on a server.
+  var mayServe: Bool {
+    status == .running
+      || status == .unclear
+        && nodes.contains { $0.role == .server && $0.service?.state == "active" }
+  }
+}

@@ -1,0 +1,135 @@
+import HelixCluster
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The check with which a server detects that another site is active.
+///
+/// It reads the cluster record in S3 before k3s starts, and every minute.
+struct SiteCheck: Resource {
+  let host: HostName
+  /// The bucket that contains the cluster record.
+  let bucket: SnapshotBucket
+  let cluster: String
+  /// The server's site: home, or a failover target.
+  let site: SiteName
+  /// The k3s unit, which the check's drop-in extends.
+  let after: [ResourceAddress]
+  /// Whether the timer's check needs `k3s.environment`, which the check before a start inherits from the k3s unit.
+  let usesEnvironment: Bool
+
+  var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-place-check") }
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] { [FactQuery(InstalledSiteCheck.fact, on: host)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let installed = try facts.read(InstalledSiteCheck.fact, on: host)
+    let parts = files.flatMap(\.content.parts)
+    let wanted = try facts.fingerprints.fingerprint(of: TemplateText(joining: parts))
+    guard wanted != installed.fingerprint else {
+      return .unchanged(reason: "active-site check is up to date")
+    }
+    return .change(
+      ResourceChange(
+        installed.fingerprint == nil ? .create : .update,
+        fields: [
+          FieldChange("reads", after: "s3://\(bucket.name)/\(ClusterRecordPath.key(cluster))")
+        ],
+        reason: "k3s must not start here after a failover to another site",
+        steps: [
+          step(
+            "write", "install the active-site check on \(host)", on: host,
+            files.map(Instruction.write) + [
+              .run(
+                script: """
+                  systemctl daemon-reload
+                  systemctl enable --quiet --now helix-place.timer
+                  """)
+            ])
+        ]))
+  }
+
+  private var files: [FileWrite] {
+    [
+      FileWrite(path: SiteCheckFiles.request, content: request, mode: "0600"),
+      FileWrite(
+        path: SiteCheckFiles.script, content: TemplateText(SiteCheckFiles.text(at: site))),
+      FileWrite(
+        path: SiteCheckFiles.dropIn,
+        content: "[Service]\nExecCondition=/bin/sh \(SiteCheckFiles.script)\n"),
+      FileWrite(
+        path: SiteCheckFiles.service,
+        content: """
+          [Unit]
+          Description=Whether the cluster lives here
+
+          [Service]
+          Type=oneshot
+          \(environmentLine)ExecStart=/bin/sh \(SiteCheckFiles.script) leave
+
+          """),
+      FileWrite(
+        path: SiteCheckFiles.timer,
+        content: """
+          [Unit]
+          Description=Reads every minute whether the cluster lives here
+
+          [Timer]
+          OnBootSec=60
+          OnUnitActiveSec=60
+          AccuracySec=1
+
+          [Install]
+          WantedBy=timers.target
+
+          """),
+    ]
+  }
+
+  private var environmentLine: String {
+    usesEnvironment ? "EnvironmentFile=-\(K3sPaths.declaredEnvironment)\n" : ""
+  }
+
+  /// The curl configuration that requests the record with the S3 credentials of k3s.
+  private var request: TemplateText {
+    bucket.curlConfig(
+      for: ClusterRecordPath.key(cluster),
+      options: [#"write-out = "\nstatus %{http_code}""#, "max-time = 8"])
+  }
+}
+
+extension ScriptLibrary {
+  static let siteGeneration = ScriptLibrary(
+    "site-generation.sh", PackageResources.site_generation_sh)
+}
+
+extension SiteCheckFiles {
+  /// Returns the check as the servers of a site store it.
+  static func text(at site: SiteName) -> String {
+    """
+    # Checks whether this server's site is the active one; \(GeneratedFile.mark)
+    # usage: place-check [leave]
+    \(renderScript(PackageResources.site_check_sh, ["here": site.rawValue], using: [.siteGeneration]))
+
+    """
+  }
+}
+
+extension SiteCheck {
+  /// Returns the checks for the servers among `hosts`, if the cluster can fail over.
+  static func resources(
+    on hosts: [HostName], in inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    guard let spec = inventory.cluster, let aws = inventory.aws, aws.version >= 2,
+      aws.targets.contains(where: \.isSite),
+      let bucket = try SnapshotBucket(spec, inventory), bucket.hasKeys
+    else { return [] }
+    return spec.k3s.servers.filter(hosts.contains).map {
+      SiteCheck(
+        host: $0, bucket: bucket, cluster: spec.name.value, site: inventory.site,
+        after: [ResourceAddress(host: $0, kind: K3sUnit.kind)],
+        usesEnvironment: inventory.k3sEnvironment != nil)
+    }
+  }
+}

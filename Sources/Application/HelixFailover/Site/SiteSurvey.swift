@@ -1,0 +1,145 @@
+import HelixCluster
+package import HelixModel
+package import HelixStatus
+
+/// The state of every site and of the cluster record, read before a failover command decides anything.
+package struct SiteSurvey {
+  package let home: StatusReport
+  /// The status of the targets whose servers run and have known host keys.
+  let targets: [SiteName: StatusReport]
+  /// The machines of each target; errors are thrown on use, so that one region's outage does not block other targets.
+  let machines: [SiteName: Result<TargetMachines, Diagnostic>]
+  /// The EKS targets that could be examined.
+  var clusters: [SiteName: EKSState] = [:]
+  package let evidence: RecordEvidence
+  /// The record, or the reason why it cannot be trusted.
+  let record: Result<ClusterRecord, Diagnostic>
+  /// The ETag of the stored record; nil if there is none.
+  let version: String?
+
+  func machines(of target: SiteName) throws(Diagnostic) -> TargetMachines {
+    guard let found = machines[target] else {
+      throw Diagnostic(
+        "aws.yaml has no site \"\(target)\"",
+        remedy: "use \"home\" for the primary site, or one of these targets:"
+          + " \(machines.keys.sorted().joined(separator: ", "))")
+    }
+    return try found.get()
+  }
+
+  package func isEKS(_ site: SiteName) -> Bool { clusters[site] != nil }
+
+  /// Returns the status of a site's servers; nil for a target where none runs.
+  func report(of site: SiteName) -> StatusReport? {
+    site == .home ? home : targets[site]
+  }
+
+  /// - Throws: a `Diagnostic` when the site has servers that could not be examined.
+  func state(of site: SiteName) throws(Diagnostic) -> ClusterRecord.SiteState {
+    if let report = report(of: site) { return report.siteState }
+    if let cluster = clusters[site] { return cluster.siteState }
+    let machines = try machines(of: site)
+    for server in machines.all where server.role == .server { _ = try server.requiredHostKey() }
+    // Stopped machines keep their data.
+    return machines.stopped > 0 ? .down : .gone
+  }
+
+  /// Writes the hosts file of a target, unless its servers do not run; returns whether it did.
+  @discardableResult
+  func writeHostsFile(of target: SiteName, _ primary: Site) throws -> Bool {
+    guard report(of: target) != nil else { return false }
+    let machines = try machines(of: target).all.filter { $0.hostKey != nil }
+    try primary.hostsFile(of: target).write(machines, for: .failover)
+    return true
+  }
+
+  /// Lists the Kubernetes objects of a site; nil if the cluster is not running there.
+  func objects(at site: SiteName, _ primary: Site) async throws -> ClusterObjects? {
+    if clusters[site]?.siteState == .running {
+      return try await primary.platform(of: site).objects()
+    }
+    guard report(of: site)?.status == .running else { return nil }
+    guard site != .home else { return try await primary.objects() }
+    let servers = try machines(of: site).all.filter { $0.role == .server }
+    return try await primary.site(of: site, with: servers).objects()
+  }
+
+  /// Returns the sites where k3s runs although the record names them neither as active nor for a drill.
+  func straySites(by record: ClusterRecord) -> [SiteName] {
+    ([SiteName.home] + machines.keys.sorted()).filter { site in
+      let runs =
+        clusters[site].map { $0.use == .restored && $0.nodes > 0 } ?? report(of: site)?.runsK3s
+      return site != record.place && site != record.drill && runs == true
+    }
+  }
+
+  /// The targets whose machines could not be listed, with the reasons.
+  package var unlistedTargets: [(name: SiteName, reason: Diagnostic)] {
+    machines.sorted { $0.key < $1.key }.compactMap { name, result in
+      if case .failure(let reason) = result { (name, reason) } else { nil }
+    }
+  }
+}
+
+extension SiteSurvey {
+  /// Reads the record last, so that a concurrent run cannot make it look outdated.
+  init(_ site: Site, _ file: ClusterRecordFile) async throws {
+    let (home, seenAtHome) = try await site.survey()
+    var generations = [seenAtHome]
+    var machines: [SiteName: Result<TargetMachines, Diagnostic>] = [:]
+    var targets: [SiteName: StatusReport] = [:]
+    var clusters: [SiteName: EKSState] = [:]
+    for target in file.targets {
+      let found: TargetMachines
+      do {
+        let state = try await site.platform(of: target).cloudState()
+        clusters[target] = state.cluster
+        found = state.machines
+      } catch let why as Diagnostic {
+        machines[target] = .failure(why)
+        continue
+      }
+      machines[target] = .success(found)
+      let servers = found.all.filter { $0.role == .server }
+      guard !servers.isEmpty, servers.allSatisfy({ $0.hostKey != nil }) else { continue }
+      let (report, seen) = try await site.site(of: target, with: servers).survey()
+      targets[target] = report
+      generations.append(seen)
+    }
+    let evidence = RecordEvidence(
+      generations: generations + [try await file.highestGeneration()],
+      targetsWithMachines: file.targets.filter { (try? machines[$0]?.get())?.exist == true })
+    let content = try await file.fetch()
+    let record: Result<ClusterRecord, Diagnostic>
+    switch content {
+    case .record(let stored):
+      record = evidence.verify(stored.record, initial: nil).mapError(file.diagnostic)
+    case .missing: record = Self.initialRecord(file, machines, home, evidence)
+    case .undecodable(let reason, _):
+      record = .failure(file.diagnostic(.undecodable(reason: reason)))
+    case .newerFormat(let format): throw file.unsupportedFormat(format)
+    }
+    self.init(
+      home: home, targets: targets, machines: machines, clusters: clusters, evidence: evidence,
+      record: record,
+      version: content.version)
+  }
+
+  /// Derives the first record, which requires the machines of every target.
+  private static func initialRecord(
+    _ file: ClusterRecordFile, _ machines: [SiteName: Result<TargetMachines, Diagnostic>],
+    _ home: StatusReport, _ evidence: RecordEvidence
+  ) -> Result<ClusterRecord, Diagnostic> {
+    var listed: [SiteName: TargetMachines] = [:]
+    for (target, result) in machines.sorted(by: { $0.key < $1.key }) {
+      switch result {
+      case .success(let found): listed[target] = found
+      case .failure(let why) where evidence.generation == nil: return .failure(why)
+      case .failure: continue
+      }
+    }
+    let initial = ClusterRecord(
+      cluster: file.cluster, listed, homeServes: home.mayServe, folder: file.bucket.folder)
+    return evidence.verify(nil, initial: initial).mapError(file.diagnostic)
+  }
+}

@@ -1,0 +1,103 @@
+import HelixApp
+import HelixCluster
+package import HelixModel
+import HelixSpec
+
+/// The readiness of a failover from this machine to a target, as far as it can be checked without starting machines.
+package struct TargetStatus {
+  package let target: FailoverTarget
+  /// A description of the CloudFormation stack.
+  package var stack = "unknown"
+  /// The number of running machines, or of the tasks that ECS services are scaled to.
+  package var machines = 0
+  /// The addresses of an ECS target's load balancer.
+  package var addresses: [String] = []
+  /// The snapshot that a failover would restore.
+  package var snapshot: ClusterRecord.Snapshot?
+  /// Whether the snapshot has no token hash.
+  package var isTokenUnverified = false
+  /// The time at which the last drill of an ECS target passed, in seconds since 1970.
+  var lastServiceDrill: Int?
+  package var problems: [Diagnostic] = []
+
+  private var location: Diagnostic.Place { .source(target.target.name.location) }
+
+  static func read(
+    _ target: FailoverTarget, at home: Site, _ record: ClusterRecord?, now: Int
+  ) async throws -> TargetStatus {
+    var status = TargetStatus(target: target)
+    try await status.check { try await $0.checkStack(home) }
+    guard target.target.isSite, let cluster = home.inventory.cluster else {
+      return status
+    }
+    for secret in cluster.k3s.secrets {
+      try await status.check { _ in _ = try home.secrets.value(of: secret) }
+    }
+    try await status.check { try $0.checkSnapshot(home, record, now: now) }
+    for check in home.platform(of: target.name).readinessChecks {
+      try await status.check { _ in try await check() }
+    }
+    status.problems += target.missingManifests + OnSiteServices.warnings(home.inventory)
+    return status
+  }
+
+  /// Runs one check and records its error, so that independent problems are reported together.
+  private mutating func check(_ body: (inout TargetStatus) async throws -> Void) async throws {
+    do {
+      try await body(&self)
+    } catch var problem as Diagnostic {
+      problem.severity = .error
+      if !problems.contains(problem) { problems.append(problem) }
+    } catch let errors as Diagnostics {
+      problems += errors.all
+    }
+  }
+
+  /// Checks the stack, which also verifies the AWS credentials.
+  private mutating func checkStack(_ home: Site) async throws {
+    let observation = try await home.queryAWS(target.stateRequests)
+    let state = try target.state(observation)
+    stack = state.description
+    if let problem = state.problem { problems.append(problem) }
+    problems += try target.dnsObstacles(observation)
+    switch target.target.platform {
+    case .ec2:
+      problems += target.k3sObstacles(home.inventory)
+      machines = try target.machines(observation).all.count
+    case .eks:
+      machines = try await home.read(target.eksState, of: target).addresses.count
+      // An older CLI or a missing permission must not make the target look unready.
+      if let warning = try? await home.read(target.eksSupport, of: target) {
+        problems.append(warning)
+      }
+    case .ecs:
+      let services = try await home.read(target.ecsState, of: target)
+      (machines, lastServiceDrill) = (services.tasks, services.lastDrill)
+      addresses = services.addresses
+      problems +=
+        target.sharedPorts + [target.unfinishedDrill(services, .warning)].compactMap(\.self)
+    }
+  }
+
+  private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {
+    let snapshots = try SiteSnapshots(home)
+    let site = record?.place ?? .home
+    guard let newest = try snapshots.newestOfEach([site]).first ?? record?.snapshot else {
+      throw Diagnostic(
+        "no snapshot is available for a failover", remedy: "save a snapshot: helix-infra etcd save",
+        at: location)
+    }
+    let token = try snapshots.token(of: newest)
+    if let obstacle = snapshots.obstacle(to: newest, token) { throw obstacle }
+    snapshot = newest
+    isTokenUnverified = token == .unknown
+    guard let limit = target.target.recoveryPoint, now - newest.saved > limit else { return }
+    throw Diagnostic(
+      "the newest snapshot for \(target.target.name.value) is \(DurationText(seconds: now - newest.saved).oneUnit()) old",
+      reason: "aws.yaml allows a maximum age of \(DurationText(seconds: limit).oneUnit())",
+      remedy:
+        "schedule more frequent snapshots with etcd-snapshot-schedule-cron, or save one now:"
+        + " helix-infra etcd save",
+      at: location)
+  }
+}

@@ -1,0 +1,60 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// One phase of a move as a single step, computed from the objects that the move has just read.
+struct PhaseChange: Resource, ClusterOperation {
+  /// The resource type in the plan.
+  let type: String
+  let title: String
+  let host: HostName
+  var fields: [FieldChange] = []
+  let reason: String
+  let instructions: [Instruction]
+  /// The timeout in seconds, in addition to the timeouts of the waits.
+  var timeout = 1800
+  let leavesDrift = true
+
+  var connectsToHosts: Bool { host != .aws }
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: type) }
+  var requiredFacts: [FactQuery] { host == .aws ? [] : [FactQuery(RestoreMark.fact, on: host)] }
+
+  func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    [self]
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    .change(
+      ResourceChange(
+        .update, fields: fields, reason: reason,
+        steps: [step("run", title, on: host, instructions, timeout: timeout)]))
+  }
+}
+
+/// A JSON merge patch for one object.
+struct ObjectPatch {
+  let type: String
+  let name: ObjectName
+  let json: String
+
+  init(type: String, name: ObjectName, _ patch: ManifestValue) {
+    self.type = type
+    self.name = name
+    json = patch.json
+  }
+
+  /// Creates the patch of a PersistentVolume, for which kubectl ignores the namespace.
+  init(_ volume: PersistentVolume, _ patch: ManifestValue) {
+    self.init(
+      type: "persistentvolumes", name: ObjectName(namespace: "default", name: volume.name), patch)
+  }
+}
+
+extension ManifestValue {
+  /// The value that removes a key in a merge patch.
+  static var null: ManifestValue { .node(YAMLNode(.null, at: SourceLocation(file: ""))) }
+}

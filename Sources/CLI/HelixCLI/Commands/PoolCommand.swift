@@ -1,0 +1,97 @@
+import ArgumentParser
+import HelixApp
+import HelixLinodeAPI
+import HelixLinode
+import HelixModel
+
+/// The subcommands for Linode node pools.
+struct PoolCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "pool", abstract: "List and scale Linode node pools.",
+    discussion: """
+      Node pools are defined in linode.yaml; see docs/guides/linode.md.
+
+      Examples:
+        helix-infra pool list
+        helix-infra pool scale burst 3
+      """,
+    subcommands: [PoolListCommand.self, PoolScaleCommand.self])
+}
+
+/// Shows the machines of all pools.
+struct PoolListCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "list", abstract: "List node pools with their Linodes and cost.",
+    discussion: """
+      Queries the Linode API and the servers, and changes nothing.
+
+      Examples:
+        helix-infra pool list
+        helix-infra pool list --json
+      """)
+
+  @Flag(help: "Print the node pools as JSON; see `helix-infra schema pools`.")
+  var json = false
+
+  @OptionGroup var inventory: InventoryOptions
+  @OptionGroup(title: HelpSections.ssh) var connection: ConnectionOptions
+  @OptionGroup var secrets: SecretsOptions
+  @OptionGroup var common: CommonOptions
+
+  func run() async throws {
+    try await Console(common).reportingErrors { console in
+      let inventory = try self.inventory.read()
+      guard let cluster = inventory.cluster, let spec = inventory.linode else {
+        throw Diagnostics(
+          Diagnostic(
+            "no node pools are defined",
+            reason: "the inventory has no \(inventory.cluster == nil ? "cluster" : "linode").yaml",
+            remedy: "create the file; see docs/guides/linode.md"))
+      }
+      let query = try PoolQuery(cluster, spec, inventory: inventory)
+      let store = SecretsContext(inventory).store(directory: secrets.secrets)
+      let requests = query.requestsToServers
+      let connections = try await HostConnections(
+        inventory.hosts.filter { requests[$0.name] != nil }, connection.settings(), secrets: store)
+      async let linode = LinodeClient(spec, secrets: store).observe(query.requestsToLinode)
+      var observation = try await connections.observe(requests, Progress(console))
+      observation.hosts[.linode] = try await linode
+      let report = try query.report(observation)
+      if json {
+        console.writeOutput(try PoolsDocument(report).jsonDocument())
+      } else {
+        console.writeOutput(PoolsText.render(report))
+      }
+    }
+  }
+}
+
+/// Sets the number of machines in a pool.
+struct PoolScaleCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "scale", abstract: "Set the number of Linodes in a node pool.",
+    discussion: """
+      Shows a plan and asks for approval. When scaling up, waits until the new nodes are ready. \
+      When scaling down, drains nodes before deleting their Linodes. If cluster-autoscaler is \
+      running, it continues from the new size and removes nodes that are not needed.
+
+      Does not accept --limit, --target, --tags or --skip-tags.
+
+      Examples:
+        helix-infra pool scale burst 3
+      """)
+
+  @Argument(help: "Name of the node pool in linode.yaml.")
+  var name: String
+
+  @Argument(help: "Desired number of Linodes.")
+  var count: Int
+
+  @OptionGroup var options: ApplyOptions
+
+  func validate() throws { try options.rejectFilters("pool scale") }
+
+  func run() async throws {
+    try await options.apply("pool scale", ScalePool(name: name, size: count))
+  }
+}

@@ -1,0 +1,202 @@
+/// Finds credentials in text by their form or by the name in front of them, without knowing their values.
+///
+/// It scans bytes in one pass, because Swift's regular expressions are too slow for the journals of a cluster.
+package struct CredentialPatterns {
+  /// The prefix of a fingerprint that replaces a secret.
+  package static let fingerprintPrefix = "helix-hidden:"
+
+  private let text: [UInt8]
+  private var found: [Range<Int>] = []
+  /// The end of the first line of a private key whose last line has not been seen.
+  private var keyStart: Int?
+
+  /// An upper limit for the length of a private key, with a journal's prefix on each line.
+  private static let maximumKeyLength = 8192
+
+  /// The endings of credentials' names, without separators.
+  private static let nameSuffixes = [
+    "password", "passwd", "passphrase", "secret", "token", "auth", "authorization", "credential",
+    "credentials", "signature", "accesskey", "accesskeyid", "secretkey", "apikey", "privatekey",
+    "joinkey", "authkey", "keydata", "psk",
+  ].map { Array($0.utf8) }
+
+  private init(text: [UInt8]) { self.text = text }
+
+  /// Returns the byte ranges of the credentials in a text; they may overlap.
+  package static func ranges(in text: [UInt8]) -> [Range<Int>] {
+    var scanner = CredentialPatterns(text: text)
+    var start = 0
+    while start < text.count {
+      let end = scanner.end(from: start, while: isWordByte)
+      if end > start { scanner.examine(start..<end) }
+      start = end + 1
+    }
+    scanner.closeKey()
+    return (scanner.found + LoggedObjects.ranges(in: text)).filter { !$0.isEmpty }
+  }
+
+  /// Returns whether a flag, key or variable of this name holds a credential.
+  static func isCredentialName(_ name: some Collection<UInt8>) -> Bool {
+    let lower = name.map { $0 >= 0x41 && $0 <= 0x5A ? $0 + 0x20 : $0 }
+    let letters = lower.filter(isAlphanumeric)
+    let lastPart = lower.split { !isAlphanumeric($0) }.last ?? []
+    return lastPart.elementsEqual("pass".utf8)
+      || nameSuffixes.contains { $0.last == letters.last && letters.suffix($0.count) == $0[...] }
+  }
+
+  private mutating func examine(_ word: Range<Int>) {
+    let next = word.upperBound
+    if has("://", at: next) {
+      findUserInfo(from: next + 3)
+    } else if has("::server:", at: next) || has("::node:", at: next)
+      || has("::", at: next) && has("K10", at: word.lowerBound)
+    {
+      // A k3s token is K10CA-HASH::USER:PASSWORD (k3s pkg/clientaccess/token.go).
+      found.append(unquotedValue(from: next + 2))
+    } else if equals(word, "Running"), has(" ", at: next) {
+      found += LoggedArguments.ranges(in: text[next + 1..<end(from: next) { $0 != 0x0A }])
+    } else if hasCredentialFormat(word) {
+      found.append(word.lowerBound..<unquotedValue(from: next).upperBound)
+    } else if has("KEY-----", at: word.lowerBound), has("PRIVATE ", at: word.lowerBound - 8) {
+      findPrivateKey(at: word)
+    } else if equals(word, "Bearer") || equals(word, "Basic") {
+      let value = unquotedValue(from: next + 1)
+      if has(" ", at: next), !isProse(value) { found.append(value) }
+    } else if equals(word, "-u") || equals(word, "--user") {
+      // curl takes USER:PASSWORD.
+      let value = quotedValue(from: next + 1) ?? unquotedValue(from: next + 1)
+      if text[value].contains(UInt8(ascii: ":")) { found.append(value) }
+    } else if equals(word, "name") || equals(word, "Name") {
+      findVariable(after: word)
+    } else {
+      findValue(named: word)
+    }
+  }
+
+  /// Whether a word is a JWT, an age identity, an AWS key ID, PEM in base64, or a Kubernetes bootstrap token.
+  private func hasCredentialFormat(_ word: Range<Int>) -> Bool {
+    guard word.count >= 20 else { return false }
+    let start = word.lowerBound
+    if ["eyJ", "AGE-SECRET-KEY-", "AKIA", "ASIA", "LS0tLS1CRUdJTi"].contains(where: {
+      has($0, at: start)
+    }) {
+      return true
+    }
+    return word.count == 23 && has(".", at: start + 6)
+      && text[word].count(where: Self.isAlphanumeric) == 22
+      && text[word].contains { $0 >= 0x30 && $0 <= 0x39 }
+  }
+
+  /// Finds the part of a URL before its last `@`; a password may contain `/` and `@`.
+  private mutating func findUserInfo(from start: Int) {
+    let rest = start..<end(from: start) { $0 > 0x20 && $0 != UInt8(ascii: "\"") }
+    guard let at = rest.last(where: { has("@", at: $0) && !has("@sha256:", at: $0) }),
+      text[start..<at].first(where: { ":/".utf8.contains($0) }) != UInt8(ascii: "/")
+    else { return }
+    found.append(start..<at)
+  }
+
+  private mutating func findPrivateKey(at word: Range<Int>) {
+    let start = word.lowerBound
+    let dashes = (max(0, start - 40)..<start).last { has("-----", at: $0) } ?? start
+    if has("-----BEGIN", at: dashes) {
+      closeKey()
+      keyStart = start + "KEY-----".utf8.count
+    } else {
+      found.append(min(keyStart ?? max(0, start - Self.maximumKeyLength), dashes)..<dashes)
+      keyStart = nil
+    }
+  }
+
+  private mutating func closeKey() {
+    if let keyStart { found.append(keyStart..<min(text.count, keyStart + Self.maximumKeyLength)) }
+  }
+
+  /// Finds the value in `name=value`, `name: value`, `"name":"value"` and `--name value`.
+  private mutating func findValue(named name: Range<Int>) {
+    let separator = end(from: name.upperBound) { $0 == 0x5C || Self.isQuote($0) }
+    let isAssigned = has("=", at: separator)
+    guard
+      isAssigned || has(":", at: separator)
+        || has(" ", at: separator) && has("--", at: name.lowerBound),
+      Self.isCredentialName(text[name])
+    else { return }
+    let start = isAssigned ? separator + 1 : end(from: separator + 1) { $0 == 0x20 }
+    let quoted = quotedValue(from: start)
+    let value = quoted ?? unquotedValue(from: start)
+    guard !has("‹", at: value.lowerBound),
+      !has(CredentialPatterns.fingerprintPrefix, at: value.lowerBound),
+      !equals(value, "true"), !equals(value, "false"),
+      quoted != nil || isAssigned || !isProse(value)
+    else { return }
+    found.append(value)
+  }
+
+  /// Finds the value of a variable in `{"name":"A","value":"b"}` and in Go's `{Name:"A", Value:"b"}`.
+  private mutating func findVariable(after key: Range<Int>) {
+    guard let name = quotedField(after: key.upperBound) else { return }
+    let next = end(from: name.upperBound) { "\\\", \t\n".utf8.contains($0) }
+    guard has("value", at: next) || has("Value", at: next),
+      let value = quotedField(after: next + "value".utf8.count)
+    else { return }
+    found.append(value)
+  }
+
+  private func quotedField(after key: Int) -> Range<Int>? {
+    let colon = end(from: key) { $0 == 0x5C || Self.isQuote($0) }
+    return has(":", at: colon) ? quotedValue(from: end(from: colon + 1) { $0 == 0x20 }) : nil
+  }
+
+  /// Whether a value only continues a sentence, as in `invalid token: connection refused`.
+  private func isProse(_ value: Range<Int>) -> Bool {
+    let bytes = text[value]
+    return bytes.count < 6 || "/{[".utf8.contains(text[value.lowerBound])
+      || bytes.dropFirst().allSatisfy { $0 >= 0x61 && $0 <= 0x7A || ".,:;)".utf8.contains($0) }
+  }
+
+  private func unquotedValue(from start: Int) -> Range<Int> {
+    let start = min(start, text.count)
+    var end = self.end(from: start) { $0 > 0x20 && !Self.isQuote($0) }
+    // The backslash belongs to an escaped quote.
+    while end > start, text[end - 1] == 0x5C { end -= 1 }
+    return start..<end
+  }
+
+  /// Returns the text up to the closing quote, which is escaped like the opening one, or to the end of the line.
+  private func quotedValue(from start: Int) -> Range<Int>? {
+    let quote = end(from: start) { $0 == 0x5C }
+    guard quote < text.count, Self.isQuote(text[quote]) else { return nil }
+    var position = quote + 1
+    while position < text.count, text[position] != 0x0A {
+      let next = end(from: position) { $0 == 0x5C }
+      if next < text.count, text[next] == text[quote], next - position == quote - start { break }
+      position = next + 1
+    }
+    return quote + 1..<min(position, text.count)
+  }
+
+  private func end(from start: Int, while test: (UInt8) -> Bool) -> Int {
+    var end = start
+    while end < text.count, test(text[end]) { end += 1 }
+    return end
+  }
+
+  private func has(_ literal: String, at position: Int) -> Bool {
+    position >= 0 && position < text.count && text[position] == literal.utf8.first
+      && text[position...].starts(with: literal.utf8)
+  }
+
+  private func equals(_ range: Range<Int>, _ literal: String) -> Bool {
+    range.count == literal.utf8.count && has(literal, at: range.lowerBound)
+  }
+
+  private static func isAlphanumeric(_ byte: UInt8) -> Bool {
+    byte >= 0x30 && byte <= 0x39 || byte | 0x20 >= 0x61 && byte | 0x20 <= 0x7A
+  }
+
+  private static func isWordByte(_ byte: UInt8) -> Bool {
+    isAlphanumeric(byte) || byte == 0x2D || byte == 0x2E || byte == 0x5F
+  }
+
+  private static func isQuote(_ byte: UInt8) -> Bool { byte == 0x22 || byte == 0x27 }
+}

@@ -1,0 +1,25 @@
+package import HelixModel
+package import HelixSpec
+
+extension K3sCluster {
+  /// Returns the nodes among the hosts of a role, servers first.
+  package func nodes(of call: RoleCall) -> [K3sNode] {
+    let hosts = Set(call.hosts)
+    return nodes(at: call.location).filter { hosts.contains($0.host) }
+  }
+
+  /// Refuses hosts that are not nodes: skipping them would hide a mistake in the play or the cluster.
+  package func refuseNonMembers(_ call: RoleCall) throws(Diagnostics) {
+    let members = Set(members.map(\.host))
+    let nonMembers = call.hosts.filter { !members.contains($0) }
+    guard !nonMembers.isEmpty else { return }
+    throw Diagnostics(
+      Diagnostic(
+        "\(shortList(nonMembers.map(\.rawValue))): not a server or agent of cluster \(name)",
+        reason:
+          "the play applies \(call.role) to hosts that neither k3s.servers nor k3s.agents selects",
+        remedy:
+          "remove these hosts from the play, or add them to a group that cluster.yaml selects",
+        at: call.location))
+  }
+}

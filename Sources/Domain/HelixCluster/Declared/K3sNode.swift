@@ -1,0 +1,47 @@
+package import HelixPlan
+package import HelixModel
+package import HelixSpec
+
+/// One node of the cluster, from which every k3s resource is built.
+package struct K3sNode: Sendable {
+  package var cluster: K3sCluster
+  package var member: K3sCluster.Member
+  package var role: K3sNodeRole
+  package var location: SourceLocation
+
+  package init(
+    cluster: K3sCluster, member: K3sCluster.Member, role: K3sNodeRole, location: SourceLocation
+  ) {
+    self.cluster = cluster
+    self.member = member
+    self.role = role
+    self.location = location
+  }
+
+  package var host: HostName { member.host }
+  package var name: String { member.nodeName }
+  package var dataDirectory: K3sDataDirectory { cluster.dataDirectory(of: host, role) }
+  package var place: Diagnostic.Place { member.place }
+
+  package func address(_ kind: String) -> ResourceAddress {
+    ResourceAddress(host: host, kind: kind)
+  }
+}
+
+extension K3sNode {
+  /// The queries from which `EffectiveSettings` is computed.
+  package var settingsQueries: [FactQuery] {
+    cluster.facts.settings.requests(role).map { FactQuery($0, on: host) }
+  }
+}
+
+extension K3sNodeRole {
+  /// The advice to uninstall k3s, which names the data that is lost.
+  package var uninstallAdvice: String {
+    let data =
+      self == .server
+      ? "cluster data, snapshots and local volumes" : "local volumes"
+    return
+      "run \(K3sPaths.uninstallScript(self)) on the host (this deletes its \(data), so back them up first)"
+  }
+}

@@ -1,0 +1,29 @@
+import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The state of a declared custom data directory, which the settings of a new host do not select yet.
+package struct DeclaredDirectory: Sendable, Hashable {
+  /// Whether it contains the identity or the datastore of a node.
+  var hasData: Bool
+  package var space: MachineFacts.DiskSpace
+
+  /// Returns the fact for a directory; nil for the default one, which the other facts cover.
+  package static func fact(_ data: K3sDataDirectory) -> Fact<DeclaredDirectory>? {
+    guard data != .standard else { return nil }
+    return Fact<DeclaredDirectory>(
+      "k3s-data-dir",
+      command: renderScript(
+        PackageResources.declared_directory_fact_sh, ["helix_declared": data.path],
+        using: [.machineResources]),
+      parse: { (answer) throws(Diagnostic) in
+        let lines = FactLines(answer.output)
+        guard lines.has("end") else {
+          throw Diagnostic("cannot read \(data.path)", reason: "the host's output is incomplete")
+        }
+        return DeclaredDirectory(
+          hasData: lines.has("has-data"),
+          space: MachineFacts.DiskSpace(path: data.path, lines, suffix: "data"))
+      }, summary: { $0.hasData ? "k3s data" : "no k3s data" })
+  }
+}

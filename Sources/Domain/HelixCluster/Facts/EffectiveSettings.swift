@@ -1,0 +1,193 @@
+package import HelixModel
+package import HelixSpec
+
+/// The settings that k3s starts with on a host, and where each comes from.
+///
+/// k3s reads config.yaml and then the files of config.yaml.d in the order of their names; a key replaces an earlier one,
+/// and `key+` appends to it. It inserts the result before the flags of its command line, so a flag appends to a list and
+/// overrides any other value (pkg/configfilearg/parser.go). The environment only applies to keys that are still unset.
+package struct EffectiveSettings: Sendable {
+  private var environment = K3sSettings()
+  private var file = K3sSettings()
+  private var dropIns: [(name: String, entries: K3sSettings)] = []
+  let role: K3sNodeRole
+  package let command: K3sCommandLine
+  private var flags: K3sSettings
+
+  /// Creates the settings of a host without config files.
+  package init(_ unit: InstalledUnit, _ role: K3sNodeRole) {
+    // A helix-infra unit has flags only if a user's drop-in adds them, and those flags are never migrated.
+    command = K3sCommandLine(command: unit.isAdopted ? unit.arguments : [])
+    flags = command.flags
+    self.role = role
+    for (name, value) in unit.settingVariables {
+      guard let key = K3sFlags.variables[name], key != "config",
+        K3sFlags[key]?.applies(to: role) == true
+      else { continue }
+      environment[key] = K3sConfigValue(words: [.init(reported: value)], isList: false)
+    }
+  }
+
+  /// Returns nil if config.yaml is unparsable, or if an unmigrated host has an unparsable file in config.yaml.d.
+  package init?(_ config: InstalledConfig, _ unit: InstalledUnit, _ role: K3sNodeRole) {
+    guard let file = config.settings else { return nil }
+    self.init(unit, role)
+    self.file = file.withLongNames
+    dropIns = config.dropIns.compactMap { file in file.entries.map { (file.name, $0.withLongNames) }
+    }
+    guard dropIns.count == config.dropIns.count || !unit.isAdopted || usesTokenFile else {
+      return nil
+    }
+  }
+
+  /// Every setting that k3s starts with.
+  package var all: K3sSettings { environment.overlaid(by: arguments).normalized }
+
+  /// The settings of config.yaml and the command line, which helix-infra replaces when it writes its own config.
+  package var replaceable: K3sSettings { file.followed(by: flags).normalized }
+
+  /// The settings that cluster.yaml must declare for this node.
+  ///
+  /// Values that helix-infra derives are omitted, as are items that config.yaml.d appends and k3s would duplicate.
+  package var declarable: K3sSettings {
+    let replacing = dropIns.map { K3sSettings($0.entries.values.filter { !$0.key.hasSuffix("+") }) }
+    let files = replacing.reduce(file) { $0.overlaid(by: $1) }
+    return environment.overlaid(by: files.followed(by: flags)).normalized.withoutDefaults
+      .without(Self.joinKeys.union(["node-name"]))
+  }
+
+  /// The URL through which the node joined.
+  package var joinURL: String? { all["server"]?.texts.first }
+
+  /// Whether k3s reads the token file of helix-infra.
+  package var usesTokenFile: Bool { all["token-file"]?.texts == [K3sPaths.token] }
+
+  /// Whether k3s reads the token file of helix-infra and has no flags.
+  package var isMigrated: Bool { usesTokenFile && flags.values.isEmpty }
+
+  /// Whether k3s can rejoin after a restart: an agent needs a server URL and a token, and a server uses its datastore.
+  package func canRejoin(as role: K3sNodeRole) -> Bool {
+    let all = all
+    return role == .server || all["server"] != nil && (all["token"] ?? all["token-file"]) != nil
+  }
+
+  /// Returns the path of the last file of config.yaml.d that replaces a key.
+  package func dropIn(replacing key: String) -> String? {
+    dropIns.last { $0.entries[key] != nil }.map { "\(K3sPaths.configDirectory)/\($0.name)" }
+  }
+
+  /// Returns the settings after a migration that writes the given config.yaml.
+  package func migrated(to config: K3sSettings) -> EffectiveSettings {
+    var migrated = self
+    migrated.file = config
+    migrated.flags = K3sSettings()
+    return migrated
+  }
+
+  /// The keys by which a node finds its cluster and authenticates.
+  package static let joinKeys: Set<String> = ["cluster-init", "server", "token", "token-file"]
+
+  private var arguments: K3sSettings {
+    dropIns.reduce(file) { $0.overlaid(by: $1.entries) }.followed(by: flags)
+  }
+}
+
+// MARK: - The running process
+
+extension EffectiveSettings {
+  /// Returns the keys for which the annotation `k3s.io/node-args` of the Node has other values than the files.
+  ///
+  /// Secrets are redacted there, and the process hides its arguments. Without the annotation, the result is empty.
+  /// `fingerprints` is needed unless both sides were read with their secrets.
+  package func differences(from annotation: String?, _ fingerprints: (any Fingerprinter)? = nil)
+    -> [String]
+  {
+    guard let words = annotation.flatMap({ try? JSONReader.read($0) })?.list else { return [] }
+    let running = K3sCommandLine(annotation: words.compactMap(\.text)).flags.normalized
+    let installed = arguments.normalized
+    // helix-infra rewrites these without a restart.
+    let ignored = Self.joinKeys.union(K3sFlags.names { $0.secrecy == .always }).union([
+      "node-label", "node-taint",
+    ])
+    return Set(running.values.keys).union(installed.values.keys).subtracting(ignored).filter {
+      key in
+      // A server skips unknown keys of its config files.
+      K3sFlags.type(of: key) != nil && !Self.matches(running, installed, key, fingerprints)
+    }.sorted()
+  }
+
+  /// A value that redact.awk has masked without a fingerprint matches any other.
+  private static func matches(
+    _ running: K3sSettings, _ installed: K3sSettings, _ key: String,
+    _ fingerprints: (any Fingerprinter)?
+  ) -> Bool {
+    let areSame = { (one: K3sConfigValue.Word, other: K3sConfigValue.Word) -> Bool in
+      if case .text(let text) = other, one == .text(text.trimmingWhitespace) { return true }
+      return one == other || one == .text("********")
+        || (try? fingerprints?.areSame([one], [other])) == true
+    }
+    return running.comparable(key).elementsEqual(installed.comparable(key), by: areSame)
+      || (running[key]?.words ?? []).elementsEqual(installed[key]?.words ?? [], by: areSame)
+  }
+}
+
+// MARK: - Values
+
+extension K3sSettings {
+  fileprivate var withLongNames: K3sSettings {
+    let pairs = values.map { (K3sFlags.aliases[$0.key] ?? $0.key, $0.value) }
+    return K3sSettings(Dictionary(pairs) { first, _ in first })
+  }
+
+  /// Returns these settings with the values of later arguments appended.
+  fileprivate func followed(by other: K3sSettings) -> K3sSettings {
+    var settings = self
+    for (key, value) in other.values { settings.values[key, default: .list([])].add(value) }
+    return settings
+  }
+
+  /// The settings normalized by flag type: a list keeps all values, and any other flag keeps the last.
+  fileprivate var normalized: K3sSettings {
+    var settings = K3sSettings()
+    for (key, value) in values {
+      let words = value.words.filter { $0 != .text("") }
+      guard let last = value.words.last, !words.isEmpty else { continue }
+      switch K3sFlags.type(of: key) {
+      case .list: settings[key] = K3sConfigValue(words: words, isList: true)
+      case nil: settings[key] = K3sConfigValue(words: words, isList: words.count > 1)
+      case .flag:
+        // Go's strconv.ParseBool.
+        let isSet = ["1", "t", "T", "true", "True", "TRUE"].contains { .text($0) == last }
+        settings[key] = .text(String(isSet))
+      case .text, .number:
+        if last != .text("") { settings[key] = K3sConfigValue(words: [last], isList: false) }
+      }
+    }
+    return settings
+  }
+
+  /// The settings without the default paths and port, which installers set explicitly.
+  package var withoutDefaults: K3sSettings {
+    K3sSettings(
+      values.filter { key, value in
+        guard let flag = K3sFlags[key], flag.form == .path || flag.type == .number,
+          !flag.defaultValue.isEmpty
+        else { return true }
+        return ![flag.defaultValue, "\(flag.defaultValue)/"].contains(value.plain)
+      })
+  }
+
+  /// Returns a key's values in canonical form, so that equivalent settings compare equal.
+  package func comparable(_ key: String) -> [K3sConfigValue.Word] {
+    guard let value = K3sSettings(values.filter { $0.key == key }).normalized[key] else {
+      return []
+    }
+    let flag = K3sFlags[key]
+    if flag?.type == .flag, value.plain == flag?.defaultValue { return [] }
+    switch flag?.form {
+    case .commaList: return value.items.uniqued().map { .text($0) }
+    case .commaSet: return value.items.uniqued().sorted().map { .text($0) }
+    case .path, nil: return value.words.uniqued()
+    }
+  }
+}

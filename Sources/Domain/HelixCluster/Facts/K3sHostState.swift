@@ -1,0 +1,186 @@
+import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The state of k3s's data and services on a host.
+package struct K3sHostState: Sendable, Hashable {
+  package enum Datastore: String, Sendable { case etcd, sqlite }
+
+  package struct Unit: Sendable, Hashable {
+    /// The name without `.service`; another installer may have chosen it.
+    package var name: String
+    /// The systemd state, such as `active`, `activating`, `inactive` or `failed`.
+    package var activeState: String
+    package var isEnabled: Bool
+    /// Set if k3s keeps exiting; the unit may then be active, activating or failed.
+    package var crashLoop: CrashLoop?
+
+    package var isActive: Bool { activeState == "active" }
+    package var isStarting: Bool { activeState == "activating" || activeState == "reloading" }
+    package var isRunning: Bool { isActive || isStarting }
+  }
+
+  /// The units by the role on their command line.
+  package var units: [K3sNodeRole: Unit]
+  package var datastore: Datastore?
+  /// The hash of the CA in the server's data, which identifies its cluster.
+  package var serverCA: String?
+  /// The hash of the CA in the agent's data.
+  package var agentCA: String?
+  /// The hashes of the cluster's successive CAs, oldest first; empty if the CA was never rotated.
+  var caHistory: [String] = []
+  /// The keyed fingerprint of the token password that the server uses.
+  package var tokenPassword: String?
+  /// Whether the password was verified against etcd, which is done only after a token rotation.
+  package var isTokenVerified = false
+  var hasNodePassword: Bool
+  /// The etcd status that the server reports, without the nodes that its API lists.
+  package var etcdStatus: EtcdStatus
+  /// Whether the API of the running server reports that it is ready; true if no server runs.
+  package var apiIsReady: Bool
+  /// Whether the running k3s reports that the cluster has a different password for its node.
+  package var passwordIsRejected: Bool
+  /// The start time of the running process, in seconds since 1970.
+  package var startTime: Int?
+  /// Files that changed after the running process started.
+  package var newerFiles: [String]
+  /// Whether k3s was restarted with changed files and has not passed a health check since.
+  package var hasUnverifiedFiles = false
+  /// Whether the packaged components have not passed their check since the server's upgrade began.
+  package var hasPendingComponentCheck = false
+  /// Whether an upgrade was kept although workloads failed, and no run has completed its checks since.
+  package var hasKeptFailedUpgrade = false
+  /// The latest change that was rolled back.
+  package var rolledBack: RolledBackChange?
+  /// The active site, if a failover has stopped k3s on this host.
+  package var movedTo: String?
+  package var settings = HostSettings()
+  /// The data directory that the host's settings select.
+  package var dataDirectory = K3sDataDirectory.standard
+  /// Whether a link or a mount makes a custom data directory available at the default path.
+  var dataIsAtDefaultPath = false
+  /// The keyed fingerprint of the password that a server requires of agents, if it has one for them.
+  package var agentPassword: String?
+  /// The checks that fail in the API's `/readyz`; empty if it is ready or does not respond.
+  package var failingChecks: [String] = []
+  /// Further units of a role that are running or enabled.
+  var duplicateServices: [String] = []
+  /// The patterns of the environment files and drop-ins of the running k3s.
+  package var watchedFiles: [String] = []
+  /// The name of the running unit, if the recorded checksums of `watchedFiles` are missing or outdated.
+  package var unrecordedUnit: String?
+  /// The files of `K3sEnvironment` that exist.
+  package var environmentFiles: [String] = []
+  /// Whether k3s has moved the data from SQLite to etcd (k3s pkg/etcd/etcd.go, `migrateFromSQLite`).
+  package var hadSQLite: Bool = false
+  /// The time of the last snapshot restore, in seconds since 1970; see restore-record.sh.
+  package var restoreTime: Int?
+  /// The earliest time at which a running container can have started; nil if k3s has never run on the host.
+  ///
+  /// This is the latest of the boot, the first start of k3s, and the last restore that restarted the containers.
+  package var containersSince: Int?
+
+  /// Whether etcd reports on its local listener that it is healthy; nil on a host without etcd.
+  package var etcdIsHealthy: Bool? { datastore == .etcd ? etcdStatus.etcd == .healthy : nil }
+  package var etcdIsLearner: Bool { etcdStatus.isLearner }
+  /// The nodes on which a system-upgrade-controller job is running, according to this server.
+  var upgradingNodes: [String] { etcdStatus.upgrading.sorted() }
+
+  package func unit(_ role: K3sNodeRole) -> Unit {
+    units[role] ?? Unit(name: role.service, activeState: "inactive", isEnabled: false)
+  }
+}
+
+extension K3sHostState {
+  package static let fact = Fact<K3sHostState>(
+    "k3s-state", command: command(listingUpgrades: true), setup: unitCache,
+    parse: parse, summary: \.summary)
+
+  /// The same fact without `upgradingNodes`, which saves a kubectl call; not for plans, which restart servers.
+  package static let requestWithoutUpgrades = FactRequest(
+    id: fact.request.id, command: command(listingUpgrades: false), setup: unitCache)
+
+  private static func command(listingUpgrades: Bool) -> String {
+    renderScript(
+      PackageResources.host_state_fact_sh, ["helix_lists_upgrades": listingUpgrades],
+      using: [.etcdStatus, .etcdPeers, .upgradeJobs, .caHash, .tokenKey, .serviceFiles, .crashLoop])
+  }
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> K3sHostState {
+    let lines = FactLines(answer.output)
+    var units: [K3sNodeRole: Unit] = [:]
+    for line in lines.all("unit") {
+      let parts = words(of: line)
+      guard parts.count >= 2, let role = K3sNodeRole(service: parts[0]) else { continue }
+      units[role] = Unit(
+        name: lines["name-of-\(parts[0])"] ?? parts[0], activeState: parts[1],
+        isEnabled: parts.count > 2 && parts[2].hasPrefix("enabled"),
+        crashLoop: lines["crash-loop-of-\(parts[0])"].map(CrashLoop.init(fatalLine:)))
+    }
+    guard !units.isEmpty else {
+      throw Diagnostic(
+        "cannot read the state of the k3s service",
+        reason: "the host's output is empty or incomplete")
+    }
+    var votes =
+      EtcdStatus(answer.output + "\nwhole")
+      ?? EtcdStatus(etcd: .absent, isLearner: false, isReady: false, voters: nil)
+    votes.isReady = !lines.has("api-not-ready") && units[.server]?.isActive == true
+    let containerTimes = lines.all("containers-since").compactMap { Int($0) }
+    return K3sHostState(
+      units: units, datastore: lines["datastore"].flatMap(Datastore.init(rawValue:)),
+      serverCA: lines["server-ca"],
+      agentCA: lines["agent-ca"], caHistory: lines.all("authority"),
+      tokenPassword: lines["token-password"],
+      isTokenVerified: lines.has("token-proved"),
+      hasNodePassword: lines.has("node-password"),
+      etcdStatus: votes, apiIsReady: !lines.has("api-not-ready"),
+      passwordIsRejected: lines.has("password-rejected"),
+      startTime: lines["started"].flatMap { Int($0) },
+      newerFiles: lines.all("newer"), hasUnverifiedFiles: lines.has("on-trial"),
+      hasPendingComponentCheck: lines.has("components-unchecked"),
+      hasKeptFailedUpgrade: lines.has("upgrade-kept"),
+      rolledBack: lines["taken-back"].flatMap(RolledBackChange.init), movedTo: lines["moved"],
+      settings: HostSettings(lines),
+      dataDirectory: lines["data-dir"].map { K3sDataDirectory($0) } ?? .standard,
+      dataIsAtDefaultPath: lines.has("data-dir-at-default-path"),
+      agentPassword: lines["agent-password"],
+      failingChecks: lines.all("api-failing"),
+      duplicateServices: lines.all("second-service").compactMap { words(of: $0).last },
+      watchedFiles: lines.all("watches"), unrecordedUnit: lines["unrecorded"],
+      environmentFiles: lines.all("environment-file"), hadSQLite: lines.has("had-sqlite"),
+      restoreTime: lines.number("restored"), containersSince: containerTimes.max())
+  }
+
+  private var summary: String {
+    var parts: [String] = []
+    // Omit values that change with each restart in a crash loop, because they would make a saved plan stale.
+    let isSteady = units.values.allSatisfy { $0.crashLoop == nil }
+    for role in [K3sNodeRole.server, .agent] {
+      guard let unit = units[role], unit.isEnabled || unit.activeState != "inactive" else {
+        continue
+      }
+      let activity = unit.crashLoop == nil ? unit.activeState : "in a crash loop"
+      parts.append("\(unit.name) \(activity)\(unit.isEnabled ? "" : " not enabled")")
+    }
+    if let datastore { parts.append("\(datastore.rawValue) data") }
+    if let serverCA { parts.append("server CA \(abbreviatedHash(serverCA))") }
+    if let agentCA, serverCA == nil { parts.append("agent CA \(abbreviatedHash(agentCA))") }
+    if isSteady, let etcdIsHealthy {
+      parts.append(etcdIsHealthy ? "etcd healthy" : "etcd unhealthy")
+    }
+    if isSteady, etcdIsLearner { parts.append("learner") }
+    if isSteady, !apiIsReady { parts.append("API not ready") }
+    if isSteady { parts += upgradingNodes.map { "upgrade job running on \($0)" } }
+    if passwordIsRejected { parts.append("node password rejected") }
+    if let tokenPassword { parts.append("token \(abbreviatedHash(tokenPassword))") }
+    if hasUnverifiedFiles { parts.append("health check pending") }
+    if hasPendingComponentCheck { parts.append("component check pending") }
+    if let rolledBack { parts.append("rolled back \(rolledBack.digest)") }
+    if let restoreTime { parts.append("datastore restored at \(restoreTime)") }
+    if let movedTo { parts.append("failed over to \(movedTo)") }
+    if isSteady { parts += newerFiles.map { "\($0) changed since k3s started" } }
+    return parts.isEmpty ? "no k3s" : parts.joined(separator: ", ")
+  }
+}

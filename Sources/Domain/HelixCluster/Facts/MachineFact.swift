@@ -1,0 +1,168 @@
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The properties of a machine that determine whether k3s can run on it.
+package struct MachineFacts: Sendable, Hashable {
+  /// The output of `uname -m`.
+  package var architecture: String
+  package var machineID: String
+  package var bootID: String
+  package var hostname: String
+  package var system: String
+  package var hasSystemd: Bool
+  package var memoryKiB: Int?
+  var hasSwap: Bool
+  package var hasMemoryController: Bool
+  /// Whether the host uses cgroup v1, on which the kubelet of Kubernetes 1.35 and later does not start by default.
+  package var usesCgroupV1: Bool
+  package var data: DiskSpace
+  package var binary: DiskSpace
+  /// Every address of the host; empty if they could not be read.
+  package var addresses: [String]
+  package var interfaces: [Interface]
+  /// The interface of the preferred default route.
+  package var defaultInterface: String?
+  package var familiesWithoutDefaultRoute: Set<IPFamily>
+  /// The path of cmdline.txt on a Raspberry Pi.
+  package var kernelCommandLineFile: String?
+  /// Nil if SELinux is disabled.
+  package var selinux: SELinuxState?
+  /// The drop-ins of `UnitMigration` that are regular files, although the file systems allow a link.
+  package var unlinkedDropIns: [String] = []
+
+  /// An address of a network interface, with the length of its subnet.
+  package struct Interface: Sendable, Hashable {
+    package var name: String
+    package var network: CIDR
+  }
+
+  /// A directory that k3s writes to.
+  package struct DiskSpace: Sendable, Hashable {
+    package var path: String
+    /// The free space, in KiB.
+    package var free: Int?
+    /// The capacity of the file system, in KiB.
+    package var size: Int?
+    /// Whether a drop-in on the host may set other eviction thresholds than the inventory.
+    package var hasEvictionOverride: Bool
+    var isReadOnly: Bool
+    package var isNoexec: Bool
+    package var mountPoint: String
+
+    /// Reads the lines of machine-resources.awk whose names end in `suffix`.
+    init(path: String, _ lines: FactLines, suffix: String) {
+      self.path = path
+      free = lines.number("free-\(suffix)")
+      size = lines.number("size-\(suffix)")
+      hasEvictionOverride = lines.has("eviction-override-\(suffix)")
+      isReadOnly = lines.has("read-only-\(suffix)")
+      isNoexec = lines.has("noexec-\(suffix)")
+      mountPoint = lines["mount-\(suffix)"] ?? "/"
+    }
+  }
+
+  /// An operation that needs disk space for data and binaries, measured in KiB.
+  package enum Purpose {
+    /// Needs space for unpacked binaries, images and the datastore, and for the current, previous and uploaded binary.
+    case install
+    /// Needs space for a second set of unpacked binaries, and for the uploaded binary.
+    case upgrade
+    /// Needs space for the datastore, logs and containers.
+    case run
+
+    fileprivate var requiredSpace: (verb: String, data: Int, binary: Int?) {
+      switch self {
+      case .install: ("installing", 1 << 20, 256 << 10)
+      case .upgrade: ("upgrading", 256 << 10, 128 << 10)
+      case .run: ("running", 64 << 10, nil)
+      }
+    }
+  }
+
+  /// The problem with the first directory that is read-only or lacks space, and a script that shows its cause.
+  ///
+  /// `threshold` is the free space in the data directory, in KiB, below which the kubelet evicts pods.
+  package func diskProblem(
+    to purpose: Purpose, threshold: Int = 0
+  ) -> (summary: String, reason: String, advice: String, script: String)? {
+    let needed = purpose.requiredSpace
+    var demands: [(DiskSpace, Int?, Int)] = [(data, needed.data, 0), (binary, needed.binary, 0)]
+    if threshold > 0 {
+      let shared = data.mountPoint == binary.mountPoint ? needed.binary ?? 0 : 0
+      demands.insert((data, needed.data + shared, threshold), at: 0)
+    }
+    for (space, needed, threshold) in demands {
+      guard let needed else { continue }
+      if space.isReadOnly {
+        return (
+          "has a read-only file system at \(space.path)", "k3s needs to write to that directory",
+          "fix the cause, then remount it read-write; to see the mount and the kernel log",
+          "findmnt -T \(shellQuoted(space.path)); journalctl -k -n 50"
+        )
+      }
+      if let free = space.free, free < needed + threshold {
+        let margin =
+          threshold > 0 ? " above the kubelet's eviction threshold of \(threshold >> 10) MiB" : ""
+        let alternative = threshold > 0 ? ", or lower the threshold in kubelet-arg" : ""
+        return (
+          "has insufficient disk space in \(space.path)",
+          "\(purpose.requiredSpace.verb) k3s requires"
+            + " \(needed >> 10) MiB\(margin), but only \(free >> 10) MiB are free",
+          "free or add disk space\(alternative); to list the largest directories",
+          "du -xh -d 3 \(shellQuoted(space.mountPoint)) | sort -h | tail"
+        )
+      }
+    }
+    return nil
+  }
+
+  package static let fact = Fact<MachineFacts>(
+    "k3s-machine", command: command, setup: unitCache, parse: parse, summary: \.summary)
+
+  private static let binaryDirectory = "/usr/local/bin"
+
+  private static let command = renderScript(
+    PackageResources.machine_fact_sh,
+    using: [.dataDir, .machineResources, .selinuxState, .dropInLink])
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> MachineFacts {
+    let lines = FactLines(answer.output)
+    guard let machine = lines["machine"] else {
+      throw Diagnostic(
+        "cannot detect the host's architecture", reason: "uname -m printed nothing")
+    }
+    return MachineFacts(
+      architecture: machine, machineID: lines["machine-id"] ?? "", bootID: lines["boot-id"] ?? "",
+      hostname: lines["hostname"] ?? "", system: lines["system"] ?? "an unknown system",
+      hasSystemd: lines.has("systemd"), memoryKiB: lines.number("memory"),
+      hasSwap: lines.has("swap"), hasMemoryController: lines.has("memory-controller"),
+      usesCgroupV1: lines.has("cgroup-v1"),
+      data: DiskSpace(
+        path: lines["data-dir"] ?? K3sDataDirectory.standard.path, lines, suffix: "data"),
+      binary: DiskSpace(path: binaryDirectory, lines, suffix: "binary"),
+      addresses: words(of: lines["addresses"] ?? ""),
+      interfaces: lines.all("interface").map(words).compactMap { words in
+        // The local address of a point-to-point link has no length.
+        guard words.count == 2, let network = CIDR(addressOrNetwork: words[1]) else { return nil }
+        return Interface(name: words[0], network: network)
+      },
+      defaultInterface: lines["default-interface"],
+      familiesWithoutDefaultRoute: Set(
+        lines.all("no-default-route").compactMap(IPFamily.init(rawValue:))),
+      kernelCommandLineFile: lines["cmdline-file"], selinux: SELinuxState(lines),
+      unlinkedDropIns: lines.all("unlinked-drop-in"))
+  }
+
+  // Omits or rounds values that change on their own, such as uptime, free bytes and pod bridges.
+  private var summary: String {
+    let space = diskProblem(to: .install) == nil ? "enough disk space" : "low disk space"
+    let memory = memoryKiB.map { "\(($0 + (1 << 20) - 1) >> 20) GiB" } ?? "unknown memory"
+    return [
+      hostname, architecture, system, "machine-id \(machineID)", memory, space,
+      hasSwap ? "swap" : "no swap",
+      hasMemoryController ? "memory cgroup" : "no memory cgroup",
+    ].joined(separator: ", ")
+  }
+}

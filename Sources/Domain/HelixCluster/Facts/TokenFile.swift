@@ -1,0 +1,36 @@
+import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The token file that the config points to; its value stays on the host.
+package struct TokenFile: Sendable, Hashable {
+  package var mode: String
+  /// The CA hash of a token in the secure format; nil for the short format.
+  package var caHash: String?
+  /// The keyed fingerprint of the password part.
+  package var password: String
+  /// Whether the token has the format that agents use when `agent-token` is set.
+  package var isAgentToken = false
+
+  package static let fact = Fact<TokenFile?>(
+    "k3s-token",
+    command: renderScript(PackageResources.token_fact_sh, using: [.token]),
+    parse: parse, summary: { $0.map(\.summary) ?? "absent" })
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> TokenFile? {
+    let lines = FactLines(answer.output)
+    guard !lines.has("absent") else { return nil }
+    guard let mode = lines["mode"], let password = lines["token-password"] else {
+      throw Diagnostic(
+        "cannot read \(K3sPaths.token)", reason: "the host could not compute its fingerprint")
+    }
+    return TokenFile(
+      mode: mode, caHash: lines["token-ca"], password: password,
+      isAgentToken: lines.has("agent-token"))
+  }
+
+  private var summary: String {
+    "\(caHash.map { "secure format with CA \(abbreviatedHash($0))" } ?? "short format"), \(abbreviatedHash(password)), \(mode)"
+  }
+}

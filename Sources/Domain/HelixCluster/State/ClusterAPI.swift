@@ -1,0 +1,67 @@
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// Access to the Kubernetes API through the kubectl of a server.
+package struct ClusterAPI: Sendable {
+  /// The cluster, whose managed hosts are those that the plan installs as nodes.
+  package let cluster: K3sCluster
+
+  package init(cluster: K3sCluster) {
+    self.cluster = cluster
+  }
+
+  /// The availability of the Kubernetes API during this plan.
+  package enum Availability: Sendable {
+    /// The API of this server is available now.
+    case available(HostName)
+    /// The API of this server is available after the plan has started its k3s.
+    case starting(HostName)
+    case unavailable(Diagnostic)
+  }
+
+  package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  /// The server restarts that must finish first, because the API may be briefly unavailable during one.
+  package var serverServices: [ResourceAddress] {
+    cluster.managedServers.map { ClusterState.service($0.host) }
+  }
+
+  /// The dependencies of a change to Kubernetes objects: server restarts, and container restarts after a restore.
+  ///
+  /// Until their containers restart, webhooks, operators and DNS may use stale data.
+  package var writeDependencies: [Dependency] {
+    let containers = cluster.members.map {
+      ResourceAddress(host: $0.host, kind: K3sResourceType.containers)
+    }
+    return Dependency.on(serverServices) + Dependency.on(containers, .finished)
+  }
+
+  package func availability(_ facts: inout FactReader) throws(Diagnostic) -> Availability {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    switch clusterState.status {
+    case .running:
+      return clusterState.runningServers.first.map { .available($0.host) }
+        ?? .unavailable(noServerAvailable)
+    case .stopped: return starting(clusterState.serversWithData.first)
+    case .new: return starting(cluster.servers.first)
+    case .undetermined(let problem), .inconsistent(let problem): return .unavailable(problem)
+    }
+  }
+
+  private func starting(_ server: K3sCluster.Member?) -> Availability {
+    guard let server, cluster.managed.contains(server.host) else {
+      return .unavailable(noServerAvailable)
+    }
+    return .starting(server.host)
+  }
+
+  private var noServerAvailable: Diagnostic {
+    Diagnostic(
+      "no server of cluster \(cluster.name) is responding",
+      reason: "Kubernetes objects are applied through a running server",
+      remedy: "start the cluster first: apply the role \(RoleSpec.k3s.name) to its servers in an"
+        + " earlier play")
+  }
+
+}

@@ -1,0 +1,54 @@
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+extension ClusterState {
+  /// The error for a cluster whose etcd cannot regain quorum from the servers that can be started.
+  package var quorumLoss: Diagnostic? {
+    guard isStopped else { return nil }
+    let voters = knownVoters
+    // A server that denies access is running, and may well have its data.
+    let denying = cluster.servers.filter { unreachableServers[$0.host]?.isAccessDenied == true }
+    let missing = voters.subtracting((serversWithData + denying).map(\.nodeName)).sorted()
+    let remaining = voters.count - missing.count
+    guard remaining > 0, remaining <= voters.count / 2 else { return nil }
+    let declared = cluster.servers.map(\.host) + cluster.lost.servers
+    let undeclared = missing.filter { name in
+      !declared.contains { cluster.nodeName(of: $0) == name }
+    }
+    // The recovery needs their addresses, to check that they do not run a second cluster.
+    let preparation =
+      undeclared.isEmpty
+      ? "" : "add \(undeclared.joined(separator: ", ")) back to the inventory, then "
+    return Diagnostic(
+      "etcd has lost quorum",
+      reason: "it needs \(voters.count / 2 + 1) of \(voters.count) voting members; "
+        + missing.map { "\($0) \(absenceReason(of: $0))" }.joined(separator: ", "),
+      remedy: "\(preparation)start the missing servers; \(LostServers.recovery(from: missing))")
+  }
+
+  /// The node names of etcd's voting members, including those that are not in the inventory.
+  private var knownVoters: Set<String> {
+    var nodes: [String: String] = [:]
+    for server in cluster.servers {
+      if let member = states[server.host]?.etcdStatus.member { nodes[member] = server.nodeName }
+    }
+    let peers = states.values.flatMap(\.etcdStatus.peers).map { member in
+      nodes[member] ?? EtcdStatus.nodeName(ofMember: member)
+    }
+    guard peers.isEmpty else { return Set(peers) }
+    return Set(tracker.votes.voters + cluster.lost.servers.map(cluster.nodeName(of:)))
+  }
+
+  private func absenceReason(of name: String) -> String {
+    guard let server = cluster.servers.first(where: { $0.nodeName == name }) else {
+      return cluster.lost.names.contains(name) ? "is marked as lost" : "is not in the inventory"
+    }
+    return unreachableServers[server.host] == nil ? "has no etcd data" : "is unreachable"
+  }
+}
+
+extension ClusterState {
+  /// The etcd quorum as the servers report it.
+  package var quorum: Quorum { Quorum(counting: cluster.quorumCheck, seen: tracker) }
+}

@@ -1,0 +1,76 @@
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// Compares a node's effective settings with the declared ones, regardless of where each value is set.
+extension EffectiveSettings {
+  /// Reads the settings of a node; nil if its files cannot be parsed.
+  package static func read(
+    _ node: K3sNode, _ facts: inout FactReader
+  ) throws(Diagnostic) -> EffectiveSettings? {
+    EffectiveSettings(
+      try facts.read(InstalledConfig.fact, on: node.host),
+      try facts.read(InstalledUnit.fact(node.role), on: node.host), node.role)
+  }
+
+  /// Returns why a known flag has no effect on this node; nil if it has one.
+  package func reasonIgnored(_ key: String) -> String? {
+    guard let flag = K3sFlags[key] else { return nil }
+    guard flag.applies(to: role) else { return "it is a server-only flag" }
+    let isUnused = key.hasPrefix("datastore-") && all["datastore-endpoint"] == nil
+    return isUnused ? "it applies only to an external datastore" : nil
+  }
+
+  /// Returns the keys that a running member does not read again, or whose change is refused by another check.
+  package func uncomparedKeys(for wanted: K3sSettings) -> Set<String> {
+    let keys = Self.joinKeys.union(["config", "data-dir", "node-label", "node-name", "node-taint"])
+      // `init` replaces `with-node-id` with the node's full name, and omits flags that have no effect.
+      .union(["with-node-id"] + K3sFlags.all.map(\.name).filter { reasonIgnored($0) != nil })
+    // `ImmutableKeys` compares the declared secret with the token that the server has read from the file.
+    let replacesFile = wanted["agent-token"] != nil && all["agent-token-file"] != nil
+    return replacesFile ? keys.union(["agent-token", "agent-token-file"]) : keys
+  }
+
+  /// Returns the keys whose effective value changes when the wanted settings replace config.yaml and the flags.
+  package func changedKeys(
+    for wanted: K3sSettings, in version: K3sVersion, _ fingerprints: any Fingerprinter
+  ) throws(Diagnostic) -> [String] {
+    let (current, before) = (replaceable, all.withoutDefaults)
+    let after = migrated(to: wanted).all.withoutDefaults
+    var changed: [String] = []
+    let keys = Set(before.values.keys).union(after.values.keys)
+    for key in keys.subtracting(uncomparedKeys(for: wanted)).sorted() {
+      // `init` does not import unknown keys, which a server skips, and earlier versions did not import hidden ones.
+      let isTooNew =
+        K3sFlags.firstRelease(with: key, after: version, onAgents: role == .agent) != nil
+      if wanted[key] == nil, K3sFlags[key]?.isHidden != false || isTooNew { continue }
+      if try fingerprints.areSame(current.comparable(key), wanted.comparable(key)) { continue }
+      if try fingerprints.areSame(before.comparable(key), after.comparable(key)) { continue }
+      if try fingerprints.areSame(before.comparable(key), wanted.comparable(key)) { continue }
+      changed.append(key)
+    }
+    return changed
+  }
+
+  /// Returns the refusal for a change of config.yaml that config.yaml.d would override.
+  package func dropInOverrideRefusal(
+    to wanted: K3sSettings, on node: K3sNode, _ fingerprints: any Fingerprinter
+  ) throws(Diagnostic) -> Diagnostic? {
+    // Labels and taints are applied through the API, and a member ignores `cluster-init` and `server`.
+    let ignored: Set<String> = ["cluster-init", "node-label", "node-taint", "server", "token-file"]
+    for key in wanted.without(ignored).values.keys.sorted() {
+      guard let path = dropIn(replacing: key) else { continue }
+      let value = wanted.comparable(key)
+      var isInEffect = false
+      for settings in [replaceable, declarable, all, migrated(to: wanted).all] {
+        if try fingerprints.areSame(settings.comparable(key), value) { isInEffect = true }
+      }
+      guard !isInEffect else { continue }
+      return Diagnostic(
+        "cannot change \(key) on \(node.host)",
+        reason: "\(path) sets it too, and k3s reads that file after config.yaml",
+        remedy: "remove \(key) from that file, or give it the same value there", at: node.place)
+    }
+    return nil
+  }
+}

@@ -1,0 +1,52 @@
+package import HelixModel
+import HelixPlan
+import HelixSpec
+
+extension K3sCluster {
+  /// Returns the inventory hosts whose registered node name differs from the declared one, keyed by registered name.
+  ///
+  /// It uses whichever facts the run has read, because most runs do not query every host.
+  func misnamedNodes(among nodes: [String: LiveNode], _ observation: Observation) -> [String:
+    Member]
+  {
+    let lostServers = zip(lost.servers, lost.addresses).map { host, address in
+      Member(host: host, address: address, nodeName: nodeName(of: host))
+    }
+    let hosts = members + lostServers
+    let declared = Set(hosts.map(\.nodeName))
+    let undeclared = nodes.filter { !declared.contains($0.key) && $0.value.pool == nil }
+    guard !undeclared.isEmpty else { return [:] }
+    var misnamed: [String: Member] = [:]
+    // Skip hosts that have a correctly named node or no k3s data: any other node of such a host is stale.
+    for member in hosts where nodes[member.nodeName] == nil {
+      let state = observation.value(of: K3sHostState.fact, on: member.host)
+      if let state, state.agentCA == nil, state.serverCA == nil { continue }
+      let machineID = observation.value(of: MachineFacts.fact, on: member.host)?.machineID ?? ""
+      for (name, node) in undeclared where misnamed[name] == nil {
+        // Prefer the machine ID to the address, because a replacement machine may reuse an address.
+        let isSame =
+          machineID.isEmpty || node.machineID.isEmpty
+          ? node.addresses.contains(member.address) : node.machineID == machineID
+        if isSame { misnamed[name] = member }
+      }
+    }
+    return misnamed
+  }
+
+  /// Returns the error for a host whose node has another name than the inventory declares.
+  package func nameMismatch(of member: Member, registeredAs node: String) -> Diagnostic {
+    Diagnostic(
+      "\(member.host) is already registered as node \"\(node)\" in cluster \(name)",
+      reason: "the inventory names its node \"\(member.nodeName)\", and a node cannot be renamed",
+      remedy: "set node-name: \(yamlText(node)) in the k3s_config variable of \(member.host)",
+      at: member.place)
+  }
+}
+
+extension ClusterState {
+  /// Returns the error for a host that is registered under another name, given that name or the declared one.
+  package func nameMismatch(_ name: String) -> Diagnostic? {
+    misnamedNodes.filter { $0.key == name || $0.value.nodeName == name }.min { $0.key < $1.key }
+      .map { cluster.nameMismatch(of: $0.value, registeredAs: $0.key) }
+  }
+}

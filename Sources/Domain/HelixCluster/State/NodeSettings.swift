@@ -1,0 +1,196 @@
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The settings of a node's config: those of the inventory, and those that helix-infra adds.
+package struct NodeSettings {
+  private let node: K3sNode
+  private let joinConfig: NodeMembership.JoinConfig
+  private let declared: K3sSettings
+  /// The current settings in the host's config file and unit.
+  private let installed: K3sSettings
+  private let state: K3sHostState
+  private let clusterState: ClusterState
+  /// The host's own addresses; empty if it could not report them.
+  private let addresses: [String]
+  /// Whether helix-infra installed the node, and its config file has been deleted since.
+  private let isConfigMissing: Bool
+
+  package static func facts(of node: K3sNode) -> [FactQuery] {
+    node.settingsQueries + [FactQuery(MachineFacts.fact, on: node.host)]
+  }
+
+  package init(
+    _ node: K3sNode, _ joinConfig: NodeMembership.JoinConfig, _ facts: inout FactReader
+  ) throws(Diagnostic) {
+    let config = try facts.read(InstalledConfig.fact, on: node.host)
+    let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
+    self.node = node
+    self.joinConfig = joinConfig
+    declared = node.cluster.settings(of: node.host, node.role)
+    installed =
+      (EffectiveSettings(config, unit, node.role) ?? EffectiveSettings(unit, node.role)).replaceable
+    state = try facts.read(K3sHostState.fact, on: node.host)
+    clusterState = try ClusterState.read(node.cluster, &facts)
+    addresses = try facts.read(MachineFacts.fact, on: node.host).addresses
+    isConfigMissing = !config.exists && unit.isManaged
+  }
+
+  package func settings(_ corrections: Corrections) -> K3sSettings {
+    var settings = declared
+    if corrections == .postponed {
+      for key in keysWithDecimalModes { settings[key] = installed[key] }
+    }
+    settings["token-file"] = .text(K3sPaths.token)
+    settings["node-name"] = .text(node.name)
+    settings["node-ip"] = declared["node-ip"] ?? nodeIP(corrections)
+    if node.role == .server { settings["tls-san"] = certificateNames(settings, corrections) }
+    switch joinConfig {
+    case .clusterInit: settings["cluster-init"] = .text("true")
+    case .server(let url): settings["server"] = .text(url)
+    case .standalone: break
+    }
+    return settings
+  }
+}
+
+// MARK: - Modes
+
+extension NodeSettings {
+  /// The keys that are declared in octal but installed in decimal, as earlier versions wrote values from variables.
+  private var keysWithDecimalModes: [String] {
+    declared.values.compactMap { key, value in
+      let decimal = value.texts.map { text in
+        text.replacing(/\b0[0-7]{2,}\b/.wordBoundaryKind(.simple)) { match in
+          Int(match.output, radix: 8).map { "\($0)" } ?? String(match.output)
+        }
+      }
+      return decimal != value.texts && decimal == installed[key]?.texts ? key : nil
+    }
+  }
+
+  /// The warning for a server whose `write-kubeconfig-mode` correction is postponed.
+  package var kubeconfigModeWarning: Diagnostic? {
+    let key = "write-kubeconfig-mode"
+    guard node.role == .server, keysWithDecimalModes.contains(key),
+      let wanted = declared[key]?.plain
+    else { return nil }
+    return Diagnostic(
+      "\(key) on \(node.host) is \(installed[key]?.plain ?? "") instead of \(wanted)",
+      reason: "other users on the host may be able to read the admin kubeconfig; helix-infra"
+        + " corrects the setting the next time it restarts k3s there",
+      remedy: "until then, change the mode: "
+        + FixCommand.asRoot("chmod \(shellQuoted(wanted)) \(K3sPaths.kubeconfig)", on: node.host),
+      at: node.place,
+      severity: .warning)
+  }
+}
+
+// MARK: - node-ip
+
+extension NodeSettings {
+  /// The address that a registered node already uses; for a new node, the inventory's.
+  private func nodeIP(_ corrections: Corrections) -> K3sConfigValue? {
+    let automatic = automaticAddress.map(K3sConfigValue.text)
+    let hasRegistered =
+      clusterState.isMember(node.role, state) || state.agentCA != nil && state.hasNodePassword
+    guard hasRegistered else { return automatic }
+    if let words = installed["node-ip"]?.words {
+      let current = K3sConfigValue(words: words, isList: words.count > 1)
+      if preventsStart(current) { return nil }
+      let isOnHost = addresses.isEmpty || current.items.contains(where: addresses.contains)
+      if isOnHost { return current }
+      return automatic ?? (state.datastore == .sqlite && corrections == .written ? nil : current)
+    }
+    // Only etcd needs a fixed address. Without one, k3s follows the host to a new address.
+    if state.datastore == .sqlite, !isConfigMissing { return nil }
+    let live = clusterState.nodes[node.name]?.addresses ?? []
+    if isConfigMissing { return live.isEmpty ? automatic : .text(live.joined(separator: ",")) }
+    // k3s has chosen the address, and chooses the same again.
+    return corrections == .written && live == automatic?.items ? automatic : nil
+  }
+
+  /// The inventory's address, if it is an IP address of the host itself (behind NAT it is not) and k3s
+  /// can use it.
+  private var automaticAddress: String? {
+    let address = node.member.address
+    guard isIPAddress(address), !isLoopback(address),
+      addresses.isEmpty || addresses.contains(address),
+      // k3s takes the interface's address only without node-ip (pkg/cli/agent/agent.go).
+      declared["flannel-iface"] == nil,
+      state.settings.outsideConfig(node.role, "flannel-iface") == nil
+    else { return nil }
+    return matchesPodIPFamily(address) ? address : nil
+  }
+
+  /// Whether the node is down because an earlier version added a `node-ip` that k3s rejects.
+  private func preventsStart(_ current: K3sConfigValue) -> Bool {
+    current.items == [node.member.address] && !matchesPodIPFamily(node.member.address)
+      && !state.unit(node.role).isActive
+      && state.settings.outsideConfig(node.role, "node-ip") == nil
+  }
+
+  /// k3s exits unless `node-ip` has every IP family of `cluster-cidr` (pkg/agent/run.go).
+  ///
+  /// Without `node-ip` it finds an address of each family (pkg/util/net.go, `GetHostnameAndIPs`).
+  private func matchesPodIPFamily(_ address: String) -> Bool {
+    let onServers = node.cluster.servers.lazy.compactMap { [clusterState] server in
+      clusterState.states[server.host]?.settings.outsideConfig(.server, "cluster-cidr")
+    }
+    let networks =
+      onServers.first.map(K3sConfigValue.text) ?? node.cluster.serverSettings["cluster-cidr"]
+    return (networks?.items ?? []).allSatisfy { $0.contains(":") == address.contains(":") }
+  }
+}
+
+// MARK: - tls-san
+
+extension NodeSettings {
+  /// The declared names, the endpoint, and the address at which peers and the kubeconfig reach the server.
+  ///
+  /// Other than these, k3s only certifies the names and addresses of its servers' nodes
+  /// (pkg/cluster/address_controller.go, `filterCN`).
+  private func certificateNames(
+    _ settings: K3sSettings, _ corrections: Corrections
+  ) -> K3sConfigValue? {
+    var names = declared["tls-san"]
+    if let endpoint = node.cluster.endpoint {
+      let texts = names?.texts ?? []
+      names = .list(texts.contains(endpoint) ? texts : texts + [endpoint])
+    }
+    guard let address = node.tlsSANAddress, names?.items.contains(address) != true else {
+      return names
+    }
+    let isAdded =
+      switch corrections {
+      case .written:
+        !["node-ip", "node-external-ip"].contains { settings[$0]?.items.contains(address) == true }
+      case .postponed: installed["tls-san"]?.items.contains(address) == true
+      }
+    return isAdded
+      ? K3sConfigValue(words: (names?.words ?? []) + [.text(address)], isList: true) : names
+  }
+}
+
+extension K3sNode {
+  /// A server's inventory address, unless k3s always certifies it or it is only an alias for SSH.
+  package var tlsSANAddress: String? {
+    let address = member.address.lowercased()
+    guard role == .server, address != name, !isLoopback(address),
+      isIPAddress(address) || isNodeName(address)
+    else { return nil }
+    return member.address
+  }
+}
+
+package func isLoopback(_ address: String) -> Bool {
+  address.hasPrefix("127.") || address == "::1" || address == "localhost"
+}
+
+/// Whether a comparison includes corrections: values that helix-infra derives, and files that an adopted node lacks.
+///
+/// Neither adoption nor a new version of helix-infra may restart a cluster, so corrections are postponed until k3s
+/// restarts for another reason.
+package enum Corrections {
+  case written, postponed
+}

@@ -1,0 +1,29 @@
+import HelixModel
+import HelixSpec
+
+/// The only server of a cluster whose datastore is SQLite.
+package struct SQLiteServer: Sendable {
+  package let node: K3sNode
+  package let isRunning: Bool
+
+  /// The file name suffix of a SQLite snapshot.
+  package static let snapshotSuffix = ".sqlite.tar"
+  /// The page that describes SQLite snapshots and the migration to etcd.
+  package static let guide = "docs/guides/sqlite.md"
+}
+
+extension ClusterState {
+  /// The server whose datastore is SQLite; nil in a cluster with etcd or without data.
+  package var sqliteServer: SQLiteServer? {
+    guard let server = serversWithData.first(where: { states[$0.host]?.datastore == .sqlite })
+    else { return nil }
+    return SQLiteServer(
+      node: cluster.node(server, .server, at: cluster.version.location),
+      isRunning: states[server.host]?.unit(.server).isRunning == true)
+  }
+
+  /// Whether the cluster's datastore is SQLite, so that no rule of etcd applies.
+  package var usesSQLite: Bool {
+    serversWithData.contains { states[$0.host]?.datastore == .sqlite }
+  }
+}

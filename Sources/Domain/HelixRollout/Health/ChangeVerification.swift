@@ -1,0 +1,52 @@
+package import HelixCluster
+import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+
+/// The comparison of a node's workloads with their state before a change, and the watch of a canary.
+///
+/// Scripts/verify-change.sh implements both; docs/decisions/0020 has the reasons for its rules.
+package struct ChangeVerification {
+  let node: K3sNode
+  /// Seconds for which a canary must stay healthy; 0 on other nodes.
+  let watch: Int
+
+  package init(node: K3sNode, watch: Int) {
+    self.node = node
+    self.watch = watch
+  }
+
+  private static let workloads = ScriptLibrary(
+    "workloads.sh", PackageResources.workloads_sh,
+    [
+      "helix_baseline_program": renderScript(PackageResources.workload_baseline_awk),
+      "helix_comparison_program": renderScript(PackageResources.workload_comparison_awk),
+    ])
+
+  private var checks: RolloutChecks { RolloutChecks(on: node, watch: watch) }
+
+  /// Defines `helix_before_change` and `helix_verify_change`.
+  package var library: ScriptLibrary {
+    ScriptLibrary(
+      "verify-change.sh", PackageResources.verify_change_sh,
+      using: [Self.workloads, checks.library])
+  }
+
+  /// The timeout in seconds for both shell functions, including the lease and pod waits (twice with user checks).
+  package var timeout: Int { watch + 900 + (checks.isEmpty ? 0 : checks.timeout + 400) }
+
+  /// Returns the instructions that run before and after the OS update of a canary.
+  package func aroundOSUpdate(service: String) -> (before: Instruction, after: Instruction) {
+    func launch(_ title: String, watch: Int) -> Instruction {
+      let script = renderScript(
+        PackageResources.watch_os_update_sh,
+        ["node": node.name, "unit": "\(service).service", "watch": watch],
+        using: [.dataDir, .kubectl, library])
+      return .launch(BackgroundScript(title, script: script, timeout: timeout))
+    }
+    return (
+      launch("record the workloads on \(node.name)", watch: 0),
+      launch("watch \(node.name)", watch: watch)
+    )
+  }
+}

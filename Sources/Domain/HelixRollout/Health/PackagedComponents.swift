@@ -1,0 +1,53 @@
+import HelixCluster
+import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+
+/// The check that CoreDNS and the other packaged components are available again after a server's upgrade.
+///
+/// Both upgrade strategies use it. Scripts/packaged-components.sh implements it; docs/decisions/0025 has the reasons.
+package struct PackagedComponents {
+  let server: HostName
+
+  package init(on server: HostName) { self.server = server }
+
+  /// The instruction that records the available components; it must precede the drain.
+  package var record: Instruction {
+    .launch(
+      BackgroundScript(
+        "record the available packaged components", script: Self.script("record"), timeout: 600))
+  }
+
+  /// Returns the step that waits for the recorded components; it must follow the uncordon.
+  package func check(_ id: StepID) -> Step {
+    let script = BackgroundScript(
+      "check the packaged components", script: Self.script("check"), timeout: 900,
+      failures: [1: unavailable, 3: unreadable])
+    return Step(
+      id, title: "check that the packaged components are available", on: server, [.launch(script)])
+  }
+
+  private static func script(_ action: String) -> String {
+    renderScript(
+      PackageResources.packaged_components_sh,
+      ["action": action, "program": renderScript(PackageResources.packaged_components_awk)],
+      using: [.dataDir, .kubectl, .serviceFiles])
+  }
+
+  private var unavailable: Diagnostic {
+    Diagnostic(
+      "packaged components are not available after the upgrade of \(server)",
+      reason: "they were available before, and a server replaces them with those of its version;"
+        + " this check stops the rollout and rolls nothing back",
+      remedy: "fix the cause in the output (docs/guides/upgrade.md), then run apply again, which"
+        + " repeats the check; for the pods' events: "
+        + FixCommand.kubectl("-n kube-system get events", on: server))
+  }
+
+  private var unreadable: Diagnostic {
+    Diagnostic(
+      "cannot check the packaged components on \(server)",
+      reason: "the Kubernetes API of this server is not responding",
+      remedy: "run apply again once the API responds; to check the servers: helix-infra status")
+  }
+}

@@ -1,0 +1,108 @@
+package import HelixCluster
+import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The hook before the first node of a run is changed.
+package struct BeforeAllHook: Resource {
+  package static let address = ResourceAddress(.cluster, kind: HookStep.Phase.beforeAll.rawValue)
+  fileprivate static let markStepID = HookStep.mark(of: address)
+  let cluster: K3sCluster
+
+  package var address: ResourceAddress { Self.address }
+  package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let commands = cluster.rollout.beforeAll
+    guard let server = clusterState.runningServers.first?.host,
+      !commands.isEmpty || !cluster.rollout.afterAll.isEmpty
+    else { return .unchanged(reason: "no hooks to run") }
+    let mark = Step(
+      Self.markStepID, title: "mark the after-all hook as pending using kubectl on \(server)",
+      on: server,
+      [HookAnnotation.all.set("owed", on: cluster.servers.map(\.nodeName))])
+    var change = ResourceChange(
+      .update, fields: commands.fields, reason: "hook runs before the rollout",
+      steps: [mark] + commands.steps(of: address, in: cluster, after: [mark.id]))
+    change.hook = .around(resourceType: HookStep.Phase.before.rawValue)
+    return .change(change)
+  }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+}
+
+/// The hook after the last node of a run, successful or not, once all nodes are in service.
+package struct AfterAllHook: Resource {
+  package static let address = ResourceAddress(.cluster, kind: HookStep.Phase.afterAll.rawValue)
+  let cluster: K3sCluster
+  /// The resources of the rollout in this play.
+  let follows: [ResourceAddress]
+
+  package var address: ResourceAddress { Self.address }
+  package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let commands = cluster.rollout.afterAll
+    let marked = clusterState.nodes.filter(\.value.hasPendingAfterAll).keys
+    let isPending = !marked.isEmpty
+    guard let server = clusterState.runningServers.first?.host,
+      isPending || !commands.isEmpty || !cluster.rollout.beforeAll.isEmpty
+    else { return .unchanged(reason: "no hooks to run") }
+    let check = Step(
+      HookStep.check(of: address),
+      title: "check on \(server) that all changed nodes are back in service", on: server,
+      after: isPending ? [] : [BeforeAllHook.markStepID], [.wait(Self.allNodesInService)])
+    let steps = [check] + commands.steps(of: address, in: cluster, after: [check.id])
+    let done = Step(
+      StepID(address, "done"),
+      title: "mark the after-all hook as complete using kubectl on \(server)", on: server,
+      after: steps.suffix(1).map(\.id),
+      [HookAnnotation.all.remove(from: Set(cluster.servers.map(\.nodeName)).union(marked).sorted())]
+    )
+    var change = ResourceChange(
+      .update, fields: commands.fields,
+      reason: isPending
+        ? "an interrupted run left this hook pending" : "hook runs after the rollout",
+      dependencies: Dependency.on(follows, .finished), steps: steps + [done])
+    change.hook = isPending ? nil : .around(resourceType: HookStep.Phase.before.rawValue)
+    return .change(change)
+  }
+
+  /// Fails while a node between its hooks is not ready or still cordoned.
+  static var allNodesInService: Wait {
+    let row =
+      #"{range .items[*]}{.metadata.annotations.\#(HookAnnotation.node.path)} "#
+      + #"{.status.conditions[?(@.type=="Ready")].status} {.metadata.name} "#
+      + #"{.metadata.annotations.\#(CordonAnnotation.path)}{"\n"}{end}"#
+    return Wait(
+      "all changed nodes are back in service",
+      script: """
+        \(ScriptLibrary.kubectl)
+        helix_nodes=$(helix_kubectl get nodes -o jsonpath=\(shellQuoted(row))) || exit 1
+        ! printf '%s\\n' "$helix_nodes" | grep '^[a-z]' | grep -v '^[a-z]* True [^ ]* $' >&2
+        """, timeout: 60, interval: 2)
+  }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+    change.hook != nil
+  }
+}
+
+extension K3sCluster {
+  /// The roles that change nodes in a rollout.
+  private static let rolesWithRollout = [RoleSpec.k3s.name, RoleSpec.rolloutUpdate.name]
+
+  /// Returns the phases of a role, with the before-all hook if it is the first such role of the run and
+  /// the after-all hook if it is the last.
+  package func withRunHooks(of call: RoleCall, around phases: [[any Resource]]) -> [any Resource] {
+    let resources = phases.flatMap(\.self)
+    guard rollout.hasCommands else { return resources }
+    let isFirst = Self.rolesWithRollout.allSatisfy { call.earlier[$0] == nil }
+    let isLast = call.later.isDisjoint(with: Self.rolesWithRollout)
+    return (isFirst ? [BeforeAllHook(cluster: self)] : []) + resources
+      + (isLast ? [AfterAllHook(cluster: self, follows: resources.map(\.address))] : [])
+  }
+}

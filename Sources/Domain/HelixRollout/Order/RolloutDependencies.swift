@@ -1,0 +1,172 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The dependencies of a node's change, and its position in the rollout.
+package struct RolloutDependencies {
+  package var dependencies: [Dependency] = []
+  /// The node's position among the nodes of its role.
+  package var position: RolloutPosition?
+}
+
+extension ResourceChange {
+  package mutating func wait(for rollout: RolloutDependencies) {
+    dependencies += rollout.dependencies
+    self.rollout = rollout.position
+  }
+}
+
+/// The rollout order, which preserves etcd's quorum and changes no agent before the servers.
+extension ClusterState {
+  /// Returns the position of a running node in the rollout: servers one at a time, then agents in batches.
+  ///
+  /// An unreachable server is refused anyway, and agents continue without it.
+  package func rolloutDependencies(of node: K3sNode, atOnce: Int? = nil) -> RolloutDependencies {
+    guard node.role == .agent else {
+      let index = servers(before: node).count
+      let isHealthy =
+        [.rolloutUnfinished, .healthy, .leader].contains(health(node.member))
+        && isReady(node.member)
+      return RolloutDependencies(
+        position: RolloutPosition(
+          group: "servers", index: index, concurrency: atOnce ?? 1, isHealthy: isHealthy))
+    }
+    let agents = cluster.agents
+    let isHealthy = isReady(node.member)
+    // Nodes that an interrupted run left unfinished come first.
+    let group = hasUnfinishedRollout(node.member) ? 0 : isHealthy ? 1 : 2
+    let index = agents.firstIndex { $0.host == node.host } ?? 0
+    return RolloutDependencies(
+      dependencies: Dependency.on(
+        cluster.managedServers.filter { unreachableServers[$0.host] == nil }
+          .flatMap { cluster.lastRolloutResources(of: $0.host, .server) }),
+      position: RolloutPosition(
+        group: "agents", index: group * agents.count + index,
+        concurrency: atOnce ?? cluster.agentConcurrency(from: nodes[node.name]?.version),
+        isHealthy: isHealthy))
+  }
+
+  /// Whether an earlier run started the rollout of the node and did not finish it.
+  private func hasUnfinishedRollout(_ member: K3sCluster.Member) -> Bool {
+    nodes[member.nodeName].map { $0.cordonReason != nil || $0.pendingHooks != nil } ?? false
+  }
+
+  private func isReady(_ member: K3sCluster.Member) -> Bool {
+    nodes[member.nodeName].map { $0.isReady || !cluster.providesNetwork } ?? false
+  }
+
+  /// Returns the dependencies of starting or restarting k3s on a node.
+  package func serviceDependencies(of node: K3sNode, _ membership: NodeMembership)
+    -> RolloutDependencies
+  {
+    switch (node.role, membership) {
+    case (.server, .initialise): return RolloutDependencies()
+    case (.agent, .join(let point)) where point.identity == .learned:
+      return RolloutDependencies(
+        dependencies: Dependency.on([Self.service(point.server)]),
+        position: rolloutDependencies(of: node).position
+      )
+    case (.agent, _): return rolloutDependencies(of: node)
+    case (.server, .join):
+      // Healthy members may restart before or after the join.
+      let waits = servers(before: node).filter { isNew || !isRunning($0) }
+        .flatMap { cluster.lastRolloutResources(of: $0, .server) }
+      // While no server responds, a joining server requires the earlier ones to succeed.
+      return RolloutDependencies(
+        dependencies: Dependency.on(waits, isRunning ? .succeededIfChanged : .succeeded),
+        position: rolloutDependencies(of: node, atOnce: .max).position)
+    case (.server, .member):
+      // Stopped members start in parallel: starting one only adds a vote, and none becomes healthy without quorum.
+      return rolloutDependencies(of: node, atOnce: isStopped(node.host) ? .max : nil)
+    }
+  }
+
+  /// Returns the position of an agent that starts k3s without having a Node; nil for other nodes.
+  ///
+  /// It has no pods to disrupt, so it waits only for the canary. It comes last, so that no other agent waits for it.
+  package func firstJoinPosition(of node: K3sNode) -> RolloutPosition? {
+    guard node.role == .agent, isNew || isRunning, nodes[node.name] == nil else { return nil }
+    var position = rolloutDependencies(of: node, atOnce: cluster.agents.count).position
+    position?.index += cluster.agents.count
+    return position
+  }
+
+  /// Returns the dependencies of a step that runs on a server for a node: that server's restart, if it precedes the
+  /// node in the rollout.
+  package func restartDependencies(of server: K3sCluster.Member, before node: K3sNode)
+    -> [ResourceAddress]
+  {
+    servers(before: node).contains(server.host)
+      ? cluster.lastRolloutResources(of: server.host, .server) : []
+  }
+
+  /// Returns servers in the order of the rollout.
+  ///
+  /// Unhealthy servers come first, since repairing them costs no vote and allows the others to restart: first those
+  /// whose etcd does not vote, then those whose etcd still votes. Servers that an interrupted run left unfinished are
+  /// next, and etcd's leader is last, so that leadership moves once. Ties are in inventory order.
+  package func inRolloutOrder(_ servers: [K3sCluster.Member]) -> [K3sCluster.Member] {
+    guard isRunning else { return servers }
+    return Health.allCases.flatMap { health in servers.filter { self.health($0) == health } }
+  }
+
+  /// Returns the servers that this plan may change and that precede a node in the rollout.
+  package func servers(before node: K3sNode) -> [HostName] {
+    inRolloutOrder(cluster.managedServers).prefix { $0.host != node.host }.map(\.host)
+  }
+
+  /// The health of a server in a running cluster, in the order of the rollout.
+  private enum Health: CaseIterable {
+    case notVoting, unhealthyVoter, rolloutUnfinished, healthy, leader
+  }
+
+  private func health(_ server: K3sCluster.Member) -> Health {
+    let votes = tracker.votes
+    if isStopped(server.host) || votes.learners.contains(server.nodeName) { return .notVoting }
+    guard votes.unhealthyVoters.contains(server.nodeName) else {
+      let state = states[server.host]
+      if hasUnfinishedRollout(server) || state?.newerFiles.isEmpty == false
+        || state?.hasUnverifiedFiles == true || state?.hasPendingComponentCheck == true
+      {
+        return .rolloutUnfinished
+      }
+      return state?.etcdStatus.isLeader == true ? .leader : .healthy
+    }
+    return votes.voting.contains(server.nodeName) ? .unhealthyVoter : .notVoting
+  }
+
+  private var isRunning: Bool { if case .running = status { true } else { false } }
+
+  private func isRunning(_ server: HostName) -> Bool {
+    runningServers.contains { $0.host == server }
+  }
+}
+
+// MARK: - Votes
+
+extension ClusterState {
+  /// Returns the number of voting members, and how many of them other than this node are healthy.
+  package func voterCounts(around node: K3sNode) -> (voters: Int, wellOthers: Int) {
+    let votes = tracker.votes
+    return (votes.voters.count, votes.healthyVoters.subtracting([node.name]).count)
+  }
+
+  /// Describes the disruption that a restart causes.
+  package func restartDescription(_ node: K3sNode, release: VersionChange?) -> String {
+    let restartsContainers = release.map { $0.from.restartsContainers(upgradingTo: $0.to) } ?? false
+    let summary = "restarts k3s\(restartsContainers ? " and every container" : "") on \(node.host)"
+    guard node.role == .server else { return summary }
+    // Servers that precede this one in the rollout have joined by the time it restarts.
+    let joined = servers(before: node).filter { unreachableServers[$0] == nil }
+    let current = tracker.votes.voters
+    let voters = current.isEmpty ? 0 : Set(current + joined.map(cluster.nodeName(of:))).count
+    let outage = "so the API is unavailable during the restart"
+    return switch voters > 0 ? voters : cluster.servers.count {
+    case 1:
+      "\(summary): it is the only \(cluster.servers.count == 1 ? "server" : "voting member"), \(outage)"
+    case 2: "\(summary): it is one of two voting members, \(outage)"
+    default: summary
+    }
+  }
+}

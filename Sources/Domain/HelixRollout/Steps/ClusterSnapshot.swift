@@ -1,0 +1,92 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+
+/// A snapshot of the datastore before the first server changes its version: only a restore can roll back
+/// an upgrade.
+package struct ClusterSnapshot: Resource {
+  package static let address = ResourceAddress(.cluster, kind: "snapshot")
+  let cluster: K3sCluster
+
+  package init(cluster: K3sCluster) { self.cluster = cluster }
+
+  package var address: ResourceAddress { Self.address }
+  package var location: SourceLocation? { cluster.version.location }
+
+  package var requiredFacts: [FactQuery] {
+    cluster.facts.clusterState + cluster.servers.map { FactQuery(K3sHostState.fact, on: $0.host) }
+      + DeprecatedAPIs.requiredFacts(cluster)
+  }
+
+  package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    let round = try UpgradeRound.read(cluster, &facts)
+    return round.deferredHosts.isEmpty ? [] : [DeferredUpgrade(cluster: cluster)]
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let round = try UpgradeRound.read(cluster, &facts)
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let releases = cluster.managedServers.compactMap { round.changes[$0.host] }
+    guard let from = releases.min() else {
+      return .unchanged(reason: "no server changes its k3s version")
+    }
+    guard clusterState.unreachableServers.isEmpty else {
+      let names = clusterState.unreachableServers.keys.sorted().map(\.rawValue).joined(
+        separator: ", ")
+      return .unchanged(reason: "no server is upgraded while servers are unreachable: \(names)")
+    }
+    let warnings = try UpgradeWarnings.read(cluster, from: from, to: round.target, &facts)
+    let name = Self.name(for: round.target, hasBegun: round.hasBegun)
+    func change(_ step: Step, _ snapshot: String) -> ComparisonOutcome {
+      .change(
+        ResourceChange(
+          .create, fields: [FieldChange("snapshot", after: snapshot)],
+          reason: "servers will be upgraded from \(from) to \(round.target)",
+          warnings: warnings, steps: [step]))
+    }
+    if let server = clusterState.sqliteServer {
+      return change(
+        server.checkSpace(StepID(address, "check")),
+        "\(name)-… on \(server.node.host), copied from SQLite during the restart")
+    }
+    guard
+      let apiServer = clusterState.runningServers.first(where: {
+        clusterState.states[$0.host]?.datastore == .etcd
+      })
+    else { return .unchanged(reason: "no etcd member is responding, so no snapshot can be saved") }
+    let step = SnapshotList.save(
+      StepID(address, "save"), as: name, of: cluster, on: apiServer.host, keepsResult: true)
+    return change(step, "\(name)-… on \(apiServer.host)")
+  }
+
+  /// Returns the name of the snapshot for an upgrade to a version (nil for a channel); k3s appends the node and time.
+  ///
+  /// Once a server has run the version, a snapshot cannot roll it back, and its name must not suggest otherwise.
+  package static func name(for release: K3sVersion?, hasBegun: Bool) -> String {
+    "\(hasBegun ? "during" : "before")-\(release?.imageTag ?? "upgrade")"
+  }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+}
+
+/// Defers the upgrade of a cluster in which no server responds; members start with their installed version.
+///
+/// It is a separate resource, because the dependents of a deferred resource would not be started.
+struct DeferredUpgrade: Resource {
+  let cluster: K3sCluster
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "release") }
+  var location: SourceLocation? { cluster.version.location }
+  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let round = try UpgradeRound.read(cluster, &facts)
+    return .deferred(
+      Diagnostic(
+        "the upgrade to \(round.target) is deferred until a server of \(cluster.name) is responding",
+        reason: "snapshots and drains need a running server, so the k3s version is unchanged on"
+          + " \(shortList(round.deferredHosts.map(\.rawValue)))",
+        remedy: "apply this plan to start the cluster, then run apply again",
+        at: cluster.version.location))
+  }
+}

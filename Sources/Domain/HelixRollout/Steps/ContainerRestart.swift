@@ -1,0 +1,92 @@
+package import HelixCluster
+import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The steps that restart the containers of a node after a snapshot has replaced the datastore.
+///
+/// See docs/decisions/0026.
+package struct ContainerRestart: Sendable {
+  private let node: K3sNode
+  /// The time of the restore in seconds since 1970; nil if the step of `readRecord` provides it.
+  private let time: Int?
+  /// Whether the step succeeds and leaves the restart pending if k3s on the node does not respond.
+  private let mayDefer: Bool
+
+  package init(on node: K3sNode, restoredAt time: Int? = nil, mayDefer: Bool = false) {
+    self.node = node
+    self.time = time
+    self.mayDefer = mayDefer
+  }
+
+  /// The reason containers must restart after a restore.
+  package static let reason = "programs that watch the API can miss changes after a restore"
+
+  private static let record = LearnedName("restore time")
+  /// Seconds for one node; CloudNativePG's default grace period alone is half an hour.
+  private static let timeout = 3600
+
+  /// Returns the step that reads the time of the last restore from a server.
+  package static func readRecord(_ id: StepID, on server: HostName) -> Step {
+    // Learned values are redacted in all output, so this one must not be a bare number.
+    let script = """
+      \(ScriptLibrary.restoreRecord)
+      restored=$(helix_read_time "$helix_restore_record") && echo "restored-at:$restored"
+      """
+    return Step(
+      id, title: "read the time of the last restore on \(server)", on: server,
+      [.learn(record, script: script)])
+  }
+
+  /// Returns the step that copies the record of the restore to the node and restarts its older containers.
+  package func step(_ id: StepID) -> Step {
+    var input: TemplateText = "\(learned: Self.record)\n"
+    if let time { input = "restored-at:\(time)\n" }
+    let copy = """
+      \(ScriptLibrary.restoreRecord)
+      IFS=: read -r _ restored
+      mkdir -p "${helix_restore_record%/*}"
+      [ "$restored" = 0 ] || helix_write_atomically "$helix_restore_record" "$restored"
+      """
+    let script = renderScript(
+      PackageResources.restart_containers_sh,
+      ["node": node.name, "role": node.role.rawValue, "may_defer": mayDefer],
+      using: [.dataDir, .kubectl, .nodeHealth, .serviceFiles, .restoreRecord, .containerRestart])
+    let title = "restart the containers on \(node.host)"
+    return Step(
+      id, title: title, on: node.host,
+      [
+        .feed(StdinScript("record the restore", script: copy, input: input)),
+        .launch(BackgroundScript(title, script: script, timeout: Self.timeout, failures: failures)),
+      ])
+  }
+
+  private var failures: [Int: Diagnostic] {
+    let retry = "; the data is already restored, so continue with: helix-infra apply"
+    return [
+      1: Diagnostic(
+        "not all containers on \(node.host) were replaced after the restore",
+        reason: "a container did not stop, or the kubelet did not start it again",
+        remedy: "check the events of the listed pods" + retry),
+      2: Diagnostic(
+        "cannot restart the containers on \(node.host) after the restore",
+        reason: "k3s, its container runtime or the API does not respond on the node",
+        remedy: "check the log of k3s on \(node.host)" + retry),
+    ]
+  }
+}
+
+extension ClusterState {
+  /// The warning about running nodes without SSH access, such as pool machines; nil if there are none.
+  package var manualContainerRestart: Diagnostic? {
+    let known = cluster.lost.names.union(cluster.members.map(\.nodeName))
+    let names = nodes.filter { $0.value.isReporting && !known.contains($0.key) }.keys.sorted()
+    guard !names.isEmpty else { return nil }
+    return Diagnostic(
+      "cannot restart the containers on nodes that are not inventory hosts: \(shortList(names))",
+      reason: ContainerRestart.reason,
+      remedy: "after the restore, drain, reboot and uncordon these nodes one at a time",
+      severity: .warning)
+  }
+}

@@ -1,0 +1,192 @@
+package import HelixCluster
+package import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// Cordons and drains a node for maintenance, and uncordons it afterwards.
+///
+/// The commands run on another server if there is one. An annotation records that helix-infra cordoned
+/// the node, so a node that a user cordoned stays cordoned.
+package struct NodeDrain: Sendable {
+  let node: K3sNode
+  /// The reason for the cordon, in one word: `upgrade`, `update`.
+  package let purpose: String
+  /// The drain options; nil only cordons the node.
+  package let drain: UpgradeSpec.Drain?
+  /// The budgets that blocked the drain when it was planned, with their pods.
+  private var blockers: String?
+
+  package init(node: K3sNode, purpose: String, drain: UpgradeSpec.Drain?) {
+    self.node = node
+    self.purpose = purpose
+    self.drain = drain
+  }
+
+  private var name: String { shellQuoted(node.name) }
+
+  /// The instructions that cordon the node, and drain it if configured.
+  package var cordonAndDrain: [Instruction] {
+    cordonAndAwaitBudgets + (drain.map { [.launch(launch($0))] } ?? [])
+  }
+
+  /// The instructions that cordon the node, and defer it if a budget continues to block its drain.
+  package var cordonAndAwaitBudgets: [Instruction] {
+    guard let drain, let blockers else { return [cordon] }
+    return [cordon, .launch(awaitBudgets(blockers, drain))]
+  }
+
+  /// The instruction that uncordons the node, unless a user has cordoned it.
+  package var uncordon: Instruction {
+    .run(
+      titled: "uncordon \(node.name), if helix-infra cordoned it",
+      uncordonScript(onlyIfNeeded: false))
+  }
+
+  /// The instruction that uncordons the node before its health check, if no other node can run its pods.
+  ///
+  /// Drained pods would stay pending, and so would CoreDNS, whose only pod an upgrade replaces (k3s
+  /// manifests/coredns.yaml). The condition is evaluated at run time, because the run cordons other nodes.
+  package var uncordonIfOnlyNode: Instruction {
+    .run(
+      titled: "uncordon \(node.name), if it is the only schedulable node",
+      uncordonScript(onlyIfNeeded: true))
+  }
+
+  private func uncordonScript(onlyIfNeeded: Bool) -> String {
+    renderScript(
+      PackageResources.uncordon_node_sh, ["node": node.name, "only_if_needed": onlyIfNeeded],
+      using: [.kubectl])
+  }
+
+  private var cordon: Instruction {
+    .run(
+      titled: "cordon \(node.name)",
+      renderScript(
+        PackageResources.cordon_node_sh, ["node": node.name, "purpose": purpose], using: [.kubectl])
+    )
+  }
+
+  private func launch(_ drain: UpgradeSpec.Drain) -> BackgroundScript {
+    BackgroundScript(
+      "drain \(node.name)",
+      script: """
+        \(ScriptLibrary.drain)
+        if ! helix_drain \(name) \(drain.timeout) \(Self.flags(drain).joined(separator: " ")); then
+          helix_report_blocking_budgets
+          false
+        fi
+        """,
+      // kubectl treats 0 as no limit, but every step needs one.
+      timeout: drain.timeout > 0 ? drain.timeout + 60 : 24 * 3600)
+  }
+
+  private static func flags(_ drain: UpgradeSpec.Drain) -> [String] {
+    let flags: [String?] = [
+      drain.ignoreDaemonSets ? "--ignore-daemonsets" : nil,
+      drain.deleteEmptyDirData ? "--delete-emptydir-data" : nil,
+      drain.force ? "--force" : nil,
+      drain.disableEviction ? "--disable-eviction" : nil,
+      drain.gracePeriod.map { "--grace-period=\($0)" },
+      drain.skipWaitForDeleteTimeout.map { "--skip-wait-for-delete-timeout=\($0)" },
+      drain.podSelector.map { "--pod-selector=\(shellQuoted($0))" },
+    ]
+    return flags.compactMap(\.self)
+  }
+}
+
+extension UpgradeSpec.Drain {
+  /// Whether disruption budgets can block the drain; false with a pod selector, which is not evaluated.
+  package var respectsBudgets: Bool { !disableEviction && podSelector == nil }
+
+  /// The seconds that an operator has to react to a cordon; kubectl treats 0 as no limit.
+  fileprivate var budgetTimeout: Int { timeout > 0 ? min(timeout, 120) : 120 }
+}
+
+// MARK: - Disruption budgets
+
+extension NodeDrain {
+  /// Returns a drain that first waits for the budgets that block it now.
+  ///
+  /// An operator may react to the cordon. CloudNativePG's budget never allows the eviction of a primary, but the
+  /// operator then promotes a replica on another node (cloudnative-pg internal/controller/replicas.go).
+  package func awaiting(_ budgets: DisruptionBudgets?) -> NodeDrain {
+    guard drain?.respectsBudgets == true, let found = budgets?.blockingBudgets(on: node.name),
+      !found.isEmpty
+    else { return self }
+    var copy = self
+    copy.blockers = found.map { "\($0.budget) (\($0.pods.joined(separator: ", ")))" }.joined(
+      separator: "; ")
+    return copy
+  }
+
+  /// Returns a drain that waits for the blocking budgets on a server, which are read only if the drain respects them.
+  package func awaitingBudgets(on server: HostName, _ facts: inout FactReader) throws(Diagnostic)
+    -> NodeDrain
+  {
+    guard drain?.respectsBudgets == true else { return self }
+    return awaiting(try facts.read(DisruptionBudgets.fact, on: server))
+  }
+
+  /// Whether a budget blocked the drain when it was planned.
+  package var isBlocked: Bool { blockers != nil }
+
+  /// The warning that the node may be deferred; empty if no budget blocks the drain.
+  package var warnings: [Diagnostic] {
+    guard let drain, let blockers else { return [] }
+    return [
+      Diagnostic(
+        "\(node.name) may be deferred: eviction is blocked by \(blockers)",
+        reason: "apply cordons the node and waits up to \(drain.budgetTimeout) s without evicting,"
+          + " so that an operator such as CloudNativePG can move its primary",
+        remedy: "if no operator manages these pods, add healthy replicas or relax the budget",
+        at: node.place, severity: .warning)
+    ]
+  }
+
+  private func deferral(_ blockers: String) -> Diagnostic {
+    Diagnostic(
+      "cannot drain \(node.name): eviction is blocked by \(blockers)",
+      reason:
+        "a PodDisruptionBudget that allows no disruptions blocks the drain until it times out",
+      remedy:
+        "add healthy replicas on other nodes, switch a database's primary over to one, or relax"
+        + " the budget, then run apply again; as a last resort, set disable-eviction: true, which"
+        + " ignores budgets and deletes even a primary or a sole replica",
+      at: node.place)
+  }
+
+  private func awaitBudgets(_ blockers: String, _ drain: UpgradeSpec.Drain) -> BackgroundScript {
+    var dryRun = drain
+    // Without these, kubectl may reject a pod before it checks any budget. The real drain reports such pods.
+    dryRun.force = true
+    dryRun.ignoreDaemonSets = true
+    dryRun.deleteEmptyDirData = true
+    let selector = "--pod-selector=\(DisruptionBudgets.nonLonghornPodSelector)"
+    let status = BackgroundScript.deferredStatus
+    return BackgroundScript(
+      "wait until the PodDisruptionBudgets allow the drain of \(node.name)",
+      script: renderScript(
+        PackageResources.await_budgets_sh,
+        ["node": node.name, "seconds": drain.budgetTimeout, "deferred": status],
+        arguments: Self.flags(dryRun) + [selector], using: [.drain]),
+      timeout: drain.budgetTimeout + 120,
+      failures: [status: deferral(blockers)])
+  }
+}
+
+// MARK: - In a plan
+
+extension NodeDrain {
+  /// Returns the node's current and planned scheduling state.
+  package func field(_ live: LiveNode?) -> FieldChange {
+    let isExternal = live?.isCordonedExternally == true
+    let after = drain == nil ? "cordoned" : "cordoned and drained"
+    let before = live?.isCordoned == true ? "cordoned" : "schedulable"
+    return FieldChange(
+      "node", before: isExternal ? "cordoned outside helix-infra" : before,
+      after: isExternal ? after + ", and stays cordoned" : after + " temporarily")
+  }
+
+  package var disruption: String? { drain == nil ? nil : "drains \(node.name)" }
+}

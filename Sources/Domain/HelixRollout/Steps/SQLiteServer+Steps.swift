@@ -1,0 +1,46 @@
+package import HelixCluster
+import HelixModel
+package import HelixPlan
+
+/// k3s has no snapshot command for SQLite, so sqlite.sh copies the files while k3s is stopped.
+extension SQLiteServer {
+  /// Seconds that copying the datastore may take.
+  package static let copyTimeout = 1800
+
+  /// The outage that `save` causes; nil if k3s is already stopped.
+  package var outage: String? {
+    guard isRunning else { return nil }
+    return "stops k3s on \(node.host) while its SQLite datastore is copied, so the API is briefly"
+      + " unavailable; pods keep running"
+  }
+
+  /// Returns the step that stops k3s, saves a snapshot and starts k3s again.
+  package func save(_ id: StepID, as name: String) -> Step {
+    let script = renderScript(
+      PackageResources.save_sqlite_sh,
+      [
+        "prefix": SnapshotList.pathPrefix(name, of: node.cluster, on: node.host),
+        "was_running": isRunning,
+      ], using: [.dataDir, .sqlite])
+    let copy = BackgroundScript("save a SQLite snapshot", script: script, timeout: Self.copyTimeout)
+    let gate = HealthGate(node: node, usesSQLite: true)
+    let waits: [Instruction] = isRunning ? [.wait(gate.serviceRunning), .wait(gate.apiReady)] : []
+    return Step(
+      id, title: "save a SQLite snapshot on \(node.host)", on: node.host, [.launch(copy)] + waits)
+  }
+
+  /// Returns the step that checks the free space for an upgrade, before the node is drained.
+  ///
+  /// The restart saves the snapshot; sqlite-upgrade.sh explains the number of copies.
+  func checkSpace(_ id: StepID) -> Step {
+    let directory = SnapshotList.directory(of: node.cluster, on: node.host)
+    let script = """
+      \(ScriptLibrary.dataDir)
+      \(ScriptLibrary.sqlite)
+      helix_sqlite_prepare \(shellQuoted(directory)) 3
+      """
+    return Step(
+      id, title: "check the free space for a SQLite snapshot on \(node.host)", on: node.host,
+      [.run(titled: "check the free space for a SQLite snapshot", script)])
+  }
+}

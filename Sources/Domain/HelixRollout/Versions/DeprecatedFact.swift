@@ -1,0 +1,88 @@
+package import HelixCluster
+import HelixKubernetes
+import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The APIs and chart values that a cluster uses and that a later version removes or replaces.
+package struct DeprecatedAPIs: Sendable, Hashable {
+  struct API: Sendable, Hashable {
+    /// The group, version and resource, such as `policy/v1beta1 podsecuritypolicies`.
+    var name: String
+    /// The version that removes it, such as `1.25`.
+    var removedIn: String
+
+    fileprivate var minor: Int? { removedIn.split(separator: ".").last.flatMap { Int($0) } }
+  }
+
+  /// The deprecated APIs that clients have requested from the server.
+  var apis: [API]
+  /// The Helm release of the Gateway API CRDs as `NAMESPACE/NAME`; `/` without Helm, and nil without the CRDs.
+  var gatewayAPIOwner: String?
+  /// Whether Traefik's HelmChartConfig has the key `kubernetesIngressNginx`.
+  var usesTraefikNginxProvider = false
+
+  /// Returns the APIs that a version no longer serves.
+  func removedAPIs(in version: K3sVersion) -> [API] {
+    apis.filter { api in api.minor.map { $0 <= version.minor } ?? false }
+  }
+
+  /// Returns a fact that queries the API only if the server's version differs from `wanted`.
+  ///
+  /// With a release channel the Gateway API and Traefik checks are skipped: the version usually differs, and the
+  /// plan shows no upgrade warnings.
+  static func fact(_ wanted: K3sVersion, followsChannel: Bool = false) -> Fact<DeprecatedAPIs> {
+    let readsGateway = !followsChannel && ReleaseFeature.gatewayAPI.isIn(wanted)
+    let readsTraefik = !followsChannel && ReleaseFeature.traefikChart40.isIn(wanted)
+    return Fact<DeprecatedAPIs>(
+      "k3s-deprecated",
+      command: renderScript(
+        PackageResources.deprecated_fact_sh,
+        [
+          "helix_wanted": wanted.description, "helix_reads_gateway": readsGateway,
+          "helix_reads_traefik": readsTraefik,
+        ], using: [.kubectl]),
+      parse: { answer throws(Diagnostic) in DeprecatedAPIs(answer) },
+      summary: { $0.apis.map(\.name).joined(separator: ", ") })
+  }
+
+  private init(_ answer: FactAnswer) {
+    let lines = FactLines(answer.output)
+    gatewayAPIOwner = lines["gateway-api"]
+    usesTraefikNginxProvider = lines.has("traefik-nginx")
+    apis = lines.all("deprecated").compactMap { line in
+      let labels = Self.labels(line)
+      guard let resource = labels["resource"], let removed = labels["removed_release"],
+        !removed.isEmpty
+      else { return nil }
+      let group = [labels["group"], labels["version"]].compactMap(\.self).filter { !$0.isEmpty }
+      let path = [resource, labels["subresource"] ?? ""].filter { !$0.isEmpty }
+      return API(
+        name: "\(group.joined(separator: "/")) \(path.joined(separator: "/"))", removedIn: removed)
+    }
+  }
+
+  /// Parses labels such as `group="policy",version="v1beta1"`; their values contain no quotation marks.
+  private static func labels(_ text: String) -> [String: String] {
+    let pairs = text.split(separator: "\",").compactMap { pair -> (String, String)? in
+      let parts = pair.split(separator: "=", maxSplits: 1)
+      guard parts.count == 2 else { return nil }
+      return (String(parts[0]), parts[1].filter { $0 != "\"" })
+    }
+    return Dictionary(pairs, uniquingKeysWith: { first, _ in first })
+  }
+}
+
+// MARK: - In a plan
+
+extension DeprecatedAPIs {
+  /// Returns a query for every server, because each counts only the requests that it served.
+  package static func requiredFacts(_ cluster: K3sCluster) -> [FactQuery] {
+    let shared = fact(of: cluster)
+    return cluster.servers.map { FactQuery(shared, on: $0.host) }
+  }
+
+  static func fact(of cluster: K3sCluster) -> Fact<DeprecatedAPIs> {
+    fact(cluster.version.value, followsChannel: cluster.upgrade?.channel != nil)
+  }
+}

@@ -1,0 +1,244 @@
+import HelixCluster
+package import HelixModel
+import HelixSpec
+
+/// The upgrade path from the running versions to the desired one: no downgrade, no skipped minor.
+///
+/// One run makes one hop. The next hop starts when every relevant node has completed this one.
+package enum UpgradePath {
+  /// The address of the hops that remain for later runs, with either upgrade strategy.
+  package static let address = ResourceAddress(.cluster, kind: "upgrade-ladder")
+
+  /// A node and the version that its kubelet reports.
+  package struct NodeVersion: Sendable, Hashable {
+    var node: String
+    var version: K3sVersion
+
+    package init(_ node: String, _ version: K3sVersion) {
+      self.node = node
+      self.version = version
+    }
+  }
+
+  /// The upgrade that this run performs.
+  package struct Hop: Sendable, Hashable {
+    /// The lowest version that a node runs.
+    var from: K3sVersion
+    package var to: K3sVersion
+    /// The hops after this one, in order; the last is the desired version.
+    package var remainingVersions: [K3sVersion]
+
+    package var isLast: Bool { remainingVersions.isEmpty }
+    package var description: String { "hop 1 of \(remainingVersions.count + 1)" }
+
+    /// Returns the diagnostic that defers the remaining hops to later runs.
+    package func deferral(at location: SourceLocation) -> Diagnostic {
+      let rest = remainingVersions.map(\.description).joined(separator: ", then ")
+      return Diagnostic(
+        "the upgrade to \(rest) is deferred until every node runs \(to)",
+        reason:
+          "\(description): each run upgrades by at most one minor version, and the next run"
+          + " first checks the version of every node",
+        remedy: "apply this plan, then run apply again", at: location)
+    }
+  }
+
+  package enum Next: Sendable, Hashable {
+    /// Every node runs the desired version.
+    case upToDate
+    case hop(Hop)
+    /// A downgrade, or a path that lacks a required intermediate version.
+    case refused(Diagnostic)
+  }
+
+  /// The origin of the desired version.
+  package enum Source: Sendable {
+    /// The inventory, with its intermediate versions; nil if cluster.yaml has no `upgrade` section.
+    case inventory(through: [Located<K3sVersion>]?)
+    /// A release channel, which has no intermediate versions.
+    case channel
+
+    var intermediateVersions: [K3sVersion] {
+      if case .inventory(let through?) = self { through.map(\.value) } else { [] }
+    }
+  }
+
+  /// Returns the next hop for the given live nodes; the caller reports the nodes that are down.
+  package static func next(
+    servers: [NodeVersion], agents: [NodeVersion], wanted: Located<K3sVersion>, by source: Source,
+    usesSQLite: Bool = false
+  ) -> Next {
+    let all = (servers + agents).sorted(by: isLower)
+    guard let lowest = all.first, let highest = all.last else { return .upToDate }
+    if wanted.value < highest.version { return .refused(downgrade(highest, wanted, by: source)) }
+    let stops = (source.intermediateVersions.filter { $0 < wanted.value } + [wanted.value])
+      .sorted().filter { $0 >= highest.version && $0 > lowest.version }
+    guard let next = stops.first else { return .upToDate }
+    if let gap = firstVersionGap(
+      from: lowest, over: stops, servers: servers, wanted, by: source, usesSQLite: usesSQLite)
+    {
+      return .refused(gap)
+    }
+    if !usesSQLite, let unready = etcdVersionError(servers, over: stops, wanted, by: source) {
+      return .refused(unready)
+    }
+    return .hop(Hop(from: lowest.version, to: next, remainingVersions: Array(stops.dropFirst())))
+  }
+
+  /// Returns whether a node can be upgraded directly from one version to another.
+  static func isOneHop(from: K3sVersion, to: K3sVersion) -> Bool {
+    to >= from && to.major == from.major && to.minor <= from.minor + 1
+  }
+
+  private static func isLower(_ left: NodeVersion, _ right: NodeVersion) -> Bool {
+    (left.version, left.node) < (right.version, right.node)
+  }
+}
+
+// MARK: - Refusals
+
+extension UpgradePath.Source {
+  /// The clause that attributes a version to the channel.
+  fileprivate var messageSuffix: String {
+    if case .channel = self { " (from the release channel)" } else { "" }
+  }
+
+  /// Returns the edit of cluster.yaml that sets the intermediate versions and changes no other behavior.
+  fileprivate func editRemedy(through versions: [K3sVersion], from: K3sVersion, to: K3sVersion)
+    -> String
+  {
+    let through = "through: [\(versions.map(\.description).joined(separator: ", "))]"
+    guard case .inventory(nil) = self else {
+      return "set \(through) in the upgrade section of cluster.yaml"
+    }
+    // An `upgrade` section has other defaults for the strategy, cordons and concurrency.
+    let concurrency = K3sCluster.defaultAgentConcurrency(from: from, to: to)
+    return "add this line to cluster.yaml, which also keeps the current upgrade settings:"
+      + " upgrade: { \(through), strategy: ssh, plans: { servers: { cordon: false },"
+      + " agents: { cordon: false, concurrency: \(concurrency) } } }"
+  }
+}
+
+extension UpgradePath {
+  private static func downgrade(
+    _ node: NodeVersion, _ wanted: Located<K3sVersion>, by source: Source
+  ) -> Diagnostic {
+    let newer =
+      switch source {
+      case .inventory: "set k3s.version to \(node.version) or newer"
+      case .channel: "choose a channel that resolves to \(node.version) or newer"
+      }
+    return Diagnostic(
+      "cannot downgrade \(node.node) from \(node.version) to \(wanted.value)\(source.messageSuffix)",
+      reason: "an older k3s version cannot read data written by a newer one",
+      remedy: "\(newer), or restore a snapshot saved by \(wanted.value)",
+      at: wanted.location)
+  }
+
+  /// Returns an error for the first hop that skips a minor version.
+  private static func firstVersionGap(
+    from lowest: NodeVersion, over stops: [K3sVersion], servers: [NodeVersion],
+    _ wanted: Located<K3sVersion>,
+    by source: Source, usesSQLite: Bool
+  ) -> Diagnostic? {
+    var version = lowest.version
+    for stop in stops {
+      guard isOneHop(from: version, to: stop) else {
+        if version == lowest.version, isLeftBehind(lowest, by: servers) {
+          return outdatedAgentError(lowest, stop, wanted)
+        }
+        return skippedMinorError(
+          lowest, from: version, to: stop, running: servers.map(\.version).max(), wanted,
+          by: source, usesSQLite: usesSQLite)
+      }
+      version = stop
+    }
+    return nil
+  }
+
+  /// Returns whether all servers are already past the node's next minor version.
+  private static func isLeftBehind(_ node: NodeVersion, by servers: [NodeVersion]) -> Bool {
+    !servers.isEmpty && servers.allSatisfy { !isOneHop(from: node.version, to: $0.version) }
+  }
+
+  // Suggests the version that a server already runs, if possible, instead of one from the table.
+  private static func skippedMinorError(
+    _ node: NodeVersion, from version: K3sVersion, to stop: K3sVersion, running: K3sVersion?,
+    _ wanted: Located<K3sVersion>, by source: Source, usesSQLite: Bool
+  ) -> Diagnostic {
+    let stops =
+      version.major == stop.major
+      ? KnownReleases.intermediateVersions(from: version, to: stop, usesSQLite: usesSQLite) : []
+    let releases = stops.map { release in
+      running.flatMap { $0.minor == release.minor && $0 > version ? $0 : nil } ?? release
+    }
+    let listed = source.intermediateVersions.filter { $0 > node.version }
+    let start =
+      version == node.version ? "\(node.node) runs" : "the previous version on the upgrade path is"
+    let next = "v\(version.major).\(version.minor + 1)"
+    let remedy =
+      switch source {
+      case .channel: "upgrade with a \(next) channel first"
+      case .inventory where releases.isEmpty: "upgrade to a \(next) version first"
+      case .inventory:
+        source.editRemedy(
+          through: (listed + releases).sorted(), from: node.version, to: wanted.value)
+      }
+    return Diagnostic(
+      "\(stop)\(source.messageSuffix) is more than one minor version ahead of \(version)",
+      reason: "\(start) \(version), and Kubernetes must be upgraded one minor version at a time",
+      remedy: remedy,
+      at: wanted.location)
+  }
+
+  /// Returns an error for the first hop whose etcd version requires a newer etcd on the other servers.
+  ///
+  /// A hop is not checked if a server already runs its etcd version, because a refusal would come too late.
+  private static func etcdVersionError(
+    _ servers: [NodeVersion], over stops: [K3sVersion], _ wanted: Located<K3sVersion>,
+    by source: Source
+  ) -> Diagnostic? {
+    guard let lowest = servers.min(by: isLower), let highest = servers.max(by: isLower) else {
+      return nil
+    }
+    var version = lowest.version
+    for (number, stop) in stops.enumerated() {
+      guard
+        KnownReleases.isEtcdCompatible(version, for: stop)
+          || KnownReleases.etcd(of: highest.version).minor >= KnownReleases.etcd(of: stop).minor
+      else {
+        let minor = KnownReleases.etcd(of: stop).minor
+        let path =
+          stops[..<number] + KnownReleases.intermediateVersions(from: version, to: wanted.value)
+        let releases = path.map(\.description).joined(separator: ", ")
+        let remedy =
+          switch source {
+          case .channel: "upgrade through \(releases) first"
+          case .inventory:
+            source.editRemedy(through: Array(path), from: lowest.version, to: wanted.value)
+          }
+        return Diagnostic(
+          "\(stop)\(source.messageSuffix) includes etcd 3.\(minor) and cannot be installed directly over \(version)",
+          reason:
+            "every server must first run etcd \(KnownReleases.etcd(neededBefore: minor)) or"
+            + " later; otherwise removed members can reappear and etcd loses quorum",
+          remedy: remedy, at: wanted.location)
+      }
+      version = stop
+    }
+    return nil
+  }
+
+  /// Returns the error for an agent that missed a whole minor version, to which the servers cannot downgrade.
+  private static func outdatedAgentError(
+    _ node: NodeVersion, _ stop: K3sVersion, _ wanted: Located<K3sVersion>
+  ) -> Diagnostic {
+    Diagnostic(
+      "\(node.node) runs \(node.version), more than one minor version behind the servers",
+      reason:
+        "a node must be upgraded one minor version at a time, and the servers are already past its next minor version",
+      remedy:
+        "drain and delete the node, then \(K3sNodeRole.agent.uninstallAdvice); the next apply rejoins it with \(stop)",
+      at: wanted.location)
+  }
+}

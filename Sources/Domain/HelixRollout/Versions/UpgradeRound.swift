@@ -1,0 +1,153 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The version that one run installs over SSH, and the members that it upgrades; computed once.
+///
+/// With system-upgrade-controller, it only determines the version that joining nodes install.
+///
+/// It reads the observation directly: if every agent recorded a dependency on every other agent's facts, a plan would
+/// grow quadratically with the number of agents.
+package struct UpgradeRound: Sendable {
+  /// The version that this run installs.
+  package let target: K3sVersion
+  /// This run's hop on the upgrade path; nil if there is no upgrade.
+  package let hop: UpgradePath.Hop?
+  /// The reason why the upgrade is refused for all members.
+  package let refusal: Diagnostic?
+  /// The members whose running k3s is upgraded, with their current versions.
+  package let changes: [HostName: K3sVersion]
+  /// The members that would be upgraded if a server responded, servers first.
+  let deferredHosts: [HostName]
+  /// Whether a server has been started with the target, and so may have written to etcd.
+  package private(set) var hasBegun = false
+
+  package static func read(
+    _ cluster: K3sCluster, _ facts: inout FactReader
+  ) throws(Diagnostic) -> UpgradeRound {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    return try facts.shared(UpgradeRound.self) { (facts) throws(Diagnostic) in
+      UpgradeRound(Members(clusterState: clusterState, observation: facts.observation))
+    }
+  }
+
+  private init(_ members: Members) {
+    let cluster = members.clusterState.cluster
+    guard cluster.upgradesOverSSH else {
+      (target, hop, refusal) = (members.lowestServerVersion ?? cluster.version.value, nil, nil)
+      (changes, deferredHosts) = ([:], [])
+      return
+    }
+    let next = UpgradePath.next(
+      servers: members.nodeVersions(.server), agents: members.nodeVersions(.agent),
+      wanted: cluster.version,
+      by: .inventory(through: cluster.upgrade?.through),
+      usesSQLite: members.clusterState.usesSQLite)
+    switch next {
+    case .upToDate: (target, hop, refusal) = (cluster.version.value, nil, nil)
+    case .hop(let hop): (target, self.hop, refusal) = (hop.to, hop, nil)
+    case .refused(let diagnostic): (target, hop, refusal) = (cluster.version.value, nil, diagnostic)
+    }
+    guard refusal == nil else {
+      (changes, deferredHosts) = ([:], [])
+      return
+    }
+    deferredHosts = members.deferredHosts(without: target)
+    changes = members.changes(to: target)
+    hasBegun = members.hasServer(with: target)
+  }
+}
+
+/// The members of the cluster and their versions, as observed by this run.
+private struct Members {
+  let clusterState: ClusterState
+  let observation: Observation
+
+  private var cluster: K3sCluster { clusterState.cluster }
+
+  /// The lowest version among the running servers; a joining node must not be newer.
+  var lowestServerVersion: K3sVersion? {
+    clusterState.runningServers.compactMap {
+      clusterState.nodes[$0.nodeName]?.version ?? installedVersion($0)
+    }.min()
+  }
+
+  /// Returns whether a server runs or has installed a version; a node reports it only some time after startup.
+  func hasServer(with release: K3sVersion) -> Bool {
+    cluster.servers.contains { server in
+      clusterState.nodes[server.nodeName]?.version == release
+        || isMember(server, .server) && installedVersion(server) == release
+    }
+  }
+
+  /// Returns each node's version as the cluster reports it, or that of its installed binary if that is older.
+  func nodeVersions(_ role: K3sNodeRole) -> [UpgradePath.NodeVersion] {
+    cluster.members(role).compactMap { member in
+      let running = clusterState.nodes[member.nodeName]?.version
+      let installed = isMember(member, role) ? installedVersion(member) : nil
+      return [running, installed].compactMap(\.self).min().map {
+        UpgradePath.NodeVersion(member.nodeName, $0)
+      }
+    }
+  }
+
+  /// Returns the running members that need an upgrade, with their current versions.
+  func changes(to target: K3sVersion) -> [HostName: K3sVersion] {
+    var changes: [HostName: K3sVersion] = [:]
+    for role in K3sNodeRole.allCases {
+      for member in cluster.members(role) where isMember(member, role) {
+        changes[member.host] = runningVersion(of: member, role, unlike: target)
+      }
+    }
+    return changes
+  }
+
+  /// Returns the members with another version while no server responds, when neither a snapshot nor a drain is
+  /// possible.
+  func deferredHosts(without target: K3sVersion) -> [HostName] {
+    guard clusterState.isStopped else { return [] }
+    return K3sNodeRole.allCases.flatMap { role in
+      cluster.members(role).filter {
+        isMember($0, role) && (installedVersion($0) ?? target) != target
+      }
+      .map(\.host)
+    }
+  }
+
+  /// Returns the version that a member runs until it restarts; nil if that is already the target.
+  private func runningVersion(
+    of member: K3sCluster.Member, _ role: K3sNodeRole, unlike target: K3sVersion
+  ) -> K3sVersion? {
+    guard let state = observation.value(of: K3sHostState.fact, on: member.host),
+      let installed = installedVersion(member),
+      state.unit(role).isActive || state.unit(role).isStarting
+    else { return nil }
+    let running = clusterState.nodes[member.nodeName]?.version ?? installed
+    if installed != target { return clusterState.isStopped ? nil : min(installed, running) }
+    // A run installed the binary and was interrupted before the node was healthy with it.
+    let isNew = state.hasUnverifiedFiles || state.newerFiles.contains(K3sPaths.binary)
+    return running != target && isNew ? running : nil
+  }
+
+  private func isMember(_ member: K3sCluster.Member, _ role: K3sNodeRole) -> Bool {
+    observation.value(of: K3sHostState.fact, on: member.host).map {
+      clusterState.isMember(role, $0)
+    } ?? false
+  }
+
+  private func installedVersion(_ member: K3sCluster.Member) -> K3sVersion? {
+    observation.value(of: InstalledBinary.fact, on: member.host)?.flatMap(\.version)
+  }
+}
+
+/// A version change of a running member.
+package struct VersionChange: Sendable, Hashable {
+  package var from: K3sVersion
+  package var to: K3sVersion
+
+  package init(from: K3sVersion, to: K3sVersion) {
+    self.from = from
+    self.to = to
+  }
+}

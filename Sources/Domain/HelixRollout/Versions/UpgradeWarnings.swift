@@ -1,0 +1,125 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// The changes between two k3s versions that affect a cluster, with either upgrade strategy.
+package struct UpgradeWarnings {
+  let cluster: K3sCluster
+  let from: K3sVersion
+  let to: K3sVersion
+  let usesSQLite: Bool
+  /// The report of each running server.
+  let reports: [DeprecatedAPIs]
+
+  /// Returns the warnings for an upgrade of the servers; it needs `DeprecatedAPIs.requiredFacts`.
+  package static func read(
+    _ cluster: K3sCluster, from: K3sVersion, to: K3sVersion, _ facts: inout FactReader
+  ) throws(Diagnostic) -> [Diagnostic] {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    var reports: [DeprecatedAPIs] = []
+    let chart = ReleaseFeature.traefikChart40
+    if from.minor != to.minor || chart.isIn(from) != chart.isIn(to) {
+      let fact = DeprecatedAPIs.fact(of: cluster)
+      for server in clusterState.runningServers {
+        reports.append(try facts.read(fact, on: server.host))
+      }
+    }
+    return UpgradeWarnings(
+      cluster: cluster, from: from, to: to, usesSQLite: clusterState.usesSQLite, reports: reports
+    ).all
+  }
+
+  var all: [Diagnostic] {
+    [removedAPIs, containerRestarts, traefik3, traefikProvider, gatewayAPI, vacuum, registry]
+      .compactMap(\.self)
+  }
+
+  private func adds(_ feature: ReleaseFeature) -> Bool { !feature.isIn(from) && feature.isIn(to) }
+
+  private func isEnabled(_ component: String) -> Bool {
+    cluster.servers.contains {
+      cluster.settings(of: $0.host, .server)["disable"]?.items.contains(component) != true
+    }
+  }
+
+  private func warning(_ summary: String, reason: String, remedy: String) -> Diagnostic {
+    Diagnostic(
+      summary, reason: reason, remedy: remedy, at: cluster.version.location, severity: .warning)
+  }
+
+  private var removedAPIs: Diagnostic? {
+    let missing = Set(reports.flatMap { $0.removedAPIs(in: to) })
+    guard from.minor != to.minor, !missing.isEmpty else { return nil }
+    let descriptions = missing.map { "\($0.name) (removed in \($0.removedIn))" }.sorted()
+    return warning(
+      "\(to) removes APIs that are still in use: \(descriptions.joined(separator: ", "))",
+      reason: "requests to these APIs will fail after the upgrade",
+      remedy: "migrate manifests and clients to the newer API first")
+  }
+
+  private var containerRestarts: Diagnostic? {
+    guard from.restartsContainers(upgradingTo: to), let agents = cluster.upgrade?.agents,
+      agents.drain == nil, agents.concurrency > 1, cluster.agents.count > 1
+    else { return nil }
+    return warning(
+      "the upgrade to \(to) restarts every container, on up to \(agents.concurrency) agents at once",
+      reason: "replicas on these agents stop together, regardless of PodDisruptionBudgets",
+      remedy: "set concurrency: 1 or a drain in upgrade.plans.agents")
+  }
+
+  private var traefik3: Diagnostic? {
+    guard adds(.traefik3), isEnabled("traefik") else { return nil }
+    return warning(
+      "\(to) upgrades Traefik from version 2 to 3",
+      reason: "Traefik 3 ignores resources of the API group traefik.containo.us, and changes the"
+        + " rule syntax and some chart values",
+      remedy: "check your Traefik resources and HelmChartConfig first; see"
+        + " https://doc.traefik.io/traefik/migrate/v2-to-v3/")
+  }
+
+  private var traefikProvider: Diagnostic? {
+    guard adds(.traefikChart40), isEnabled("traefik"),
+      reports.contains(where: \.usesTraefikNginxProvider)
+    else { return nil }
+    return warning(
+      "\(to) renames Traefik's provider kubernetesIngressNginx to kubernetesIngressNGINX",
+      reason:
+        "the HelmChartConfig kube-system/traefik has the old name, which chart v40 does not support",
+      remedy: "rename the key in the HelmChartConfig together with this upgrade")
+  }
+
+  private var gatewayAPI: Diagnostic? {
+    let packaged = ["traefik", "traefik-crd", "gateway-api-crd"].map { "kube-system/\($0)" }
+    guard adds(.gatewayAPI), isEnabled("gateway-api-crd"),
+      let owner = reports.compactMap(\.gatewayAPIOwner).first, !packaged.contains(owner)
+    else { return nil }
+    let origin = owner == "/" ? "that k3s did not install" : "of the Helm release \(owner)"
+    return warning(
+      "\(to) overwrites the Gateway API CRDs \(origin)",
+      reason:
+        "the packaged component gateway-api-crd takes ownership of them, even if traefik is disabled",
+      remedy: "add gateway-api-crd to disable in k3s.server-config before you upgrade")
+  }
+
+  private var vacuum: Diagnostic? {
+    guard adds(.startupVacuum), usesSQLite else { return nil }
+    return warning(
+      "\(to) runs VACUUM on the SQLite datastore at every start",
+      reason:
+        "with a large datastore, the API is unavailable for longer during each restart and snapshot",
+      remedy: "allow for the longer outage, and keep twice the size of state.db free on the disk")
+  }
+
+  private var registry: Diagnostic? {
+    guard adds(.githubRegistry), cluster.images == nil,
+      cluster.serverSettings["system-default-registry"] == nil,
+      let mirrored = cluster.registries?.mirrored, mirrored.contains("docker.io"),
+      !mirrored.contains("ghcr.io"), !mirrored.contains("*")
+    else { return nil }
+    return warning(
+      "\(to) pulls the images of packaged components from ghcr.io",
+      reason: "k3s.registries has a mirror for docker.io, but none for ghcr.io",
+      remedy: "add a mirror for ghcr.io, or check that every node can reach it")
+  }
+}

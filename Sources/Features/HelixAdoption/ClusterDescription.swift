@@ -1,0 +1,118 @@
+import HelixCluster
+package import HelixModel
+import HelixSpec
+
+/// The files and secrets that describe a running cluster.
+package struct ClusterDescription {
+  /// The variable `k3s_config` of one host.
+  package struct HostVariable {
+    package let host: HostName
+    package let keys: [String]
+    /// The variable as lines of a YAML file.
+    package let text: String
+    /// The variable on one line, for messages.
+    package let inlineText: String
+  }
+
+  package let secrets: [SecretName: SecretValue]
+  /// Diagnostics about skipped or changed settings, and about files and workloads that other tools manage.
+  package let notes: [Diagnostic]
+
+  private let cluster: RunningCluster
+  private let settings: ImportedSettings
+  private let endpoint: String?
+  private let token: SecretName
+
+  /// Describes a cluster; the name of every secret starts with `secretPrefix`.
+  package init(_ cluster: RunningCluster, secretPrefix: String = "") {
+    let endpoint = cluster.endpoint
+    self.cluster = cluster
+    self.endpoint = endpoint.address
+    settings = ImportedSettings(cluster, secretPrefix: secretPrefix)
+    token = SecretName("\(secretPrefix)k3s-token")
+    secrets = settings.secrets.merging([token: cluster.token]) { _, token in token }
+    notes = cluster.notes + settings.notes + endpoint.notes
+  }
+
+  /// Returns the text of cluster.yaml, which makes the playbook at the given path the default.
+  package func clusterFile(named name: String, playbook: String) -> String {
+    var lines = [
+      "cluster: \(yamlText(name))", "playbook: \(yamlText(playbook))", "k3s:",
+      "  version: \(cluster.version)", "  servers: \(hostPattern([cluster.servers]))",
+    ]
+    if !cluster.agents.isEmpty { lines.append("  agents: \(hostPattern([cluster.agents]))") }
+    if let endpoint { lines.append("  endpoint: \(yamlScalar(endpoint))") }
+    lines.append("  token: \(Self.text(of: .secret(token)))")
+    let sections = [
+      ("config", settings.all), ("server-config", settings.servers),
+      ("agent-config", settings.agents),
+    ]
+    for (key, section) in sections where !section.values.isEmpty {
+      lines += ["  \(key):"] + Self.lines(of: section).map { "    \($0)" }
+    }
+    return lines.map { "\($0)\n" }.joined()
+  }
+
+  /// A playbook that applies the k3s role to the nodes, and to no other host.
+  package var playbook: String {
+    """
+    - hosts: \(hostPattern([cluster.servers, cluster.agents].filter { !$0.isEmpty }))
+      become: true
+      roles: [\(RoleSpec.k3s.name)]
+
+    """
+  }
+
+  /// The per-node settings, in inventory order.
+  package var hostVariables: [HostVariable] {
+    cluster.nodes.compactMap { node in
+      guard let hostSettings = settings.hosts[node.host.name] else { return nil }
+      let entries = hostSettings.values.sorted { $0.key < $1.key }
+      let inline = entries.map { key, value in
+        let words = value.words.map(Self.text).joined(separator: ", ")
+        return "\(yamlText(key)): \(value.isList ? "[\(words)]" : words)"
+      }
+      return HostVariable(
+        host: node.host.name, keys: entries.map(\.key),
+        text: "k3s_config:\n" + Self.lines(of: hostSettings).map { "  \($0)\n" }.joined(),
+        inlineText: "k3s_config: { \(inline.joined(separator: ", ")) }")
+    }
+  }
+
+  /// Returns a host pattern as a YAML scalar, with the group of each set of nodes, or else their names.
+  private func hostPattern(_ sets: [[RunningNode]]) -> String {
+    let inventory = cluster.inventory
+    let groups = inventory.groups.filter { $0.name != "all" && $0.name != "ungrouped" }
+    // Prefer leaf groups: a parent group stops matching once another of its children gets a host.
+    let names = (groups.filter(\.children.isEmpty) + groups).map(\.name)
+    let terms = sets.flatMap { nodes in
+      let members = nodes.map(\.host.name)
+      let group = names.first { name in
+        inventory.hosts.filter { $0.groups.contains(name) }.map(\.name) == members
+      }
+      return group.map { [$0] } ?? members.map(\.rawValue)
+    }
+    // Unlike a colon, a comma also separates IPv6 addresses.
+    return yamlText(terms.joined(separator: ","))
+  }
+
+  private static func lines(of settings: K3sSettings) -> [String] {
+    settings.values.sorted { $0.key < $1.key }.flatMap { key, value -> [String] in
+      let words = value.words.map(text)
+      if words.isEmpty { return ["\(yamlText(key)): []"] }
+      return value.isList
+        ? ["\(yamlText(key)):"] + words.map { "  - \($0)" }
+        : words.map { "\(yamlText(key)): \($0)" }
+    }
+  }
+
+  private static func text(of word: K3sConfigValue.Word) -> String {
+    switch word {
+    case .text(let text) where ["{{", "{%", "{#"].contains(where: { text.contains($0) }):
+      "!unsafe \(yamlText(text))"
+    case .text(let text): yamlScalar(text)
+    case .secret(let name): "{ secret: \(yamlText(name.rawValue)) }"
+    case .hidden(let fingerprint, _): yamlText(CredentialPatterns.fingerprintPrefix + fingerprint)
+    }
+  }
+}

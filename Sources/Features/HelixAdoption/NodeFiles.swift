@@ -1,0 +1,51 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The tokens on a node, and the files and workloads that other tools have added.
+struct NodeFiles: Sendable {
+  /// The password parts of the tokens that a server uses.
+  var token: SecretValue?
+  var agentToken: SecretValue?
+  /// The paths below server/manifests that k3s did not create.
+  var manifests: [String]
+  /// The DaemonSets of kube-vip and MetalLB, whose manifests an installer may have deleted.
+  var loadBalancers: [String]
+  var hasRegistries: Bool
+
+  /// The first components of the paths that k3s creates (its directory `manifests`).
+  private static let packagedManifests = Set(
+    (K3sFlags.components + ["ccm", "rolebindings"]).map { "\($0).yaml" } + ["metrics-server"])
+
+  /// Returns the fact for a node.
+  ///
+  /// The output contains secrets, so only the `init` command may request this fact.
+  static func fact(_ role: K3sNodeRole, _ directory: K3sDataDirectory) -> Fact<NodeFiles> {
+    Fact<NodeFiles>(
+      "k3s-node-files",
+      command: renderScript(
+        PackageResources.node_files_fact_sh,
+        ["helix_server": role == .server ? directory.server : ""], using: [.token, .kubectl]),
+      parse: parse, summary: { _ in "read" })
+  }
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> NodeFiles {
+    let lines = FactLines(answer.output)
+    guard lines.has("end") else {
+      throw Diagnostic("cannot read the k3s token", reason: "the host's output is incomplete")
+    }
+    return NodeFiles(
+      token: lines["token"].map { SecretValue($0) },
+      agentToken: lines["agent-token"].map { SecretValue($0) },
+      manifests: lines.all("manifest").filter {
+        !packagedManifests.contains(String($0.prefix { $0 != "/" }))
+      },
+      loadBalancers: lines.all("daemonset").filter {
+        $0.contains("kube-vip") || $0.contains("metallb")
+      },
+      hasRegistries: lines.has("registries"))
+  }
+}

@@ -1,0 +1,57 @@
+import HelixCluster
+import HelixModel
+
+extension RunningCluster {
+  /// The common join address of the nodes, and notes about join addresses that cannot be the endpoint.
+  var endpoint: (address: String?, notes: [Diagnostic]) {
+    var usable: [String] = []
+    var notes: [Diagnostic] = []
+    for (host, port) in nodes.compactMap(\.settings.joinURL).uniqued().map(urlAuthority)
+    where !belongsToServer(host) {
+      guard let reason = reasonNotEndpoint(host, port: port) else {
+        usable.append(host)
+        continue
+      }
+      notes.append(
+        Diagnostic(
+          "nodes join through \(host), which is not imported as k3s.endpoint", reason: reason,
+          remedy: "without k3s.endpoint, helix-infra configures the address of a server at each"
+            + " node's next restart", severity: .note))
+    }
+    return (usable.first, notes.uniqued())
+  }
+
+  private func belongsToServer(_ host: String) -> Bool {
+    if servers.contains(where: { $0.isNamed(host) }) { return true }
+    // A virtual IP is also on the interface of one server, but every server's certificate has it.
+    let isVirtual = servers.count > 1 && isInAllTLSSANs(host)
+    return !isVirtual && servers.contains { $0.machine.addresses.contains(host) }
+  }
+
+  private func isInAllTLSSANs(_ host: String) -> Bool {
+    servers.allSatisfy { $0.settings.all["tls-san"]?.items.contains(host) == true }
+  }
+
+  private func reasonNotEndpoint(_ host: String, port: String?) -> String? {
+    if isLoopback(host) { return "other machines cannot reach a loopback address" }
+    if let agent = agents.first(where: { $0.isNamed(host) }) {
+      return "it is the address of the agent \(agent.host.name)"
+    }
+    guard isIPAddress(host) || isNodeName(host) else {
+      return "an endpoint must be an IP address or a DNS name without underscores or a final dot"
+    }
+    if port != "6443" { return "an endpoint must use port 6443" }
+    return isInAllTLSSANs(host) ? nil : "it is not in the tls-san of every server"
+  }
+}
+
+extension RunningNode {
+  /// Returns whether a name or an address in lower case identifies this node.
+  fileprivate func isNamed(_ other: String) -> Bool {
+    let configured = ["node-ip", "node-external-ip"].flatMap { settings.all[$0]?.items ?? [] }
+    let names = [host.name.rawValue, host.connection.address, name, machine.hostname]
+    let identifiers = (names + configured + (live?.addresses ?? [])).map { $0.lowercased() }
+    // k3s.example.org may be a load balancer although a node is named k3s, so only mDNS names are derived.
+    return identifiers.contains(other) || other == "\(machine.hostname.lowercased()).local"
+  }
+}

@@ -1,0 +1,104 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// An inventory host that runs k3s, with the settings and credentials that it uses.
+struct RunningNode {
+  let host: Host
+  let role: K3sNodeRole
+  let state: K3sHostState
+  let machine: MachineFacts
+  /// Contains credentials in plain text, so no value may appear in a diagnostic.
+  let settings: EffectiveSettings
+  let files: NodeFiles
+  private let binary: InstalledBinary?
+  /// The name of its Node object.
+  private(set) var name: String
+  private(set) var live: LiveNode?
+
+  var place: Diagnostic.Place { .host(host.name, address: host.connection.address) }
+  /// The version that runs, which an installer may have replaced on disk without a restart.
+  var version: K3sVersion? { live?.version ?? binary?.version }
+
+  /// Returns the role on the command line of the unit that runs or is enabled; nil if there is none.
+  static func role(in state: K3sHostState) -> K3sNodeRole? {
+    // A leftover unit of the other role may keep restarting next to the active one.
+    K3sNodeRole.allCases.first { state.unit($0).isActive }
+      ?? K3sNodeRole.allCases.first { state.unit($0).isRunning }
+      ?? K3sNodeRole.allCases.first { state.unit($0).isEnabled }
+  }
+
+  static func requests(_ role: K3sNodeRole, _ state: K3sHostState) -> [FactRequest] {
+    [
+      MachineFacts.fact.request, InstalledBinary.fact.request, InstalledConfig.withSecrets.request,
+      InstalledUnit.withSecrets(role).request, NodeFiles.fact(role, state.dataDirectory).request,
+    ] + (role == .server ? [NodeList.requestWithSecrets] : [])
+  }
+
+  init(
+    _ host: Host, _ role: K3sNodeRole, _ state: K3sHostState, _ observation: Observation
+  ) throws(Diagnostic) {
+    let config = try InstalledConfig.withSecrets.value(in: observation, of: host.name)
+    let unit = try InstalledUnit.withSecrets(role).value(in: observation, of: host.name)
+    guard let settings = EffectiveSettings(config, unit, role) else {
+      throw config.parseError(on: host.name, at: .host(host.name, address: host.connection.address))
+    }
+    self.host = host
+    self.role = role
+    self.state = state
+    self.settings = settings
+    machine = try MachineFacts.fact.value(in: observation, of: host.name)
+    files = try NodeFiles.fact(role, state.dataDirectory).value(in: observation, of: host.name)
+    binary = try InstalledBinary.fact.value(in: observation, of: host.name)
+    // k3s pkg/util/net.go, `GetHostnameAndIPs`.
+    name = (settings.all["node-name"]?.texts.first ?? machine.hostname).lowercased()
+  }
+
+  /// Finds the host's Node object by machine ID if the match is unique, and otherwise by the configured node name.
+  ///
+  /// Cloned machines share an ID, so the names that other hosts use are excluded.
+  mutating func matchNodeObject(among nodes: [String: LiveNode], namesInUse: Set<String>) {
+    let matches = nodes.filter { key, node in
+      !node.machineID.isEmpty && node.machineID == machine.machineID
+        && (key == name || !namesInUse.contains(key))
+    }
+    if matches.count == 1, let match = matches.first { name = match.key }
+    live = nodes[name]
+  }
+
+  /// The refusals for settings that cluster.yaml cannot express, and without which the node would not work.
+  var refusals: [Diagnostic] {
+    settings.declarable.values.sorted { $0.key < $1.key }.compactMap { key, value in
+      guard settings.reasonIgnored(key) == nil else { return nil }
+      if !SettingCredentials.canBeSecret(key),
+        value.texts.contains(where: SettingCredentials.hasPassword)
+      {
+        return Diagnostic(
+          "\(key) on \(host.name) contains a password",
+          reason: "k3s does not authenticate with it, and cluster.yaml would show it in plain text",
+          remedy: "remove the user and the password from that setting, and run init again",
+          at: place)
+      }
+      guard let rule = K3sFlags[key]?.refusal, value != .text("false"), key != "with-node-id" else {
+        return nil
+      }
+      return Diagnostic(
+        "\(host.name) sets \(key), which is not supported", reason: rule.reason,
+        remedy: "keep managing this cluster with your current tool, or reconfigure it without"
+          + " \(key) and run init again", at: place)
+    }
+  }
+
+  /// The warning for a process that was started with other settings than its files have now.
+  var outdatedProcessWarning: Diagnostic? {
+    let keys = settings.differences(from: live?.arguments)
+    guard !keys.isEmpty else { return nil }
+    return Diagnostic(
+      "k3s on \(host.name) runs with other values than its files set for:"
+        + " \(keys.joined(separator: ", "))",
+      reason: "init imports the files, which take effect when k3s restarts",
+      remedy: "compare them with the annotation k3s.io/node-args of node \(name)", at: place,
+      severity: .warning)
+  }
+}

@@ -1,0 +1,270 @@
+import HelixCluster
+import HelixModel
+import HelixPackages
+import HelixPlan
+import HelixSpec
+
+/// The virtual IP of the API, which the distribution's keepalived assigns to one server at a time.
+///
+/// A server releases it while Scripts/vip-check.sh fails, and the address does not fail back (keepalived.conf(5):
+/// `track_script` of weight 0, `nopreempt`).
+struct VirtualIP: Resource {
+  static let kind = "k3s-address"
+  let cluster: K3sCluster
+  let member: K3sCluster.Member
+  let ipAddress: String
+  let location: SourceLocation
+
+  private static let directory = "/etc/keepalived"
+  static let config = "\(directory)/keepalived.conf"
+  private static let check = "\(directory)/k3s-api"
+  private static let configHeader = "# Written by helix-infra"
+
+  var address: ResourceAddress { Self.address(on: member.host) }
+
+  static func address(on host: HostName) -> ResourceAddress {
+    ResourceAddress(host: host, kind: kind)
+  }
+
+  private var fact: Fact<VirtualIPState> { VirtualIPState.fact(ipAddress) }
+
+  /// Queries all servers, to find which one has the virtual IP and what their own addresses are.
+  var requiredFacts: [FactQuery] { cluster.servers.map { FactQuery(fact, on: $0.host) } }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    var holders: [HostName: VirtualIPState] = [:]
+    for server in cluster.servers where facts.isReachable(server.host) {
+      holders[server.host] = try facts.read(fact, on: server.host)
+    }
+    guard let state = holders[member.host] else {
+      return .unchanged(reason: "the host was not queried")
+    }
+    if let obstacle = preflightRefusal(state, holders) { return .refused(obstacle) }
+    if state.isActive, holders.count < cluster.servers.count {
+      return .unchanged(
+        reason: "a server is unreachable, so the keepalived peer list is not updated")
+    }
+    let text = text(state, holders)
+    let check = healthCheckScript(holders)
+    guard state.config != text || state.check != check || !state.isActive else {
+      let activeHolders = holders.filter(\.value.hasVirtualIP).keys.sorted()
+      return .unchanged(
+        reason: state.hasVirtualIP
+          ? "holds virtual IP \(ipAddress)" : "on standby for virtual IP \(ipAddress)",
+        warning: activeHolders.count > 1 ? splitBrainWarning(activeHolders) : nil)
+    }
+    if state.cannotInstallPackages { return .refused(noPackageManagerError) }
+    let files = [(Self.config, state.config, text), (Self.check, state.check, check)]
+    var change = ResourceChange(
+      state.isActive ? .update : .create,
+      fields: state.missingPackages.map { FieldChange("package \($0)", after: "installed") }
+        + files.filter { $0.1 != $0.2 }.map {
+          FieldChange($0.0, diff: unifiedDiff(from: $0.1, to: $0.2)).generated
+        },
+      reason: reason(state), steps: [step(config: text, check: check)])
+    // Active peers must list a new server before it sends VRRP advertisements.
+    change.dependencies = Dependency.on(
+      state.isActive ? [] : holders.filter(\.value.isActive).keys.sorted().map(Self.address),
+      .succeededIfChanged)
+    return .change(change)
+  }
+
+  private func reason(_ state: VirtualIPState) -> String {
+    guard state.isActive else { return "keepalived is not running for virtual IP \(ipAddress)" }
+    return state.hasLegacyCheck
+      ? "this version of helix-infra has a new health check" : "keepalived configuration differs"
+  }
+
+  private func preflightRefusal(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState])
+    -> Diagnostic?
+  {
+    if state.isBehindRouter {
+      return refusal(
+        "virtual IP \(ipAddress) is not on the same network as \(member.host)",
+        "a virtual IP must be on the servers' layer 2 network",
+        "choose an unused address on that network")
+    }
+    guard state.config.isEmpty || state.config.hasPrefix(Self.configHeader) else {
+      return refusal(
+        "\(member.host) has an unmanaged keepalived configuration",
+        "helix-infra did not write \(Self.config), and would overwrite it",
+        "if that keepalived manages the address, set k3s.endpoint to \(ipAddress) in cluster.yaml;"
+          + " otherwise move the file aside"
+      )
+    }
+    if let other = holders.sorted(by: { $0.key < $1.key }).first(where: {
+      $0.value.hasVirtualIP && !$0.value.isActive
+    }) {
+      return refusal(
+        "virtual IP \(ipAddress) is already assigned to \(other.key)",
+        "kube-vip or another program on that host manages the address",
+        "remove the address from that host first; to find its interface, run: "
+          + FixCommand.asRoot("ip address show to \(ipAddress)", on: other.key))
+    }
+    // An unreachable server may be the one that has the address.
+    guard state.isInUseElsewhere, !holders.values.contains(where: \.hasVirtualIP),
+      holders.count == cluster.servers.count
+    else { return nil }
+    return refusal(
+      "virtual IP \(ipAddress) is in use by another machine",
+      "another device on the network responds at that address",
+      "choose an unused address, or set k3s.endpoint to \(ipAddress) in cluster.yaml if it forwards to the servers"
+    )
+  }
+
+  private var noPackageManagerError: Diagnostic {
+    refusal(
+      "cannot install keepalived and curl on \(member.host)",
+      "virtual IP \(ipAddress) requires both, and the host has no apt, dnf or zypper that installs packages"
+        + " without a reboot",
+      "install keepalived and curl on the host, then run apply again")
+  }
+
+  private func splitBrainWarning(_ holders: [HostName]) -> Diagnostic {
+    Diagnostic(
+      "\(holders.map(\.rawValue).joined(separator: " and ")) hold virtual IP \(ipAddress) at the same time",
+      reason: "a firewall is dropping VRRP (IP protocol 112) between the servers",
+      remedy: "allow IP protocol 112 between the servers", at: .source(location), severity: .warning
+    )
+  }
+
+  private func refusal(_ summary: String, _ reason: String, _ remedy: String) -> Diagnostic {
+    Diagnostic(
+      summary, reason: reason, remedy: remedy, at: member.place)
+  }
+}
+
+extension VirtualIP {
+  /// The VRRP router ID, which the servers of a cluster share and which must be unique in the network.
+  private var routerID: Int {
+    "\(cluster.name) \(ipAddress)".utf8.reduce(7) { ($0 * 31 + Int($1)) % 255 } + 1
+  }
+
+  /// Returns the addresses of the other servers in the network of the virtual IP.
+  private func peers(_ holders: [HostName: VirtualIPState]) -> [String] {
+    cluster.servers.filter { $0.host != member.host }.map { holders[$0.host]?.source ?? $0.address }
+  }
+
+  /// Returns keepalived.conf.
+  ///
+  /// The check takes up to five seconds, and keepalived counts a timeout as a failure. It skips the intervals during
+  /// which the check still runs, and keeps the check's state over a reload if its path is the same (keepalived
+  /// vrrp_scheduler.c, `vrrp_script_thread`; vrrp.c, `clear_diff_script`).
+  private func text(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> String {
+    let peers = peers(holders).map { "    \($0)\n" }.joined()
+    let rank = cluster.servers.firstIndex(of: member) ?? 0
+    return """
+      \(Self.configHeader): the servers of \(cluster.name) hold \(ipAddress) together.
+      global_defs {
+        enable_script_security
+        script_user root
+      }
+      vrrp_script k3s {
+        script "\(Self.check)"
+        interval 1
+        timeout 10
+        fall 2
+        rise 2
+      }
+      vrrp_instance k3s {
+        state BACKUP
+        nopreempt
+        interface \(state.interface)
+        virtual_router_id \(routerID)
+        priority \(200 - rank)
+        advert_int 1
+        unicast_src_ip \(state.source)
+        unicast_peer {
+      \(peers)  }
+        virtual_ipaddress {
+          \(ipAddress) dev \(state.interface)
+        }
+        track_script {
+          k3s
+        }
+      }
+
+      """
+  }
+
+  private func healthCheckScript(_ holders: [HostName: VirtualIPState]) -> String {
+    renderScript(
+      PackageResources.vip_check_sh,
+      ["port": cluster.apiPort, "tls": cluster.dataDirectory(of: member.host, .server).tls],
+      arguments: peers(holders).map(cluster.hostAndPort)) + "\n"
+  }
+
+  /// The policy lets keepalived neither read k3s's keys nor connect to the API's port, except through a script of this
+  /// type (selinux-policy policy/modules/contrib/keepalived.te).
+  private static let selinuxLabelScript = """
+    if selinuxenabled 2>/dev/null; then chcon -t keepalived_unconfined_script_exec_t \(check) || true; fi
+    """
+
+  private func step(config: String, check: String) -> Step {
+    step(
+      "keepalived", "set up keepalived for virtual IP \(ipAddress) on \(member.host)",
+      on: member.host,
+      [
+        .run(
+          titled: "install keepalived and curl if they are missing",
+          renderScript(PackageResources.install_keepalived_sh, using: [.packageChange])),
+        .write(FileWrite(path: Self.check, content: TemplateText(check), mode: "0755")),
+        .run(titled: "label the health check for SELinux", Self.selinuxLabelScript),
+        .write(FileWrite(path: Self.config, content: TemplateText(config))),
+        .run(script: "systemctl enable --quiet keepalived\nsystemctl reload-or-restart keepalived"),
+      ], timeout: 600 + PackageManager.lockTimeout)
+  }
+}
+
+/// The state of the virtual IP as seen from one server.
+struct VirtualIPState: Sendable, Hashable {
+  /// The server's own address in the network of the virtual IP.
+  var source = ""
+  var interface = ""
+  /// Whether the virtual IP is behind a router.
+  var isBehindRouter = false
+  var hasVirtualIP = false
+  /// Whether another machine responds for the virtual IP.
+  var isInUseElsewhere = false
+  /// Whether keepalived is running.
+  var isActive = false
+  var config = ""
+  var check = ""
+  /// Whether keepalived or curl is missing, and no package manager can install it.
+  var cannotInstallPackages = false
+  var missingPackages: [String] = []
+
+  /// Whether the health check is that of an earlier version, which accepted any response.
+  var hasLegacyCheck: Bool {
+    check.replacing(" --noproxy '*'", with: "") == """
+      #!/bin/sh
+      exec curl --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
+
+      """
+  }
+
+  static func fact(_ address: String) -> Fact<VirtualIPState> {
+    Fact<VirtualIPState>(
+      "shared-address:\(address)",
+      command: renderScript(
+        PackageResources.vip_holder_sh, ["helix_address": address], using: [.packageQuery]),
+      parse: { (answer) throws(Diagnostic) in
+        let lines = FactLines(answer.output)
+        func text(_ word: String) -> String { lines.all(word).map { "\($0)\n" }.joined() }
+        guard lines.has("whole") else {
+          throw Diagnostic("cannot read the state of virtual IP \(address)")
+        }
+        return VirtualIPState(
+          source: lines["source"] ?? "", interface: lines["interface"] ?? "",
+          isBehindRouter: lines.has("elsewhere"), hasVirtualIP: lines.has("holds"),
+          isInUseElsewhere: lines.has("answered"), isActive: lines.has("active"),
+          config: text("config"), check: text("check"),
+          cannotInstallPackages: lines.has("uninstallable"),
+          missingPackages: lines.all("missing"))
+      },
+      // The current holder is omitted, because it can change at any time and does not affect a plan.
+      summary: {
+        "\($0.source) \($0.interface) \($0.isActive) \(shortDigest($0.config + $0.check))"
+      })
+  }
+}

@@ -1,0 +1,53 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Checks whether a running server's certificate is valid for its inventory address.
+struct CertificateName {
+  private let node: K3sNode
+  private let address: String
+
+  /// Returns nil if no client depends on the address: for agents, and for a single server with an endpoint.
+  init?(_ node: K3sNode) {
+    guard let address = node.tlsSANAddress,
+      node.cluster.servers.count > 1 || node.cluster.endpoint == nil
+    else { return nil }
+    self.node = node
+    self.address = address
+  }
+
+  /// False if the certificate does not verify (curl's status 51 or 60), or no suitable curl is installed.
+  ///
+  /// The request goes to the loopback address, because a host behind NAT may not reach its public one.
+  /// `helix_request` cannot send it, because it does not verify certificates of GET requests.
+  var validity: Fact<Bool> {
+    Fact<Bool>(
+      "k3s-certificate-name",
+      command: """
+        curl -s -o /dev/null --noproxy '*' -m 4 --cacert \(node.dataDirectory.serverCA) \\
+          --connect-to ::127.0.0.1:\(node.cluster.apiPort) \\
+          \(shellQuoted("\(node.cluster.url(node.member))/cacerts")) 2>/dev/null
+        case $? in 2 | 51 | 60 | 127) echo invalid ;; *) echo valid ;; esac
+        """,
+      parse: { !FactLines($0.output).has("invalid") }, summary: { $0 ? "valid" : "invalid" })
+  }
+
+  /// The warning for a server whose `tls-san` correction is postponed.
+  func warning(_ settings: NodeSettings, _ facts: inout FactReader) throws(Diagnostic)
+    -> Diagnostic?
+  {
+    let isListed = { [address] (corrections: Corrections) in
+      settings.settings(corrections)["tls-san"]?.items.contains(address) == true
+    }
+    guard isListed(.written), !isListed(.postponed), try !facts.read(validity, on: node.host) else {
+      return nil
+    }
+    return Diagnostic(
+      "the certificate of \(node.host) does not include \(address)",
+      reason: "kubectl and joining servers cannot connect to that address; helix-infra adds it"
+        + " to tls-san the next time it restarts k3s on this host",
+      remedy: "to restart k3s now, add \(address) to tls-san in k3s.server-config and run apply",
+      at: node.place, severity: .warning)
+  }
+}

@@ -1,0 +1,88 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The mode and owner that config.yaml should have.
+///
+/// `kubectl` on a node is k3s, which reads config.yaml. If it cannot, it exits up to v1.29.10, and warns in later
+/// versions (k3s pkg/configfilearg/defaultparser.go, `MustFindString`).
+struct ConfigAccess: CustomStringConvertible {
+
+  private var mode: String = "600"
+  /// The group of the kubeconfig, if only that group may read it.
+  private var group: String?
+  /// The installed mode and owner, if they are preserved.
+  private var preserved: InstalledConfigAccess?
+  private(set) var warning: Diagnostic?
+
+  /// Chooses the mode and owner for a config.yaml with the `wanted` settings.
+  init(_ node: K3sNode, _ config: InstalledConfig, _ unit: InstalledUnit, wanted: K3sSettings) {
+    let effective = EffectiveSettings(config, unit, node.role) ?? EffectiveSettings(unit, node.role)
+    self.init(like: effective.migrated(to: wanted).all)
+    if unit.isAdopted, let installed = config.access {
+      // Any other mode was set by another tool or by the user.
+      let derived = ["600", Self(like: effective.all).mode]
+      if installed.hasAdoptedLine || !effective.usesTokenFile || !derived.contains(installed.mode) {
+        (mode, group, preserved) = (installed.mode, nil, installed)
+      }
+    }
+    let keys = isPrivate ? [] : wanted.hidingCredentials.keysWithSecrets
+    guard !keys.isEmpty else { return }
+    (mode, group, preserved) = ("600", nil, nil)
+    warning = Diagnostic(
+      "only root can read \(K3sPaths.config), because it has a credential in \(keys.joined(separator: ", "))",
+      reason:
+        "the kubectl command of k3s reads that file, so for other users it fails or prints warnings",
+      remedy:
+        "use sudo or a separate kubectl binary; or keep the credential elsewhere, for example with"
+        + " etcd-s3-config-secret or vpn-auth-file",
+      at: node.location, severity: .warning)
+  }
+
+  /// Grants read access to the same users as the kubeconfig does (k3s pkg/server/server.go, `writeKubeConfig`).
+  private init(like settings: K3sSettings) {
+    let text = settings["write-kubeconfig-mode"]?.plain ?? ""
+    // A mode that YAML has converted to decimal is not the user's choice.
+    guard K3sFlags.mode(convertedTo: text) == nil, let bits = Int(text, radix: 8) else { return }
+    if bits & 0o004 != 0 {
+      mode = "644"
+    } else if bits & 0o040 != 0 {
+      mode = "640"
+      group = settings["write-kubeconfig-group"]?.plain ?? "root"
+    }
+  }
+
+  var isPrivate: Bool { description == "600 root" }
+
+  var description: String {
+    preserved?.description ?? "\(mode) root\(group.map { ":\($0)" } ?? "")"
+  }
+
+  func matches(_ installed: InstalledConfigAccess) -> Bool {
+    guard preserved == nil else { return true }
+    // If k3s could not give the kubeconfig its group, the group does not exist.
+    let lacksGroup = group.map {
+      !installed.group.contains($0) && installed.kubeconfigGroup.contains($0)
+    }
+    return installed.mode == mode && installed.owner == "root" && lacksGroup != true
+  }
+
+  func file(_ settings: K3sSettings) -> StartupFile {
+    let header = TemplateText(preserved == nil ? "" : "\(InstalledConfigAccess.adoptedLine)\n")
+    return .text(
+      FileWrite(
+        path: K3sPaths.config, content: header.followed(by: settings.rendered),
+        mode: mode.zeroPadded(to: 4),
+        owner: preserved?.ownerID ?? "root", group: preserved?.group.first ?? "root"))
+  }
+
+  /// Returns the instructions that write the file; as for k3s, a group that does not exist is no error.
+  func write(_ settings: K3sSettings, _ placement: StartupFile.Placement) -> [Instruction] {
+    let write = file(settings).instruction(placement)
+    guard let group else { return [write] }
+    return [
+      write, .run(script: "chgrp -- \(shellQuoted(group)) \(placement.path(K3sPaths.config)) || :"),
+    ]
+  }
+}

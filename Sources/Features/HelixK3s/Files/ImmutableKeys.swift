@@ -1,0 +1,148 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Detects changes to settings that are immutable once a node has joined.
+struct ImmutableKeys {
+  private let node: K3sNode
+  private let machine: MachineFacts
+
+  /// The node's Node object; nil if the node is not registered.
+  private let known: LiveNode?
+
+  private let state: K3sHostState
+  /// The fingerprint of the token in the declared `agent-token-file`.
+  private var tokenInFile: String?
+
+  private static let flags: [K3sFlag] = K3sFlags.all.filter { $0.procedure != nil }
+
+  init(
+    _ node: K3sNode, _ state: K3sHostState, _ clusterState: ClusterState, _ facts: inout FactReader
+  ) throws(Diagnostic) {
+    self.node = node
+    machine = try facts.read(MachineFacts.fact, on: node.host)
+    known = clusterState.nodes[node.name]
+    self.state = state
+    if let fact = Self.agentTokenFile(of: node) {
+      tokenInFile = try facts.read(fact, on: node.host)
+    }
+  }
+
+  /// Returns the fact for the token in `agent-token-file`; nil if the node does not declare one.
+  static func agentTokenFile(of node: K3sNode) -> Fact<String?>? {
+    node.cluster.settings(of: node.host, node.role)["agent-token-file"]?.texts.last.map { path in
+      Fact<String?>(
+        "k3s-agent-token-file", command: "\(ScriptLibrary.token)\nhelix_token \(shellQuoted(path))",
+        parse: { FactLines($0.output)["token-password"] },
+        summary: { $0.map(abbreviatedHash) ?? "absent" })
+    }
+  }
+
+  /// Returns the reason to refuse the change, or nil if it is allowed.
+  func changeRefusal(
+    from installed: K3sSettings, to wanted: K3sSettings, _ fingerprints: any Fingerprinter
+  ) throws(Diagnostic) -> Diagnostic? {
+    if let renamed = nameChangeRefusal(from: installed) { return renamed }
+    guard node.role == .server else { return nil }
+    if let readdressed = addressChangeRefusal(from: installed, to: wanted) { return readdressed }
+    var changes: [(summary: String, remedy: String)] = []
+    for flag in Self.flags {
+      let before = installed[flag.name] ?? .text(flag.defaultValue)
+      let after = wanted[flag.name] ?? .text(flag.defaultValue)
+      guard let procedure = flag.procedure, try differ(before, after, fingerprints),
+        procedure != .outage || node.cluster.servers.count > 1
+      else { continue }
+      if procedure == .tokenRotation, try keepsAgentToken(wanted, fingerprints) { continue }
+      changes.append(
+        ("\(flag.name) from \(displayText(before)) to \(displayText(after))", procedure.remedy))
+    }
+    if node.cluster.servers.count > 1, isServiceLBEnabled(installed) != isServiceLBEnabled(wanted) {
+      changes.append(
+        ("whether \(SharedSetting.sharedComponent) is disabled", K3sFlag.Procedure.outage.remedy))
+    }
+    guard !changes.isEmpty else { return nil }
+    return Diagnostic(
+      "cannot change \(changes.map(\.summary).joined(separator: ", ")) on the running"
+        + " cluster \(node.cluster.name)",
+      reason:
+        "servers fail to start with values that differ from those the cluster was created with",
+      remedy: "restore the old value in k3s.server-config; to change it anyway, "
+        + changes.map(\.remedy).uniqued().joined(separator: "; and "),
+      at: node.location)
+  }
+
+  /// Returns the refusal for a changed etcd member address.
+  ///
+  /// etcd identifies a member by the first address of `node-ip`, or else by the one that k3s chose (k3s
+  /// pkg/cli/server/server.go, `PrivateIP`).
+  private func addressChangeRefusal(
+    from installed: K3sSettings, to wanted: K3sSettings
+  ) -> Diagnostic? {
+    let chosen = known?.etcd == nil ? nil : known?.addresses.first
+    guard state.datastore != .sqlite, let before = installed["node-ip"]?.items.first ?? chosen,
+      let after = wanted["node-ip"]?.items.first, before != after
+    else { return nil }
+    return Diagnostic(
+      "the etcd member address of \(node.host) cannot be changed from \(before) to \(after)",
+      reason: "etcd rejects a member that restarts with a different address",
+      remedy: "keep \(before) as the host's address and node-ip; to change it, remove the server"
+        + " from the cluster and add it again", at: node.place)
+  }
+
+  /// Returns whether the wanted settings provide the agent token that is in effect.
+  private func keepsAgentToken(_ wanted: K3sSettings, _ fingerprints: any Fingerprinter)
+    throws(Diagnostic) -> Bool
+  {
+    guard let current = state.agentPassword else { return false }
+    // The file takes precedence (k3s pkg/cli/server/server.go).
+    if let tokenInFile { return tokenInFile == current }
+    return try fingerprints.areSame([.hidden(current)], wanted["agent-token"]?.words ?? [])
+  }
+
+  private func isServiceLBEnabled(_ settings: K3sSettings) -> Bool {
+    SharedSetting.comparableValue(settings["disable"], of: "disable") == nil
+  }
+
+  private func differ(
+    _ before: K3sConfigValue, _ after: K3sConfigValue, _ fingerprints: any Fingerprinter
+  ) throws(Diagnostic) -> Bool {
+    guard before.plain != after.plain else { return false }
+    return try !fingerprints.areSame(before.words, after.words)
+  }
+
+  private func displayText(_ value: K3sConfigValue) -> String {
+    value.plain.isEmpty ? "none" : value.plain
+  }
+
+  /// Returns the refusal for a changed node name, which would register a new node and leave the old one behind.
+  private func nameChangeRefusal(from installed: K3sSettings) -> Diagnostic? {
+    // If the config was lost or k3s extends the name, the machine ID of the registered node still confirms its name.
+    let isDerived = installed["node-name"] == nil || installed["with-node-id"]?.texts == ["true"]
+    if isDerived, let known, known.machineID == machine.machineID { return nil }
+    let old = (installed["node-name"]?.texts.first ?? machine.hostname).lowercased()
+    guard old != node.name, !old.isEmpty else { return nil }
+    return node.cluster.nameMismatch(of: node.member, registeredAs: old)
+  }
+}
+
+extension K3sFlag.Procedure {
+  var remedy: String {
+    switch self {
+    case .rebuild:
+      "build a new cluster, because existing addresses and certificates depend on the old value"
+    case .networkMigration: "plan an outage and migrate the pod network node by node"
+    case .reencryption:
+      "follow https://docs.k3s.io/cli/secrets-encrypt, then set the new value in cluster.yaml"
+    case .newPort: "plan an outage and change the server address on every node"
+    case .outage: "plan an outage, then stop, reconfigure and start all servers together"
+    // A server writes a new agent token to cred/passwd but not to its datastore, and exits at its next start because
+    // the file is newer (k3s issue 8066; pkg/cluster/bootstrap.go). Rotating the server token stores the file
+    // (pkg/server/token.go, `tokenRotate`).
+    case .tokenRotation:
+      "edit agent-token in \(K3sPaths.config) on every server and restart each exactly"
+        + " once, one at a time; then update cluster.yaml and its secrets, set k3s.token to a new"
+        + " value and run helix-infra token rotate, or the servers will fail at their next start"
+    }
+  }
+}

@@ -1,0 +1,128 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixPreflight
+import HelixRollout
+import HelixSpec
+
+/// The k3s binary of the desired version, verified against the release's checksum list.
+struct K3sArtifact: ServicePart {
+  static let kind = "k3s-artifact"
+  let node: K3sNode
+
+  var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
+  private var versionChecks: ReleaseObstacles { ReleaseObstacles(node: node) }
+
+  var ownFacts: [FactQuery] {
+    [FactQuery(MachineFacts.fact, on: node.host), FactQuery(InstalledBinary.fact, on: node.host)]
+  }
+
+  func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    guard let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
+      let round = try? UpgradeRound.read(node.cluster, &facts)
+    else { return [] }
+    return [ArtifactReference.k3s(round.target, machine: machine)].compactMap(\.self)
+  }
+
+  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+    if let outcome = try versionChecks.controllerOutcome(&facts) { return PartOutcome(outcome) }
+    guard let artifact = artifacts(&facts).first else {
+      // `K3sPreflight` reports the unsupported architecture.
+      return PartOutcome(.deferred(Diagnostic("the architecture of \(node.host) is not supported")))
+    }
+    let installed = try facts.read(InstalledBinary.fact, on: node.host)
+    guard let sha256 = facts.observation.checksums[artifact] else {
+      return PartOutcome(.refused(node.unknownChecksum(artifact)))
+    }
+    let round = try UpgradeRound.read(node.cluster, &facts)
+    if installed?.sha256 == sha256, round.refusal == nil {
+      return PartOutcome(.unchanged(reason: "already \(round.target)"))
+    }
+    return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
+      if let refusal = self.versionChecks.refusal(installed?.version, context) {
+        return PartOutcome(.refused(refusal))
+      }
+      if let outcome = self.versionChecks.stoppedClusterOutcome(installed, context) {
+        return PartOutcome(outcome)
+      }
+      if context.membership.isMember, let obstacle = try self.diskSpaceOutcome(&facts) {
+        return PartOutcome(obstacle)
+      }
+      let install = ArtifactInstall(artifact: artifact, sha256: sha256, path: K3sPaths.binary)
+      let changesVersion = (installed?.version ?? round.target) != round.target
+      let hasSELinux = try facts.read(MachineFacts.fact, on: self.node.host).selinux != nil
+      return self.replace([.artifact(install)], context) { placement in
+        var placed = install
+        // If the binary is staged, the restart script backs up the previous binary instead.
+        if changesVersion, placement == .inPlace {
+          placed.keepingPreviousAt = "\(K3sPaths.binary).prev"
+        }
+        let binary = StartupFile.artifact(placed)
+        let label = hasSELinux && placement == .inPlace ? [SELinuxState.labelBinary] : []
+        return self.change(
+          [binary.instruction(placement)] + label, sha256, installed, context.round)
+      }
+    }
+  }
+
+  private func change(
+    _ install: [Instruction], _ sha256: String, _ installed: InstalledBinary?, _ round: UpgradeRound
+  ) -> ResourceChange {
+    let wanted = round.target
+    let before = installed.map { $0.version?.description ?? "unrecognized file" }
+    let changesVersion = installed?.version != nil && installed?.version != wanted
+    return ResourceChange(
+      installed == nil ? .create : .update,
+      fields: [
+        changesVersion || installed == nil
+          ? FieldChange("version", before: before, after: wanted.description)
+          : FieldChange(
+            "sha256", before: installed.map { abbreviatedHash($0.sha256) },
+            after: abbreviatedHash(sha256),
+            note: "changes to that of \(wanted)")
+      ],
+      reason: reason(installed, round),
+      steps: [
+        step(
+          "install", "install k3s \(wanted) on \(node.host)", on: node.host, install, timeout: 900
+        )
+      ])
+  }
+
+  private func reason(_ installed: InstalledBinary?, _ round: UpgradeRound) -> String {
+    switch installed?.version {
+    case nil where installed == nil: return "k3s is not installed"
+    case nil: return "the file at \(K3sPaths.binary) is not a k3s binary"
+    case round.target: return "the file at \(K3sPaths.binary) does not match the release checksum"
+    case .some(let version):
+      let hop = round.hop.flatMap { $0.isLast ? nil : $0 }
+      return "\(version) is installed" + (hop.map { "; \($0.description)" } ?? "")
+    }
+  }
+
+  /// Returns the outcome if the disk cannot hold another version; an agent does not block the other nodes.
+  private func diskSpaceOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome?
+  {
+    let machine = try facts.read(MachineFacts.fact, on: node.host)
+    return node.diskError(to: .upgrade, on: machine).map {
+      node.role == .server ? .refused($0) : .deferred($0)
+    }
+  }
+}
+
+extension K3sNode {
+  func unknownChecksum(_ artifact: ArtifactReference) -> Diagnostic {
+    Diagnostic(
+      "the checksum of \(artifact.file) in \(artifact.release) is unknown",
+      reason: "a file must be verified before it is installed",
+      remedy: "check that the release's \(artifact.checksums) is readable",
+      at: cluster.version.location)
+  }
+}
+
+extension SELinuxState {
+  /// Gives the installed k3s binary its label; a staged binary gets it from the restart.
+  static let labelBinary = Instruction.run(
+    titled: "set the SELinux label of \(K3sPaths.binary)",
+    "\(ScriptLibrary.k3sLabel)\nhelix_label_k3s \(K3sPaths.binary)")
+}

@@ -1,0 +1,20 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+extension K3sCluster {
+  /// Returns whether a node has yet to receive the cluster's token, or a server has yet to restart with it.
+  package func hasNodesWithFormerToken(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
+    for node in nodes(at: version.location) where facts.isReachable(node.host) {
+      if case .change(let change) = try K3sToken(node: node).compare(&facts),
+        change.action == .update, change.fields.contains(where: { $0.name == "token" })
+      {
+        return true
+      }
+      let state = try facts.read(K3sHostState.fact, on: node.host)
+      if node.role == .server, state.newerFiles.contains(K3sPaths.token) { return true }
+    }
+    return false
+  }
+}

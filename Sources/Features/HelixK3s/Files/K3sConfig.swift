@@ -1,0 +1,312 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// The k3s config file, compared by its settings rather than by its text.
+struct K3sConfig: CorrectableResource {
+  static let kind = "k3s-config"
+  let node: K3sNode
+
+  var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
+
+  var ownFacts: [FactQuery] {
+    let arguments = ComponentArguments(node).unknownFlagsFact.map { FactQuery($0, on: node.host) }
+    let certificate = CertificateName(node).map { FactQuery($0.validity, on: node.host) }
+    let agentToken = ImmutableKeys.agentTokenFile(of: node).map { FactQuery($0, on: node.host) }
+    return NodeSettings.facts(of: node) + [arguments, certificate, agentToken].compactMap(\.self)
+  }
+
+  /// The inputs of one comparison.
+  private struct Inputs {
+    let corrections: Corrections
+    let installed: InstalledConfig
+    let unit: InstalledUnit
+    /// Nil if the host's files cannot be parsed.
+    let effective: EffectiveSettings?
+    let settings: NodeSettings
+    /// The settings to write.
+    let wanted: K3sSettings
+    /// The settings without corrections, which the user has not requested.
+    let declared: K3sSettings
+    let misimported: MisimportedSettings
+    let access: ConfigAccess
+    let comparison: K3sConfigComparison
+
+    var context: NodeContext { comparison.context }
+    var fingerprints: any Fingerprinter { comparison.fingerprints }
+  }
+
+  /// The settings of an adopted node, and the keys whose values the inventory changes.
+  private struct AdoptedSettings {
+    let effective: EffectiveSettings
+    let changedKeys: [String]
+  }
+
+  /// The part of the file that differs.
+  private enum Difference {
+    /// Settings that need a restart.
+    case settings
+    /// Only `cluster-init` and `server`, which a running member ignores.
+    case joinConfig
+    /// Only the keys of `startupOnlyKeys`, which a running member also ignores.
+    case startupOnly
+    /// Only the comment that marks a secret.
+    case secretMark
+    case mode
+  }
+
+  func outcome(
+    _ corrections: Corrections, _ facts: inout FactReader
+  ) throws(Diagnostic) -> PartOutcome {
+    let installed = try facts.read(InstalledConfig.fact, on: node.host)
+    let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
+    return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
+      try self.outcome(self.inputs(corrections, installed, unit, context, &facts), &facts)
+    }
+  }
+
+  private func outcome(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
+    -> PartOutcome
+  {
+    if let refusal = try refusal(inputs, &facts) { return PartOutcome(.refused(refusal)) }
+    let postponed = try postponedCorrection(inputs, &facts)
+    let warning = inputs.effective?.unsplitLabelWarning(on: node) ?? postponed
+    guard let difference = try difference(inputs) else {
+      return PartOutcome(
+        .unchanged(reason: "already up to date", warning: warning ?? inputs.access.warning))
+    }
+    let adopted = difference == .settings ? try adoptedSettings(inputs) : nil
+    if let adopted, let outcome = outcomeWithoutMigration(adopted, inputs, warning: warning) {
+      return PartOutcome(outcome)
+    }
+    return try change(
+      inputs, difference, reason: reason(inputs.installed, difference, adopted),
+      fields: fields(inputs, difference),
+      warnings: [postponed].compactMap(\.self) + warnings(inputs, &facts))
+  }
+
+  private func inputs(
+    _ corrections: Corrections, _ installed: InstalledConfig, _ unit: InstalledUnit,
+    _ context: NodeContext, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Inputs {
+    let settings = try NodeSettings(node, context.membership.joinConfig, &facts)
+    let (wanted, declared) = (settings.settings(corrections), settings.settings(.postponed))
+    return Inputs(
+      corrections: corrections, installed: installed, unit: unit,
+      effective: EffectiveSettings(installed, unit, node.role), settings: settings,
+      wanted: wanted, declared: declared,
+      misimported: try MisimportedSettings(
+        node, installed, unit, declared: declared, facts.fingerprints),
+      access: ConfigAccess(node, installed, unit, wanted: wanted),
+      comparison: K3sConfigComparison(
+        node: node, context: context, fingerprints: facts.fingerprints))
+  }
+
+  private func refusal(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
+    -> Diagnostic?
+  {
+    if inputs.context.membership.isMember {
+      guard let effective = inputs.effective else {
+        return inputs.installed.parseError(on: node.host, at: node.place)
+      }
+      // Flags that cluster.yaml lacks stay in effect until the migration.
+      let kept = inputs.corrections == .postponed ? effective.command.flags : K3sSettings()
+      let after = effective.migrated(to: kept.overlaid(by: inputs.wanted)).all
+      let ignored = inputs.corrections == .postponed ? inputs.misimported.keys : []
+      let immutable = try ImmutableKeys(
+        node, inputs.context.state, inputs.context.clusterState, &facts
+      )
+      .changeRefusal(
+        from: effective.all.without(ignored), to: after.without(ignored), inputs.fingerprints)
+      let current = try inputs.fingerprints.resolve(effective.replaceable, against: inputs.wanted)
+      let staged = try ComponentArguments(node).stagedChangeRefusal(
+        from: current, inputs.fingerprints)
+      if let refusal = immutable ?? staged { return refusal }
+    }
+    return try inputs.effective?.dropInOverrideRefusal(
+      to: inputs.declared.without(inputs.misimported.keys), on: node, inputs.fingerprints)
+  }
+
+  /// Returns the warning about a correction that waits for the next restart.
+  private func postponedCorrection(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
+    -> Diagnostic?
+  {
+    guard inputs.corrections == .postponed else { return nil }
+    return try CertificateName(node)?.warning(inputs.settings, &facts)
+      ?? inputs.settings.kubeconfigModeWarning ?? inputs.misimported.warning
+  }
+
+  /// Returns nil unless the node is a member that another tool has installed.
+  private func adoptedSettings(_ inputs: Inputs) throws(Diagnostic) -> AdoptedSettings? {
+    guard inputs.unit.isAdopted, inputs.context.membership.isMember,
+      let effective = inputs.effective
+    else { return nil }
+    let keys = try effective.changedKeys(
+      for: inputs.declared, in: node.cluster.version.value, inputs.fingerprints)
+    return AdoptedSettings(effective: effective, changedKeys: keys)
+  }
+
+  /// Returns the outcome for an adopted node that keeps its files; nil if they must be rewritten.
+  private func outcomeWithoutMigration(
+    _ adopted: AdoptedSettings, _ inputs: Inputs, warning: Diagnostic?
+  ) -> ComparisonOutcome? {
+    guard inputs.corrections == .postponed,
+      inputs.misimported.keys.isSuperset(of: adopted.changedKeys),
+      adopted.effective.canRejoin(as: node.role)
+    else { return nil }
+    let missing = MissingJoinAddress(
+      node, inputs.context.state, adopted.effective, wanted: inputs.wanted)
+    return missing?.outcome(of: self, inputs.installed)
+      ?? .unchanged(reason: "k3s already has these settings", warning: warning)
+  }
+
+  private func change(
+    _ inputs: Inputs, _ difference: Difference, reason: String, fields: [FieldChange],
+    warnings: [Diagnostic]
+  ) -> PartOutcome {
+    func change(_ placement: StartupFile.Placement) -> ResourceChange {
+      ResourceChange(
+        inputs.installed.exists ? .update : .create, fields: fields, reason: reason,
+        warnings: warnings,
+        needsRestart: difference == .settings,
+        steps: [writeStep(instructions(inputs, difference, placement))])
+    }
+    guard difference == .settings else { return PartOutcome(.change(change(.inPlace))) }
+    return replace([inputs.access.file(inputs.wanted)], inputs.context, change: change)
+  }
+
+  private func difference(_ inputs: Inputs) throws(Diagnostic) -> Difference? {
+    let (comparison, wanted) = (inputs.comparison, inputs.wanted)
+    guard let current = inputs.installed.settings, let access = inputs.installed.access else {
+      return .settings
+    }
+    if try comparison.areEquivalent(current, wanted) {
+      if comparison.mayReinitialize(current, wanted) { return .joinConfig }
+      if try comparison.hasUnmarkedSecret(inputs.installed, wanted) { return .secretMark }
+      return inputs.access.matches(access) ? nil : .mode
+    }
+    guard inputs.context.membership.isMember,
+      !inputs.context.state.newerFiles.contains(K3sPaths.config),
+      try comparison.areEquivalent(
+        current.without(startupOnlyKeys), wanted.without(startupOnlyKeys))
+    else { return .settings }
+    return .startupOnly
+  }
+
+  /// The keys that a running node does not need: labels and taints, which `K3sLabelsAndTaints` updates through the API,
+  /// and an agent's join address, since a running agent knows all servers.
+  private var startupOnlyKeys: Set<String> {
+    let keys: Set<String> = ["node-label", "node-taint"]
+    return node.role == .agent ? keys.union(["server"]) : keys
+  }
+
+  private func reason(
+    _ installed: InstalledConfig, _ difference: Difference, _ adopted: AdoptedSettings?
+  ) -> String {
+    var text = reason(installed, difference)
+    // The diff of the file also has the settings that only move into it.
+    if let adopted, !adopted.effective.isMigrated {
+      let keys = adopted.changedKeys.joined(separator: ", ")
+      text =
+        "the node's settings move into the config file; "
+        + (keys.isEmpty ? "no value changes" : "changed: \(keys)")
+    }
+    guard !installed.dropInSummaries.isEmpty else { return text }
+    return
+      "\(text); overridden by config.yaml.d: \(installed.dropInSummaries.joined(separator: ", "))"
+  }
+
+  private func reason(_ installed: InstalledConfig, _ difference: Difference) -> String {
+    switch difference {
+    case .settings: installed.exists ? "config file differs" : "config file does not exist"
+    case .joinConfig where installed.settings?["cluster-init"] == nil: MissingJoinAddress.reason
+    case .joinConfig:
+      "cluster-init would make this server start a second cluster if it lost its data"
+    case .startupOnly: "only labels, taints or the join address differ, so no restart is needed"
+    case .secretMark: "a value is now a secret, and is marked as one; no restart is needed"
+    case .mode: "file mode differs"
+    }
+  }
+
+  private func fields(_ inputs: Inputs, _ difference: Difference) throws(Diagnostic)
+    -> [FieldChange]
+  {
+    var fields: [FieldChange] = []
+    var old = inputs.installed.redactedFiles[K3sPaths.config]
+    if let current = inputs.installed.settings {
+      old = RedactedText(try inputs.fingerprints.resolve(current, against: inputs.wanted))
+    }
+    let new = RedactedText(inputs.wanted)
+    if !onlyRestrictsAccess(inputs, difference), old != new {
+      fields.append(FieldChange(K3sPaths.config, from: old, to: new))
+    }
+    let access = inputs.installed.access
+    if !(access.map(inputs.access.matches) ?? inputs.access.isPrivate) {
+      fields.append(
+        FieldChange("mode", before: access?.description, after: inputs.access.description))
+    }
+    if !onlyRestrictsAccess(inputs, difference),
+      inputs.comparison.updatesJoinAddress(inputs.installed.settings, inputs.wanted)
+    {
+      fields.append(
+        FieldChange(
+          "server",
+          note: "the old address is of this cluster, so it is updated only with other changes"))
+    }
+    return fields.isEmpty
+      ? [FieldChange(K3sPaths.config, note: "only hidden values are rewritten")] : fields
+  }
+
+  private func warnings(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
+    -> [Diagnostic]
+  {
+    let arguments = ComponentArguments(node)
+    var warnings = [inputs.access.warning]
+    // The installed binary does not have the flags of another version.
+    if inputs.context.release == nil, let fact = arguments.unknownFlagsFact {
+      warnings.append(arguments.warning(try facts.read(fact, on: node.host)))
+    }
+    if inputs.context.membership.isMember, let current = inputs.effective?.replaceable {
+      warnings += try arguments.warnings(
+        from: inputs.fingerprints.resolve(current, against: inputs.wanted), inputs.fingerprints)
+    }
+    return warnings.compactMap(\.self)
+  }
+
+  /// Returns whether the change only restricts the file to root.
+  ///
+  /// A file that becomes more readable is rewritten instead, because its comments may contain a credential.
+  private func onlyRestrictsAccess(_ inputs: Inputs, _ difference: Difference) -> Bool {
+    difference == .mode && inputs.access.isPrivate
+  }
+
+  private func instructions(
+    _ inputs: Inputs, _ difference: Difference, _ placement: StartupFile.Placement
+  )
+    -> [Instruction]
+  {
+    if onlyRestrictsAccess(inputs, difference) { return [restrictToRoot(K3sPaths.config)] }
+    // A file that awaits a restart must stay newer than the process.
+    let awaitsRestart =
+      difference == .settings || inputs.context.state.newerFiles.contains(K3sPaths.config)
+    return inputs.access.write(inputs.wanted, placement) + (awaitsRestart ? [] : [Self.backdate])
+  }
+
+  func writeStep(_ instructions: [Instruction]) -> Step {
+    step("write", "write the k3s config on \(node.host)", on: node.host, instructions)
+  }
+
+  /// Gives the file the binary's modification time, so that no restart appears to be pending.
+  private static let backdate = Instruction.run(
+    script: "touch -r \(K3sPaths.binary) \(K3sPaths.config)")
+
+  /// Replaces the settings in a file that this run has written, without a restart.
+  static func writeWithoutRestart(_ settings: K3sSettings) -> [Instruction] {
+    let file = FileWrite(
+      path: K3sPaths.config, content: settings.rendered, mode: "0600",
+      keeping: [.mode, .owner, .group])
+    return [.write(file), backdate]
+  }
+}

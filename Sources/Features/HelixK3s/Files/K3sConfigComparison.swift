@@ -1,0 +1,93 @@
+import HelixCluster
+import HelixModel
+import HelixSpec
+
+/// Compares two sets of settings for a node; secrets are compared by fingerprint.
+struct K3sConfigComparison {
+  let node: K3sNode
+  let context: NodeContext
+  let fingerprints: any Fingerprinter
+
+  /// Returns whether the settings are equivalent; k3s ignores `cluster-init` and `server` on a server with data, so
+  /// they are not compared there until the file is written for another reason.
+  func areEquivalent(_ installed: K3sSettings, _ wanted: K3sSettings) throws(Diagnostic) -> Bool {
+    var installed = installed
+    var wanted = wanted
+    if node.role == .server, context.membership.isMember {
+      installed = installed.without(["cluster-init", "server"])
+      wanted = wanted.without(["cluster-init", "server"])
+    } else if isClusterAddress(installed["server"]), wanted["server"] != nil {
+      installed["server"] = wanted["server"]
+    }
+    guard Set(installed.values.keys) == Set(wanted.values.keys) else { return false }
+    for (key, value) in wanted.values {
+      guard let other = installed[key], try fingerprints.areSame(other.words, value.words) else {
+        return false
+      }
+    }
+    return true
+  }
+
+  /// Returns whether a member's file would let it initialize a new cluster although it has peers.
+  ///
+  /// Without etcd data and `server`, k3s starts with an empty SQLite database (pkg/cluster/managed.go,
+  /// `assignManagedDriver`).
+  func mayReinitialize(_ installed: K3sSettings?, _ wanted: K3sSettings) -> Bool {
+    guard node.role == .server, context.membership.isMember, wanted["server"] != nil else {
+      return false
+    }
+    return installed?["cluster-init"]?.texts == ["true"] || installed?["server"] == nil
+  }
+
+  /// Returns whether the file has a declared secret that the host would show once it is no longer declared.
+  func hasUnmarkedSecret(_ installed: InstalledConfig, _ wanted: K3sSettings) throws(Diagnostic)
+    -> Bool
+  {
+    for (key, value) in wanted.values where K3sFlags[key]?.secrecy == .sometimes {
+      for case .secret(let name) in value.words
+      where try fingerprints.fingerprints(of: .secret(name)).isDisjoint(
+        with: installed.recognizedSecrets)
+      {
+        return true
+      }
+    }
+    return false
+  }
+
+  /// Returns whether an agent's file gets another join address, although its current one would not cause a change.
+  func updatesJoinAddress(_ installed: K3sSettings?, _ wanted: K3sSettings) -> Bool {
+    guard node.role == .agent, let current = installed?["server"], let new = wanted["server"] else {
+      return false
+    }
+    return current.texts != new.texts && isClusterAddress(current)
+  }
+
+  /// Returns whether the address belongs to the cluster; a joining node needs one that responds.
+  ///
+  /// Rewriting every agent's config because one server is temporarily down would restart them all needlessly.
+  private func isClusterAddress(_ value: K3sConfigValue?) -> Bool {
+    guard var url = value?.texts.first else { return false }
+    if url.hasSuffix("/") { url.removeLast() }
+    let cluster = node.cluster
+    let state = context.clusterState
+    let needsRunningServer = !context.membership.isMember && !state.runningServers.isEmpty
+    let servers = (needsRunningServer ? state.runningServers : cluster.servers)
+      .filter { $0.host != node.host }.map(cluster.url)
+    return url == cluster.endpointURL && (!needsRunningServer || state.isEndpointServing)
+      || servers.contains(url)
+  }
+}
+
+extension EffectiveSettings {
+  /// Returns the warning for an item with several labels that stays on the host, because helix-infra did not write it.
+  func unsplitLabelWarning(on node: K3sNode) -> Diagnostic? {
+    all["node-label"]?.texts.first { $0.contains(",") }.map { item in
+      Diagnostic(
+        "node-label \"\(item)\" on \(node.host) has a comma",
+        reason: "k3s reads it as one invalid label, and starts no pod network at its next start",
+        remedy:
+          "write one label per item in the unit, \(K3sPaths.config) and \(K3sPaths.configDirectory) on that host",
+        at: node.place, severity: .warning)
+    }
+  }
+}

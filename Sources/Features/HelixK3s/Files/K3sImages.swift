@@ -1,0 +1,113 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// Image archives of the k3s version, for clusters without a registry.
+///
+/// k3s imports them when it starts, and newer versions also while it runs (k3s pkg/agent/containerd/watcher.go), so
+/// they cause no restart.
+struct K3sImages: ServicePart {
+  static let kind = "k3s-images"
+  let node: K3sNode
+
+  var dependencies: [Dependency] { dependencies(on: node.prerequisites) }
+
+  var ownFacts: [FactQuery] {
+    [FactQuery(MachineFacts.fact, on: node.host), FactQuery(archives, on: node.host)]
+  }
+
+  private var archives: Fact<InstalledImages> {
+    InstalledImages.fact(in: node.dataDirectory, more: node.cluster.images ?? [])
+  }
+
+  func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    guard let more = node.cluster.images,
+      let machine = try? facts.read(MachineFacts.fact, on: node.host).architecture,
+      let round = try? UpgradeRound.read(node.cluster, &facts)
+    else { return [] }
+    return ArtifactReference.images(round.target, machine: machine, more: more)
+  }
+
+  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+    let installed = try facts.read(archives, on: node.host)
+    var installs: [ArtifactInstall] = []
+    for artifact in artifacts(&facts) {
+      guard let sha256 = facts.observation.checksums[artifact] else {
+        return PartOutcome(.refused(node.unknownChecksum(artifact)))
+      }
+      guard installed.checksums[artifact.file] != sha256 else { continue }
+      installs.append(
+        ArtifactInstall(
+          artifact: artifact, sha256: sha256, path: "\(node.dataDirectory.images)/\(artifact.file)",
+          mode: "0644"))
+    }
+    guard !installs.isEmpty else {
+      return PartOutcome(.unchanged(reason: "all image archives are present"))
+    }
+    return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
+      PartOutcome(.change(self.change(installs, installed, context)))
+    }
+  }
+
+  private func change(
+    _ installs: [ArtifactInstall], _ installed: InstalledImages, _ context: NodeContext
+  ) -> ResourceChange {
+    let fields = installs.map { install in
+      FieldChange(
+        install.artifact.file,
+        before: installed.checksums[install.artifact.file].map(abbreviatedHash),
+        after: abbreviatedHash(install.sha256)
+      ).generated
+    }
+    return ResourceChange(
+      fields.allSatisfy { $0.before == nil } ? .create : .update, fields: fields,
+      reason: "image archives for \(context.round.target) are missing or differ",
+      needsRestart: false,
+      steps: [
+        step(
+          "write", "install image archives on \(node.host)", on: node.host,
+          [.run(script: "mkdir -p \(node.dataDirectory.images)")] + installs.map { .install($0) },
+          timeout: 3600)
+      ])
+  }
+}
+
+/// The checksums of the image archives on a host, by file name.
+struct InstalledImages: Sendable, Hashable {
+  var checksums: [String: String]
+
+  /// Returns the fact for the archives of k3s and those in `more`; others are skipped because they may be large.
+  static func fact(in data: K3sDataDirectory, more: [String]) -> Fact<InstalledImages> {
+    let others = more.map { " " + shellQuoted("\(data.images)/\($0)") }.joined()
+    return Fact<InstalledImages>(
+      "k3s-images",
+      command: """
+        for helix_file in \(data.images)/k3s-airgap-images-*.tar.zst\(others); do
+          [ ! -f "$helix_file" ] ||
+            printf 'sum %s %s\\n' "$(sha256sum <"$helix_file" | cut -c1-64)" "${helix_file##*/}"
+        done
+        echo end
+        """,
+      parse: parse,
+      summary: {
+        $0.checksums.sorted { $0.key < $1.key }.map { "\($0) \(abbreviatedHash($1))" }.joined(
+          separator: ", ")
+      })
+  }
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> InstalledImages {
+    let lines = FactLines(answer.output)
+    guard lines.has("end") else {
+      throw Diagnostic("cannot read the image archives", reason: "the output is incomplete")
+    }
+    var sums: [String: String] = [:]
+    for line in lines.all("sum") {
+      let cells = line.split(separator: " ", maxSplits: 1).map(String.init)
+      if cells.count == 2 { sums[cells[1]] = cells[0] }
+    }
+    return InstalledImages(checksums: sums)
+  }
+}

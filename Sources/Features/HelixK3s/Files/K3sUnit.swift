@@ -1,0 +1,237 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// The systemd unit of k3s, its environment file, and the commands and scripts that come with it.
+package struct K3sUnit: CorrectableResource {
+  package static let kind = "k3s-unit"
+  package let node: K3sNode
+
+  package init(node: K3sNode) {
+    self.node = node
+  }
+
+  package var dependencies: [Dependency] { dependencies(on: [node.address(K3sArtifact.kind)]) }
+
+  package var ownFacts: [FactQuery] { NodeSettings.facts(of: node) }
+
+  package func outcome(
+    _ corrections: Corrections, _ facts: inout FactReader
+  ) throws(Diagnostic) -> PartOutcome {
+    let installed = try facts.read(InstalledUnit.fact(node.role), on: node.host)
+    let digest = { [fingerprints = facts.fingerprints] (text: String) in
+      fingerprints.digest(of: text)
+    }
+    // `K3sConfig` refuses files that cannot be parsed on a member, and replaces them on any other host.
+    let settings =
+      try EffectiveSettings.read(node, &facts) ?? EffectiveSettings(installed, node.role)
+    let migration = UnitMigration(
+      node: node, unit: installed, installed: settings, fingerprints: facts.fingerprints)
+    return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
+      // With SQLite, the rotation itself is refused.
+      if installed.isAdopted, !settings.isMigrated, !context.clusterState.usesSQLite,
+        let diagnostic = self.rotationNeedsMigration(settings)
+      {
+        return PartOutcome(.refused(diagnostic))
+      }
+      var startup =
+        self.needsReplacement(installed, settings) ? self.unitDifference(installed) : nil
+      if migration.isNeeded {
+        let wanted = try NodeSettings(self.node, context.membership.joinConfig, &facts)
+          .settings(.written)
+        if corrections == .postponed, startup == nil {
+          return PartOutcome(self.postponedOutcome(migration, wanted))
+        }
+        let running = context.clusterState.nodes[self.node.name]?.arguments
+        let isCurrent = context.state.startTime != nil && context.state.newerFiles.isEmpty
+        if let obstacle = migration.migrationRefusal(to: wanted, running: isCurrent ? running : nil)
+        {
+          return PartOutcome(.refused(obstacle))
+        }
+        startup = startup ?? Difference(field: migration.field, fix: .write(migration.file))
+      } else if corrections == .postponed, installed.isAdopted, !settings.isMigrated {
+        return PartOutcome(.unchanged(reason: Self.adoptedUnitReason))
+      }
+      var others = self.supportFileDifferences(installed, digest)
+      let unlinked = try facts.read(MachineFacts.fact, on: self.node.host).unlinkedDropIns
+      // A restart links the drop-in that it has activated.
+      let writesInPlace = migration.isNeeded && !context.state.unit(self.node.role).isRunning
+      if writesInPlace || installed.isAdopted && unlinked.contains(migration.file.path) {
+        others.append(self.dropInLinkDifference(migration))
+      }
+      return self.outcome(startup, others, installed, context)
+    }
+  }
+
+  private static let adoptedUnitReason = "an equivalent unit from another tool is installed"
+
+  /// Returns whether the unit file is missing, is ours and outdated, or starts the other role.
+  private func needsReplacement(_ installed: InstalledUnit, _ settings: EffectiveSettings) -> Bool {
+    installed.isAdopted
+      ? settings.command.role.map { $0 != node.role } ?? false
+      : installed.text != NodeScripts.unit(node.role)
+  }
+
+  private func postponedOutcome(_ migration: UnitMigration, _ wanted: K3sSettings)
+    -> ComparisonOutcome
+  {
+    var warning = migration.migrationRefusal(to: wanted, running: nil)
+    warning?.severity = .warning
+    return .unchanged(
+      reason: "its flags will move to config.yaml at the next restart", warning: warning)
+  }
+
+  /// The refusal for a rotation after which the credentials that another tool installed would be invalid.
+  private func rotationNeedsMigration(_ settings: EffectiveSettings) -> Diagnostic? {
+    guard [.token, .authorities].contains(node.cluster.rotation?.subject) else { return nil }
+    let first =
+      settings.dropIn(replacing: "token-file").map { "remove token-file from \($0), then" }
+      ?? "first"
+    return Diagnostic(
+      "\(node.host) still starts k3s with the token that another tool installed",
+      reason: "if k3s restarted during the rotation, it would fail to start with that token",
+      remedy: "\(first) migrate all nodes with a rolling restart: helix-infra certificate rotate",
+      at: node.place)
+  }
+
+  /// Returns the outcome for a set of fixes, of which only `startup` requires a restart.
+  private func outcome(
+    _ startup: Difference?, _ others: [Difference], _ installed: InstalledUnit,
+    _ context: NodeContext
+  ) -> PartOutcome {
+    let differences = [startup].compactMap(\.self) + others
+    guard !differences.isEmpty else {
+      return PartOutcome(
+        .unchanged(reason: installed.isManaged ? "unit is up to date" : Self.adoptedUnitReason))
+    }
+    let isNew = installed.text == nil && !installed.isAdopted
+    func change(_ placement: StartupFile.Placement) -> ResourceChange {
+      ResourceChange(
+        isNew ? .create : .update, fields: differences.map(\.field),
+        reason: isNew
+          ? "unit file does not exist"
+          : installed.isAdopted && startup != nil
+            ? "a drop-in replaces the unit's flags with config.yaml"
+            : "unit file or related files differ",
+        needsRestart: startup != nil,
+        steps: [
+          step(
+            "write",
+            "write the \(installed.service ?? node.role.service) systemd unit on \(node.host)",
+            on: node.host, differences.map { $0.instruction(placement) })
+        ])
+    }
+    guard startup != nil else { return PartOutcome(.change(change(.inPlace))) }
+    // The scripts are staged and rolled back together with a new unit.
+    return replace(differences.compactMap(\.file).map(StartupFile.text), context, change: change)
+  }
+}
+
+// MARK: - Files and links
+
+extension K3sUnit {
+  /// The files and scripts that install the unit on a host without k3s.
+  package var newHostSetup: (files: [FileWrite], scripts: [String]) {
+    let links = Dictionary(InstalledUnit.commands.map { ($0, InstalledUnit.Link.none) }) { $1 }
+    let emptyUnit = InstalledUnit.empty(links: links)
+    let differences = [unitDifference(emptyUnit)] + supportFileDifferences(emptyUnit) { $0 }
+    return (differences.compactMap(\.file), differences.compactMap(\.script))
+  }
+
+  /// One difference and its fix.
+  private struct Difference {
+    enum Fix {
+      case write(FileWrite)
+      case run(script: String)
+    }
+
+    var field: FieldChange
+    var fix: Fix
+
+    var file: FileWrite? { if case .write(let file) = fix { file } else { nil } }
+    var script: String? { if case .run(let script) = fix { script } else { nil } }
+
+    func instruction(_ placement: StartupFile.Placement) -> Instruction {
+      switch fix {
+      case .write(let file): StartupFile.text(file).instruction(placement)
+      case .run(let script): .run(script: script)
+      }
+    }
+  }
+
+  private func supportFileDifferences(_ installed: InstalledUnit, _ digest: (String) -> String)
+    -> [Difference]
+  {
+    // The environment file and the scripts refer to the unit by its default name.
+    guard installed.service ?? node.role.service == node.role.service else {
+      return linkDifferences(installed)
+    }
+    return [environmentDifference(installed)].compactMap(\.self)
+      + scriptDifferences(installed, digest)
+      + linkDifferences(installed)
+  }
+
+  private func unitDifference(_ installed: InstalledUnit) -> Difference {
+    let path = K3sPaths.unit(node.role)
+    let text = NodeScripts.unit(node.role)
+    return Difference(
+      field: FieldChange(path, diff: unifiedDiff(from: installed.text ?? "", to: text)).generated,
+      fix: .write(FileWrite(path: path, content: TemplateText(text))))
+  }
+
+  private func dropInLinkDifference(_ migration: UnitMigration) -> Difference {
+    Difference(
+      field: FieldChange(
+        migration.file.path,
+        note: "becomes a link into /etc/rancher/k3s, so that it is uninstalled with k3s"),
+      fix: .run(script: "\(ScriptLibrary.dropInLink)\nhelix_link_drop_ins"))
+  }
+
+  /// Returns the fix for the environment file; helix-infra manages its mode, and the user its content.
+  private func environmentDifference(_ installed: InstalledUnit) -> Difference? {
+    guard installed.environmentMode != "600 root" else { return nil }
+    // Another tool's unit may not read this file.
+    if installed.isAdopted, installed.environmentMode == nil { return nil }
+    let path = K3sPaths.environment(node.role)
+    let field = FieldChange(path, before: installed.environmentMode, after: "600 root")
+    return Difference(
+      field: field.before == nil ? field.generated : field,
+      fix: .run(
+        script: "umask 077; [ -e \(path) ] || : >\(path); chown root: \(path) && chmod 600 \(path)")
+    )
+  }
+
+  private func scriptDifferences(
+    _ installed: InstalledUnit, _ digest: (String) -> String
+  ) -> [Difference] {
+    let scripts = [
+      (K3sPaths.killScript, NodeScripts.kill(on: node)),
+      (
+        K3sPaths.uninstallScript(node.role),
+        NodeScripts.uninstall(node.role, in: node.dataDirectory)
+      ),
+    ]
+    return scripts.compactMap { path, text in
+      let installedDigest = installed.scripts[path]
+      guard installedDigest != "other", installedDigest != digest(text) else { return nil }
+      // The facts have only a digest of the installed script.
+      let field = FieldChange(
+        path, before: installedDigest.map(abbreviatedHash), after: abbreviatedHash(digest(text)),
+        diff: unifiedDiff(from: "", to: text))
+      return Difference(
+        field: field.generated,
+        fix: .write(FileWrite(path: path, content: TemplateText(text), mode: "0755")))
+    }
+  }
+
+  private func linkDifferences(_ installed: InstalledUnit) -> [Difference] {
+    InstalledUnit.commands.filter { installed.links[$0] == InstalledUnit.Link.none }.map { name in
+      let path = "/usr/local/bin/\(name)"
+      return Difference(
+        field: FieldChange(path, after: "k3s").generated,
+        fix: .run(script: "[ -e \(path) ] || ln -sfn k3s \(path)"))
+    }
+  }
+}

@@ -1,0 +1,38 @@
+import HelixCluster
+import HelixModel
+
+/// The settings that `init` of earlier versions imported with another value than k3s uses, such as `y`, `~` or `1.10`.
+///
+/// The user has not asked for these values, so they alone do not restart an adopted node.
+struct MisimportedSettings {
+  private let node: K3sNode
+  private(set) var keys: Set<String> = []
+
+  init(
+    _ node: K3sNode, _ config: InstalledConfig, _ unit: InstalledUnit, declared: K3sSettings,
+    _ fingerprints: any Fingerprinter
+  ) throws(Diagnostic) {
+    self.node = node
+    guard unit.isAdopted, case let former = config.decoded(by: K3sConfigReader.legacyEntries),
+      former != config,
+      let actual = EffectiveSettings(config, unit, node.role)?.declarable,
+      let imported = EffectiveSettings(former, unit, node.role)?.declarable
+    else { return }
+    for key in Set(declared.values.keys).union(actual.values.keys) {
+      let value = declared.comparable(key)
+      if try fingerprints.areSame(actual.comparable(key), value) { continue }
+      if try fingerprints.areSame(imported.comparable(key), value) { keys.insert(key) }
+    }
+  }
+
+  var warning: Diagnostic? {
+    guard !keys.isEmpty else { return nil }
+    let names = keys.sorted().joined(separator: ", ")
+    return Diagnostic(
+      "k3s on \(node.host) uses another value than the inventory has for: \(names)",
+      reason: "k3s reads y as true, 1.10 as 1.1 and null as unset, and trims blanks; this"
+        + " difference causes no restart, but the next restart may apply the inventory's value",
+      remedy: "declare the value that the annotation k3s.io/node-args of node \(node.name) shows",
+      at: node.place, severity: .warning)
+  }
+}

@@ -1,0 +1,160 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixPreflight
+import HelixRollout
+package import HelixSpec
+
+/// The built-in role that installs, reconfigures and upgrades a highly available k3s cluster.
+package enum K3sRole: BuiltInRole {
+  package static let role = RoleSpec.k3s
+
+  package static func resources(
+    for call: RoleCall, inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    try K3sPhases(call, inventory: inventory, rotation: nil).resources
+  }
+}
+
+/// The phases of an install, a rolling restart and an upgrade.
+///
+/// All three use the same list; a phase that has nothing to change adds no steps. The resources
+/// declare the dependencies that enforce this order, and `RolloutDependencies` orders the nodes.
+struct K3sPhases {
+  var resources: [any Resource] {
+    let phases: [[any Resource]] = [
+      preflightChecks,
+      // The before-all hook runs before these four phases, and the after-all hook after them.
+      cluster.withRunHooks(
+        of: call,
+        around: [
+          snapshotDirectories,
+          virtualIP,
+          snapshotBeforeUpgrade,
+          rollout,  // servers one at a time, then agents in batches; see below
+        ]),
+      labelsAndTaints,  // a new NoExecute or startup taint is set before the rollout instead
+      // `K3sContainers` then restarts any containers that predate a snapshot restore.
+      remainingVersions,  // an upgrade across several minor versions continues in the next run
+      kubeconfig,
+    ]
+    return phases.flatMap(\.self)
+  }
+
+  /// The phases of one node, between its before and after hooks.
+  private func rollout(on node: K3sNode) -> [any Resource] {
+    let service = K3sService(node: node)
+    let cordons = cluster.cordons(node.role)
+    let checksComponents = node.role == .server && cluster.upgradesOverSSH
+    let phases: [[any Resource]] = [
+      checksComponents ? [ComponentBaseline(node: node)] : [],
+      cordons ? [K3sDrain(node: node)] : [],  // cordon and drain, if the version changes
+      service.parts,  // stage the files that k3s starts with; copy images
+      [K3sStaleNode(node: node)],  // delete the old Node of a reinstalled host
+      [service],  // start, or restart with health check and rollback: Scripts/restart-k3s.sh
+      cordons ? [K3sUncordon(node: node)] : [],
+    ]
+    // The check follows the after hook, which may be what makes the node schedulable again.
+    let check: [any Resource] = checksComponents ? [ComponentCheck(node: node)] : []
+    return NodeHooks(restart: node).around(phases.flatMap(\.self)) + check
+  }
+
+  private let call: RoleCall
+  private let spec: ClusterSpec
+  private let cluster: K3sCluster
+  /// The nodes of this play, servers first.
+  private let nodes: [K3sNode]
+
+  init(_ call: RoleCall, inventory: Inventory, rotation: (any KeyRotation)?) throws(Diagnostics) {
+    let spec = try call.clusterSpec(in: inventory, for: K3sRole.role)
+    var cluster = try K3sCluster(
+      spec, inventory: inventory,
+      managed: Set(call.hosts).union(call.earlier[K3sRole.role.name] ?? []), given: call.given)
+    cluster.rotation = rotation
+    if rotation == nil { try cluster.refuseNonMembers(call) }
+    (self.call, self.spec, self.cluster) = (call, spec, cluster)
+    // Agents do not have the encryption key of Secrets.
+    nodes = cluster.nodes(of: call).filter {
+      $0.role == .server || rotation?.subject != .secretsKey
+    }
+  }
+}
+
+extension K3sPhases {
+  private var servers: [K3sNode] { nodes.filter { $0.role == .server } }
+
+  /// Whether this play is the first with servers, which runs the cluster-wide phases of an upgrade.
+  private var isFirstUpgradePlay: Bool {
+    let earlier = call.earlier[K3sRole.role.name] ?? []
+    return cluster.upgradesOverSSH && !servers.isEmpty
+      && !cluster.servers.contains { earlier.contains($0.host) }
+  }
+
+  private var preflightChecks: [any Resource] {
+    nodes.map { node in
+      var preflight = K3sPreflight(node: node)
+      if node.host == nodes.last?.host { preflight.leftovers = undeclaredVirtualIPs }
+      return preflight
+    }
+  }
+
+  /// The resources that remove an undeclared virtual IP; only a run on all nodes can verify that it is unused.
+  private var undeclaredVirtualIPs: [UndeclaredVirtualIP] {
+    guard !cluster.usesVirtualIP, cluster.rotation == nil,
+      cluster.members.allSatisfy({ cluster.managed.contains($0.host) })
+    else { return [] }
+    return cluster.servers.map { UndeclaredVirtualIP(cluster: cluster, host: $0.host) }
+  }
+
+  private var snapshotDirectories: [any Resource] {
+    servers.compactMap { SnapshotDirectory(on: $0) }
+  }
+
+  /// The virtual IP, which precedes k3s so that joining nodes can reach it.
+  private var virtualIP: [any Resource] {
+    guard spec.k3s.usesVirtualIP, let endpoint = spec.k3s.endpoint else { return [] }
+    return servers.map {
+      VirtualIP(
+        cluster: cluster, member: $0.member, ipAddress: endpoint.value, location: endpoint.location)
+    }
+  }
+
+  private var snapshotBeforeUpgrade: [any Resource] {
+    isFirstUpgradePlay ? [ClusterSnapshot(cluster: cluster)] : []
+  }
+
+  /// The rolling restart, with the phases that a rotation adds around it.
+  private var rollout: [any Resource] {
+    let restart = nodes.flatMap(rollout(on:))
+    return cluster.rotation?.phases(of: cluster, restart: restart) ?? restart
+  }
+
+  private var labelsAndTaints: [any Resource] {
+    let fact = K3sLabelsAndTaints.fact(of: cluster)
+    return nodes.map { K3sLabelsAndTaints(node: $0, fact: fact) }
+  }
+
+  private var remainingVersions: [any Resource] {
+    isFirstUpgradePlay && cluster.upgrade?.through.isEmpty == false
+      ? [RemainingUpgrades(cluster: cluster)] : []
+  }
+
+  /// The kubeconfig, written by the play with the last server unless the run is limited to some servers.
+  private var kubeconfig: [any Resource] {
+    guard !servers.isEmpty, let kubeconfig = spec.kubeconfig,
+      cluster.servers.allSatisfy({ cluster.managed.contains($0.host) })
+    else { return [] }
+    return [ClusterKubeconfig(cluster: cluster, spec: kubeconfig)]
+  }
+}
+
+extension KeyRotation {
+  package func resources(
+    for spec: ClusterSpec, in inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let call = RoleCall(
+      role: K3sRole.role.name, hosts: inventory.hosts.map(\.name), given: [K3sRole.role.name],
+      location: spec.name.location)
+    return try K3sPhases(call, inventory: inventory, rotation: self).resources
+  }
+}

@@ -1,0 +1,228 @@
+import HelixCluster
+package import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The admin kubeconfig on the machine that runs helix-infra.
+///
+/// Every server has its own admin certificate, so the file is current if it matches that of any running server. In a
+/// merged file, only the address, CA, certificate and key are compared.
+struct ClusterKubeconfig: Resource {
+  let cluster: K3sCluster
+  let spec: KubeconfigSpec
+  /// Whether the `kubeconfig` command requested the file, which is then fetched even if it is current.
+  var isRequested = false
+
+  var address: ResourceAddress { .kubeconfig }
+  var location: SourceLocation? { spec.path.location }
+
+  var dependencies: [Dependency] {
+    Dependency.on(cluster.managedServers.map { ClusterState.service($0.host) }, .selected)
+  }
+
+  private var rewrite: KubeconfigRewrite? {
+    (cluster.endpointURL ?? cluster.servers.first.map(cluster.url)).map {
+      KubeconfigRewrite(server: $0, name: cluster.name)
+    }
+  }
+
+  private var localFact: Fact<KubeconfigContent?> {
+    KubeconfigContent.localFact(at: spec.path.value, name: cluster.name)
+  }
+
+  var requiredFacts: [FactQuery] {
+    let served = rewrite.map { rewrite in
+      cluster.servers.map { FactQuery(KubeconfigContent.serverFact(rewrite), on: $0.host) }
+    }
+    return cluster.facts.clusterState + (served ?? []) + [FactQuery(localFact, on: .controller)]
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let local = try facts.read(localFact, on: .controller)
+    if isRequested { try requireInstalled(clusterState) }
+    guard let rewrite, let source = source(clusterState) else {
+      return .deferred(
+        Diagnostic("no server of \(cluster.name) has a kubeconfig yet", at: spec.path.location)
+      )
+    }
+    if let local, !spec.merge, local.clusterCount > 1 || !local.hasOwnEntry {
+      return .refused(containsOtherClusters)
+    }
+    let renews = [.certificates, .authorities].contains(cluster.rotation?.subject)
+    let isRenewed = renews && facts.changing(ClusterState.service(source)) != nil
+    if !isRequested, !isRenewed, let local, try isCurrent(local, rewrite, clusterState, &facts) {
+      return .unchanged(reason: "\(spec.path.value) already points to cluster \(cluster.name)")
+    }
+    if !isRequested, clusterState.isStopped, local?.mode == "600" {
+      return .unchanged(reason: "not compared, because no server is running")
+    }
+    var change = change(
+      local, isRequested ? avoidingStoppedServers(rewrite, clusterState) : rewrite, source,
+      isRenewed ? "the certificates are being rotated" : nil)
+    if let local, try replacesAnotherCluster(local, rewrite, source, &facts) {
+      addBackup(to: &change, of: local)
+    }
+    return .change(change)
+  }
+
+  /// Returns the server to fetch the file from: one that runs, has data, or initializes the cluster.
+  private func source(_ clusterState: ClusterState) -> HostName? {
+    switch clusterState.status {
+    case .running: clusterState.runningServers.first?.host
+    case .stopped: clusterState.serversWithData.first?.host
+    case .new: cluster.servers.first?.host
+    case .undetermined, .inconsistent: nil
+    }
+  }
+
+  private func requireInstalled(_ clusterState: ClusterState) throws(Diagnostic) {
+    switch clusterState.status {
+    case .running, .stopped: return
+    case .inconsistent(let diagnostic): throw diagnostic
+    case .undetermined(let diagnostic):
+      throw clusterState.unreachableServers.min { $0.key < $1.key }?.value ?? diagnostic
+    case .new:
+      throw Diagnostic(
+        "cluster \(cluster.name) has no kubeconfig yet", reason: "k3s has not run on any server",
+        remedy: "create the cluster: helix-infra apply")
+    }
+  }
+
+  /// Returns the rewrite for a running server if another server is down and no endpoint responds.
+  private func avoidingStoppedServers(
+    _ rewrite: KubeconfigRewrite, _ clusterState: ClusterState
+  ) -> KubeconfigRewrite {
+    let running = clusterState.runningServers
+    guard let server = running.first, running.count < cluster.servers.count,
+      !clusterState.isEndpointServing
+    else { return rewrite }
+    return KubeconfigRewrite(server: cluster.url(server), name: rewrite.name)
+  }
+
+  private func isCurrent(
+    _ local: KubeconfigContent, _ rewrite: KubeconfigRewrite, _ clusterState: ClusterState,
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> Bool {
+    guard local.mode == "600" else { return false }
+    for server in clusterState.runningServers {
+      let served = try facts.read(KubeconfigContent.serverFact(rewrite), on: server.host)
+      guard let served, !served.values.isEmpty else { continue }
+      if merges(into: local)
+        ? served.values.isSubset(of: local.values) : served.values == local.values
+      {
+        return true
+      }
+    }
+    return false
+  }
+
+  /// Returns whether to merge instead of overwrite: if configured, or to preserve a namespace that the user has set.
+  private func merges(into local: KubeconfigContent?) -> Bool {
+    spec.merge || local?.hasNamespace == true
+  }
+
+  /// Whether the file has entries of this cluster's name with neither its address nor its CA.
+  ///
+  /// A rebuilt cluster keeps its address, and a cluster that failed over keeps its CA.
+  private func replacesAnotherCluster(
+    _ local: KubeconfigContent, _ rewrite: KubeconfigRewrite, _ source: HostName,
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> Bool {
+    guard local.hasOwnEntry, local.entryServer != rewrite.server else { return false }
+    guard let ca = local.entryCA else { return true }
+    return try facts.read(KubeconfigContent.serverFact(rewrite), on: source)?.values.contains(ca)
+      != true
+  }
+
+  private func addBackup(to change: inout ResourceChange, of local: KubeconfigContent) {
+    let path = spec.path.value
+    let backup = step(
+      "backup", "back up \(path)", on: .controller,
+      [
+        .run(
+          script: """
+            # back up \(path)
+            \(KubeconfigContent.resolvePathScript(path))
+            helix_copy=$helix_path.backup-$(date -u +%Y%m%dT%H%M%SZ)
+            (umask 077; set -C; cat <"$helix_path" >"$helix_copy")
+            printf '\(Command.notePrefix)copied to %s\\n' "$helix_copy"
+            """)
+      ])
+    for index in change.steps.indices { change.steps[index].after.append(backup.id) }
+    change.steps.insert(backup, at: 0)
+    change.reason = "\(path) has another cluster named \(cluster.name)"
+    change.fields[0].before = "another cluster" + (local.entryServer.map { " at \($0)" } ?? "")
+    change.warnings.append(
+      Diagnostic(
+        "the entries named \"\(cluster.name)\" in \(path) will be replaced",
+        reason: "they have neither the CA nor the address of this cluster; the file is first copied"
+          + " to \(path).backup-TIME",
+        remedy: "to keep using them, rename that cluster, user and context in the file, or choose"
+          + " another kubeconfig path",
+        at: spec.path.location, severity: .warning))
+  }
+
+  private func change(
+    _ local: KubeconfigContent?, _ rewrite: KubeconfigRewrite, _ source: HostName, _ reason: String?
+  ) -> ResourceChange {
+    let fetch = Fetch(
+      script: rewrite.script, localPath: spec.path.value,
+      disposal: merges(into: local) ? .mergeKubeconfig : .replace)
+    let waits = cluster.managed.contains(source) ? [ClusterState.service(source)] : []
+    return ResourceChange(
+      local == nil ? .create : .update,
+      fields: [
+        FieldChange(
+          spec.path.value, before: local.map { _ in "different certificate, address or file mode" },
+          after: "\(cluster.name) at \(rewrite.server)")
+      ],
+      reason: reason
+        ?? (local == nil
+          ? "\(spec.path.value) does not exist" : "\(spec.path.value) is out of date"),
+      dependencies: Dependency.on(waits),
+      steps: [step("fetch", "fetch the kubeconfig from \(source)", on: source, [.fetch(fetch)])])
+  }
+
+  private var containsOtherClusters: Diagnostic {
+    Diagnostic(
+      "\(spec.path.value) contains other clusters",
+      reason: "the file would be overwritten with one that contains only \(cluster.name)",
+      remedy: "set kubeconfig.merge to true in cluster.yaml, or change kubeconfig.path",
+      at: spec.path.location)
+  }
+}
+
+extension ResourceAddress {
+  /// The address of the local kubeconfig.
+  package static let kubeconfig: ResourceAddress = ResourceAddress(.cluster, kind: "kubeconfig")
+}
+
+/// Rewrites a server's admin kubeconfig for remote use, with the cluster's external address and name.
+struct KubeconfigRewrite: Sendable, Hashable {
+  /// The external address of the API, such as `https://192.0.2.1:6443`.
+  var server: String
+  /// The name of the cluster, context and user entries.
+  var name: String
+
+  /// The script that prints the rewritten file.
+  ///
+  /// The original entries are named `default`, or as `write-kubeconfig-name` sets (k3s 469d009fb,
+  /// pkg/clientaccess/kubeconfig.go).
+  var script: String {
+    let quoted = Self.escaped(yamlText(name))
+    let expressions =
+      [#"s|^\( *server:\) .*|\1 \#(Self.escaped(server))|"#]
+      + ["name", "cluster", "user", "current-context"].map { key in
+        #"s|^\([ -]*\#(key):\) [^{].*|\1 \#(quoted)|"#
+      }
+    return "sed "
+      + expressions.map { "-e " + shellQuoted($0) }.joined(separator: " \\\n  ")
+      + " \(K3sPaths.kubeconfig)"
+  }
+
+  /// Escapes text for the replacement of sed's `s|…|…|`.
+  private static func escaped(_ text: String) -> String {
+    text.map { #"\|&"#.contains($0) ? "\\\($0)" : "\($0)" }.joined()
+  }
+}

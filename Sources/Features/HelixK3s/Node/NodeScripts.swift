@@ -1,0 +1,135 @@
+import HelixCluster
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The systemd unit and the scripts next to k3s, laid out as the official installer lays them out.
+package enum NodeScripts {
+  static func unit(_ role: K3sNodeRole) -> String {
+    """
+    # \(GeneratedFile.mark); settings belong into \(K3sPaths.config)
+    [Unit]
+    Description=k3s \(role.rawValue)
+    Documentation=https://k3s.io
+    Wants=network-online.target
+    After=network-online.target
+
+    [Service]
+    Type=notify
+    User=root
+    EnvironmentFile=-/etc/default/%N
+    EnvironmentFile=-/etc/sysconfig/%N
+    EnvironmentFile=-\(K3sPaths.environment(role))
+    KillMode=process
+    Delegate=yes
+    LimitNOFILE=1048576
+    LimitNPROC=infinity
+    LimitCORE=infinity
+    TasksMax=infinity
+    TimeoutStartSec=0
+    Restart=always
+    RestartSec=5s
+    ExecStartPre=-/sbin/modprobe br_netfilter
+    ExecStartPre=-/sbin/modprobe overlay
+    ExecStart=\(K3sPaths.binary) \(role.rawValue)
+
+    [Install]
+    WantedBy=multi-user.target
+
+    """
+  }
+
+  /// Stops k3s and everything that it started, and removes its networks and mounts; data is kept.
+  static let kill: String = kill(in: .standard)
+
+  /// Returns the kill script that a node stores; only with `docker: true` does it use Docker.
+  static func kill(on node: K3sNode) -> String {
+    let usesDocker = node.cluster.settings(of: node.host, node.role)["docker"]?.texts == ["true"]
+    guard usesDocker || node.dataDirectory != .standard else { return kill }
+    return kill(in: node.dataDirectory, stopDockerPods: usesDocker ? killDockerPods : "")
+  }
+
+  /// Returns the kill script for a data directory.
+  ///
+  /// k3s also runs binaries that are already extracted in the default directory (cmd/k3s/main.go, `extract`).
+  static func kill(in data: K3sDataDirectory, stopDockerPods: String = "") -> String {
+    let shims = [data, .standard].map { "\($0.path)/data/*/bin/containerd-shim*" }.uniqued()
+    return renderStoredScript(
+      PackageResources.k3s_killall_sh,
+      [
+        "data": data.path, "shims": shims.joined(separator: " | "),
+        "custom_binaries": data == .standard ? "" : "\(data.path)/data/*/bin",
+        "stop_docker_pods": stopDockerPods,
+      ])
+  }
+
+  /// The kill script for a host whose settings are unknown.
+  ///
+  /// k3s has these directories only with `docker: true` (pkg/agent/config, `CRIDockerd`).
+  fileprivate static let killOnAnyHost: String = kill(
+    in: .onHost,
+    stopDockerPods: """
+      if [ -d /run/k3s/cri-dockerd ] || [ -d \(K3sDataDirectory.onHost.path)/agent/cri-dockerd ]; then
+      \(killDockerPods)fi
+      """)
+
+  private static let killDockerPods: String = renderStoredScript(
+    PackageResources.kill_docker_pods_sh, [:])
+
+  /// Returns the script that removes k3s from a host, including its data.
+  static func uninstall(_ role: K3sNodeRole, in data: K3sDataDirectory = .standard) -> String {
+    guard data == .standard else { return renderUninstall(role, in: data) }
+    return role == .server ? serverUninstall : agentUninstall
+  }
+
+  private static let serverUninstall: String = renderUninstall(.server, in: .standard)
+  private static let agentUninstall: String = renderUninstall(.agent, in: .standard)
+
+  /// Renders the uninstall script, which deletes only the entries of k3s in a custom data directory.
+  ///
+  /// It then treats the default directory in the same way, because that may be a mount of the custom one.
+  private static func renderUninstall(_ role: K3sNodeRole, in data: K3sDataDirectory) -> String {
+    let other: K3sNodeRole = role == .server ? .agent : .server
+    let isCustom = data != .standard
+    let both = "\(data.path) \(K3sDataDirectory.standard.path)"
+    return renderStoredScript(
+      PackageResources.k3s_uninstall_sh,
+      [
+        "service": role.service, "other": other.service,
+        "whole_data_directory": isCustom ? "" : data.path,
+        "own_data_functions": isCustom ? "\(ScriptLibrary.ownData)" : "",
+        "list_own_mounts": isCustom ? "own_mounts \(both);" : "",
+        "remove_own_data": isCustom ? "remove_own_data \(both)" : "",
+      ])
+  }
+
+  /// Returns the instruction that uninstalls k3s and deletes its data.
+  package static func uninstallation(_ role: K3sNodeRole) -> Instruction {
+    let script = renderScript(
+      PackageResources.uninstall_node_sh,
+      [
+        "installed_script": K3sPaths.uninstallScript(role), "role": role.rawValue,
+        "default_service": role.service,
+      ],
+      using: [
+        .killK3s, .ownData, .removeKeepalived,
+        ScriptLibrary("k3s-uninstall.sh", Array(uninstall(role).utf8)),
+        ScriptLibrary("k3s-uninstall-custom.sh", Array(uninstall(role, in: .onHost).utf8)),
+      ])
+    let stillMounted = Diagnostic(
+      "k3s was stopped but not uninstalled",
+      reason: "uninstalling would delete the contents of a mount under the k3s directories",
+      remedy: "unmount the listed paths on the host, then run the same command again; for"
+        + " reset, add --no-snapshot, because the first run already saved the final snapshot")
+    return .launch(
+      BackgroundScript("uninstall k3s", script: script, timeout: 600, failures: [78: stillMounted]))
+  }
+}
+
+extension ScriptLibrary {
+  fileprivate static let ownData = ScriptLibrary("own-data.sh", PackageResources.own_data_sh)
+  /// Defines `helix_kill_k3s`, which stops k3s and its containers.
+  package static let killK3s = ScriptLibrary(
+    "kill-k3s.sh", PackageResources.kill_k3s_sh,
+    using: [.dataDir, ScriptLibrary("k3s-killall.sh", Array(NodeScripts.killOnAnyHost.utf8))])
+}

@@ -1,0 +1,172 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// Records the available packaged components before a server is upgraded over SSH.
+struct ComponentBaseline: K3sResource {
+  static let kind = "k3s-component-baseline"
+  let node: K3sNode
+
+  var dependencies: [Dependency] {
+    dependencies(on: node.prerequisites.filter { $0 != address && $0.kind != K3sDrain.kind })
+      + Dependency.on([node.address(ComponentCheck.kind)], .selected)
+  }
+
+  var ownFacts: [FactQuery] { K3sService(node: node).ownFacts }
+
+  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let round = try UpgradeRound.read(node.cluster, &facts)
+    guard let from = round.changes[node.host],
+      case .change(let restart) = try K3sService(node: node).compare(&facts)
+    else { return .unchanged(reason: "the server is not upgraded") }
+    if try ImageRepair.isPlanned(around: node, &facts) {
+      return .unchanged(reason: "the pending check of another server follows the rollout")
+    }
+    var change = ResourceChange(
+      .update, fields: [FieldChange("packaged components", after: "recorded")],
+      reason: "upgrade from \(from) to \(round.target)",
+      dependencies: Dependency.on([ClusterState.service(node.host)], .planned),
+      steps: [
+        step(
+          "record", "record the available packaged components", on: node.host,
+          [PackagedComponents(on: node.host).record])
+      ])
+    change.rollout = restart.rollout
+    return .change(change)
+  }
+
+  func outcome(
+    whenUnreachable failure: Diagnostic, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome { .unchanged(reason: "the server is not upgraded") }
+
+  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+}
+
+/// Checks the packaged components after a server's upgrade over SSH, and in later runs until the check passes.
+///
+/// A repeated check blocks only upgrades. Where possible it follows other changes, which may fix the failure.
+struct ComponentCheck: K3sResource {
+  static let kind = "k3s-components"
+  let node: K3sNode
+
+  private var baseline: ComponentBaseline { ComponentBaseline(node: node) }
+  var dependencies: [Dependency] { dependencies(on: [baseline.address]) }
+  var ownFacts: [FactQuery] { baseline.ownFacts }
+
+  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if case .change(let recording) = try baseline.compare(&facts) {
+      // A rollback replaces the components again, so it is checked too.
+      var change = self.change(
+        "after the server's upgrade",
+        after: Dependency.on(lastResources([node.member], .server), .finished))
+      change.rollout = recording.rollout
+      return .change(change)
+    }
+    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let willRun =
+      clusterState.runningServers.contains(node.member)
+      || facts.changing(ClusterState.service(node.host)) != nil
+    guard clusterState.states[node.host]?.hasPendingComponentCheck == true, willRun,
+      node.cluster.rotation == nil
+    else { return .unchanged(reason: "no upgrade to check") }
+    return .change(try repeatedCheck(clusterState, &facts))
+  }
+
+  private func repeatedCheck(
+    _ clusterState: ClusterState, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ResourceChange {
+    let cluster = node.cluster
+    let upgrades = try UpgradeRound.read(cluster, &facts).changes
+    let isRepair = try ImageRepair.isPlanned(around: node, &facts)
+    let precedesAgents = !isRepair && !upgrades.isEmpty
+    let precedesServers = !isRepair && cluster.servers.contains { upgrades[$0.host] != nil }
+    let servers = lastResources(precedesServers ? [node.member] : cluster.servers, .server)
+    let agents = lastResources(precedesAgents ? [] : cluster.agents, .agent)
+    let order = isRepair ? "; it runs last, because this run changes how nodes get images" : ""
+    var change = self.change(
+      "the check has not passed since the server's upgrade\(order)",
+      after: Dependency.on(servers + agents, .succeededIfChanged))
+    if isRepair, !upgrades.isEmpty { change.warnings.append(lateCheckWarning) }
+    if precedesServers {
+      change.rollout = clusterState.rolloutDependencies(of: node).position
+      // A server that does not restart must not be the canary.
+      change.rollout?.isHealthy = false
+    }
+    return change
+  }
+
+  private var lateCheckWarning: Diagnostic {
+    Diagnostic(
+      "the remaining nodes are upgraded before the packaged components are checked again",
+      reason: "a node gets new registries, images or environment only with its upgrade; if CoreDNS"
+        + " is still unavailable, pods that are drained or restarted may not start",
+      remedy: "to try the repair on the upgraded server alone, add: --limit \(node.host)",
+      at: node.place, severity: .warning)
+  }
+
+  private func lastResources(_ members: [K3sCluster.Member], _ role: K3sNodeRole)
+    -> [ResourceAddress]
+  {
+    members.flatMap { node.cluster.lastRolloutResources(of: $0.host, role) }
+  }
+
+  private func change(_ reason: String, after dependencies: [Dependency]) -> ResourceChange {
+    ResourceChange(
+      .update, fields: [FieldChange("packaged components", after: "checked")], reason: reason,
+      dependencies: dependencies,
+      steps: [PackagedComponents(on: node.host).check(StepID(address, "check"))])
+  }
+
+  func outcome(
+    whenUnreachable failure: Diagnostic, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome { .unchanged(reason: "the server is not upgraded") }
+
+  func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+    facts.changing(baseline.address) != nil
+  }
+
+  /// Returns the checks that a change of an agent waits for; the rollout order makes servers wait.
+  static func checksAwaited(
+    by change: ResourceChange, of node: K3sNode, _ facts: inout FactReader
+  ) throws(Diagnostic) -> [Dependency] {
+    guard change.rollout?.group == "agents",
+      change.dependencies.targets(.finished).isEmpty,
+      try UpgradeRound.read(node.cluster, &facts).changes[node.host] != nil,
+      try !ImageRepair.isPlanned(around: node, &facts)
+    else { return [] }
+    let checks = node.cluster.managedServers.map { ResourceAddress(host: $0.host, kind: kind) }
+    return Dependency.on(checks, .succeededIfChanged)
+  }
+}
+
+/// Whether a run changes how nodes get images, after the check of an upgraded server has failed.
+///
+/// The failing pod may be on any node, and a node gets new files only together with its upgrade. The check would
+/// therefore block its own repair unless it follows the whole rollout.
+private struct ImageRepair: Sendable {
+  let exists: Bool
+
+  private static let kinds = [K3sRegistries.kind, K3sImages.kind, K3sEnvironment.kind]
+
+  static func isPlanned(
+    around node: K3sNode, _ facts: inout FactReader
+  ) throws(Diagnostic) -> Bool {
+    let cluster = node.cluster
+    let states = try ClusterState.read(cluster, &facts).states
+    let upgrades = try UpgradeRound.read(cluster, &facts).changes
+    let repair = try facts.shared(ImageRepair.self) { (facts) throws(Diagnostic) in
+      for server in cluster.servers
+      where states[server.host]?.hasPendingComponentCheck == true && upgrades[server.host] == nil {
+        let service = K3sService(node: cluster.node(server, .server, at: node.location))
+        for part in service.parts where Self.kinds.contains(part.address.kind) {
+          // The files of a server outside this run were not read.
+          if case .change? = try? part.compare(&facts) { return ImageRepair(exists: true) }
+        }
+      }
+      return ImageRepair(exists: false)
+    }
+    return repair.exists
+  }
+}

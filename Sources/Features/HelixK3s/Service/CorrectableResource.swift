@@ -1,0 +1,49 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixRollout
+
+/// A k3s file whose `Corrections` can be postponed until the node restarts for another reason.
+package protocol CorrectableResource: ServicePart {
+  func outcome(
+    _ corrections: Corrections, _ facts: inout FactReader
+  ) throws(Diagnostic) -> PartOutcome
+}
+
+extension CorrectableResource {
+  package var requiredFacts: [FactQuery] {
+    node.cluster.facts.clusterState + [FactQuery(K3sHostState.fact, on: node.host)]
+      + K3sService(node: node).ownFacts
+  }
+
+  package func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+    let corrected = try outcome(.written, &facts)
+    if case .unchanged = corrected.comparison { return corrected }
+    guard try K3sService(node: node).postponesCorrections(&facts) else { return corrected }
+    return try outcome(.postponed, &facts)
+  }
+}
+
+extension K3sService {
+  /// Whether the node is a member that has no reason to restart other than corrections.
+  ///
+  /// A stopped member is corrected before it starts, unless it is adopted: only a restart can roll a migration back.
+  fileprivate func postponesCorrections(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
+    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let state = try facts.read(K3sHostState.fact, on: node.host)
+    let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
+    guard state.unit(node.role).isRunning || unit.isAdopted, clusterState.isMember(node.role, state)
+    else {
+      return false
+    }
+    for part in parts {
+      if let file = part as? any CorrectableResource {
+        if try file.outcome(.postponed, &facts).needsRestart { return false }
+      } else if try part.partOutcome(&facts).needsRestart {
+        return false
+      }
+    }
+    let changing = try otherRestartReasons(&facts)
+    return RestartDecision.reasons(node, state, clusterState, changing: changing).isEmpty
+  }
+}

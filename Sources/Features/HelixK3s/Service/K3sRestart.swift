@@ -1,0 +1,215 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// A restart with staged files that rolls back automatically if the node fails its health check.
+///
+/// Scripts/restart-k3s.sh is the whole procedure. It runs on the host and completes if SSH disconnects.
+struct K3sRestart {
+  let node: K3sNode
+  /// The name of the node's unit, without `.service`.
+  let service: String
+  /// The version that the node must report; nil if any is accepted.
+  let release: K3sVersion?
+  let files: [StagedFile]
+  /// Whether the old files would work once k3s has run with the new ones.
+  let canRollBack: Bool
+  /// Seconds for which a canary must stay healthy.
+  let watch: Int
+  /// The snapshot to save while k3s is stopped; nil unless a server with SQLite is upgraded.
+  var snapshot: SQLiteSnapshot?
+  /// The name of the etcd snapshot from before an upgrade; nil unless a server with etcd is upgraded.
+  var etcdSnapshot: String?
+  /// Whether an interrupted run has already restarted k3s, so that only the verification is left.
+  var resumes = false
+
+  struct SQLiteSnapshot {
+    let name: String
+    /// Whether the minor version changes, in which case a rollback always restores the snapshot.
+    let crossesMinor: Bool
+  }
+
+  /// Seconds for a new version to become healthy, which may have to convert data first.
+  private static let healthTimeout = 600
+
+  var instruction: Instruction {
+    let title =
+      resumes ? "verify the interrupted k3s restart on \(node.host)" : "restart k3s on \(node.host)"
+    return .launch(
+      BackgroundScript(
+        title, script: script, timeout: timeout, failures: failures,
+        diagnosis: JoinDiagnosis.afterRestart.name))
+  }
+
+  private var verification: ChangeVerification { ChangeVerification(node: node, watch: watch) }
+
+  /// The time for an interrupted rollback, the restart, its verification, and a rollback that waits for the node's
+  /// conditions.
+  ///
+  /// Each of the restarts may wait for quorum. With SQLite, a rollback may restart k3s twice, and the data is copied up to
+  /// three times; the containers then get an hour to restart.
+  private var timeout: Int {
+    3 * Self.healthTimeout + verification.timeout + 840
+      + (snapshot == nil ? 0 : Self.healthTimeout + 3 * SQLiteServer.copyTimeout + 3600)
+  }
+
+  private func pathPrefix(ofSnapshot name: String?) -> String {
+    name.map { SnapshotList.pathPrefix($0, of: node.cluster, on: node.host) } ?? ""
+  }
+
+  /// Returns the instruction that verifies the change of an interrupted restart, for a node that is ready.
+  ///
+  /// The interrupted run may not have finished its canary, so the node is watched as one.
+  static func resume(on node: K3sNode, service: String) -> Instruction {
+    K3sRestart(
+      node: node, service: service, release: nil, files: [], canRollBack: true,
+      watch: node.cluster.rollout.watch, resumes: true
+    ).instruction
+  }
+
+  private var script: String {
+    renderScript(
+      PackageResources.restart_k3s_sh,
+      [
+        "host": node.host, "node": node.name, "role": node.role.rawValue,
+        "service": service, "version": release?.description ?? "",
+        "has_network": node.cluster.providesNetwork,
+        "files": files.map(\.path).joined(separator: " "),
+        "removed": files.filter(\.isRemoval).map(\.path).joined(separator: " "),
+        "digest": RolledBackChange.digest(of: files), "can_roll_back": canRollBack,
+        "rotation": rotation, "watch": watch, "longest": Self.healthTimeout,
+        "watch_setting": node.cluster.rollout.watch,
+        "known_errors": Self.knownErrors, "fatal_errors": Self.fatalErrors,
+        "resumes": resumes, "snapshot_prefix": pathPrefix(ofSnapshot: snapshot?.name),
+        "etcd_snapshot_prefix": pathPrefix(ofSnapshot: etcdSnapshot),
+        "rollback_heading": BackgroundScript.failedRollbackHeading,
+        "restores_data": snapshot?.crossesMinor == true ? "always" : "if-needed",
+      ],
+      using: [
+        .etcdMembers, .etcdQuorum, .kubectl, verification.library, .stagedFiles, .restartService,
+        .sqliteUpgrade, .restartOutcome,
+      ])
+  }
+
+  private var rotation: String {
+    switch node.cluster.rotation?.subject {
+    case .certificates: "certificates"
+    case .authorities: "authorities"
+    case .token, .secretsKey: "secret"
+    case nil: ""
+    }
+  }
+
+  /// Computed once: a plan may have hundreds of restarts.
+  private static let knownErrors = patterns { _ in true }
+  private static let fatalErrors = patterns(where: \.isFatal)
+
+  private static func patterns(where isIncluded: (TimeoutDiagnosis.KnownError) -> Bool) -> String {
+    JoinDiagnosis.afterRestart.knownErrors.filter(isIncluded).map(\.pattern).joined(separator: "\n")
+  }
+}
+
+extension ScriptLibrary {
+  fileprivate static let stagedFiles = ScriptLibrary(
+    "staged-files.sh", PackageResources.staged_files_sh,
+    using: [.selinuxLabel, .k3sLabel, .dropInLink])
+  fileprivate static let restartService = ScriptLibrary(
+    "restart-service.sh", PackageResources.restart_service_sh,
+    using: [.nodeHealth, .k3sJournal, .serviceFiles])
+  fileprivate static let restartOutcome = ScriptLibrary(
+    "restart-outcome.sh", PackageResources.restart_outcome_sh, using: [.newestSnapshot])
+  static let etcdQuorum = ScriptLibrary(
+    "etcd-quorum.sh", PackageResources.etcd_quorum_sh, using: [.etcdLeadership])
+}
+
+// MARK: - Failures
+
+extension K3sRestart {
+  /// The exit statuses of the script; the executor recognizes the first as the status of any rollback.
+  private enum Failure: Int {
+    case rolledBack = 81
+    case unhealthyAfterRollback = 82
+    case kept = 83
+    case nothingToRollBack = 84
+    case notSaved = 85
+    case unverified = 86
+    case notRestarted = 87
+    case upgradeKept = 88
+  }
+
+  private var failures: [Int: Diagnostic] {
+    let logs = FixCommand.logs(of: node.host)
+    var failures = [
+      Failure.rolledBack.rawValue: Diagnostic(
+        "\(node.host) failed its health check; the change was rolled back",
+        reason: "the node is healthy again with its previous files",
+        remedy: "correct the change and run apply again; for the k3s log: \(logs)"),
+      Failure.unhealthyAfterRollback.rawValue: Diagnostic(
+        "\(node.host) failed its health check and is still unhealthy after the rollback",
+        reason: "the previous files are restored, and the output shows both failures",
+        remedy: recoveryRemedy),
+      Failure.kept.rawValue: Diagnostic(
+        "\(node.host) failed its health check; the change was not rolled back",
+        reason: "a rollback stops its etcd member, and etcd could lose quorum without it",
+        remedy: "run apply again once the other servers are healthy, which rolls the change back;"
+          + " to check them: helix-infra status"),
+      Failure.nothingToRollBack.rawValue: Diagnostic(
+        "\(node.host) failed its health check after the restart", remedy: recoveryRemedy),
+      Failure.unverified.rawValue: Diagnostic(
+        "cannot verify the change on \(node.host); the change was not rolled back",
+        reason: "k3s is running, but the Kubernetes API stopped responding",
+        remedy: "run apply again once the API responds; to check the servers: helix-infra status"),
+      Failure.notRestarted.rawValue: Diagnostic(
+        "k3s on \(node.host) was not restarted, because etcd would lose quorum",
+        reason: "another server has failed since the quorum check",
+        remedy: "run apply again once the other servers are healthy; to check them:"
+          + " helix-infra status"),
+    ]
+    // A run that resumes an upgrade has no snapshot of its own.
+    if node.role == .server {
+      failures[Failure.upgradeKept.rawValue] = Diagnostic(
+        "workloads on \(node.host) failed after the upgrade; the new version and its data were kept",
+        reason: "k3s is running, and a rollback to the previous minor version would discard all"
+          + " writes to the SQLite datastore since the upgrade began",
+        remedy: "repair the workloads and run apply again, or return to the previous version with"
+          + " the numbered steps in the output")
+    }
+    guard snapshot != nil else { return failures }
+    failures[Failure.kept.rawValue] = nil
+    failures[Failure.notSaved.rawValue] = Diagnostic(
+      "cannot save the SQLite datastore on \(node.host), so k3s was not upgraded",
+      reason: "a failed upgrade could not be rolled back without the snapshot",
+      remedy: "fix the error in the output, then run apply again")
+    return failures
+  }
+
+  /// The remedy for a node that stays unhealthy.
+  private var recoveryRemedy: String {
+    let logs = "find the cause in the k3s log: \(FixCommand.logs(of: node.host))"
+    guard let etcdSnapshot else { return logs }
+    return "if the server cannot be repaired, restore the etcd snapshot \(etcdSnapshot)-…, which"
+      + " discards all later writes (docs/guides/backup-and-restore.md); first \(logs)"
+  }
+}
+
+extension RolledBackChange {
+  static func digest(of files: [StagedFile]) -> String {
+    shortDigest(files.map { "\($0.path)\n\($0.fingerprint)\n" }.joined())
+  }
+
+  /// Returns why repeating this change needs interactive approval; nil for any other change.
+  func confirmationReason(for files: [StagedFile], on node: K3sNode) -> Diagnostic? {
+    guard !files.isEmpty, digest == Self.digest(of: files) else { return nil }
+    let known = JoinDiagnosis.afterRestart.knownErrors.first { $0.pattern == error }
+    let detail = error.isEmpty ? "" : ": \(error)"
+    return Diagnostic(
+      "this k3s change was previously rolled back on \(node.host)",
+      reason: known?.cause ?? "\(node.host) failed its health check with this change\(detail)",
+      remedy: (known.map { "\($0.remedy(on: node.host)); " } ?? "")
+        + "to retry the same change, run apply without --auto-approve, or apply a saved plan",
+      at: node.place, severity: .warning)
+  }
+}

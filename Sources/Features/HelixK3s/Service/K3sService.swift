@@ -1,0 +1,256 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// The k3s service: enabled, running with its current files, and joined to the cluster.
+package struct K3sService: K3sResource {
+  package static let kind = K3sResourceType.service
+  package let node: K3sNode
+
+  package init(node: K3sNode) {
+    self.node = node
+  }
+
+  /// The files that k3s runs with; a running k3s applies most changes only after a restart.
+  package var parts: [any ServicePart] {
+    let parts: [(any ServicePart)?] = [
+      K3sArtifact(node: node), K3sToken(node: node), K3sConfig(node: node), K3sUnit(node: node),
+      node.cluster.registries == nil ? nil : K3sRegistries(node: node), K3sEnvironment(node: node),
+      node.cluster.images == nil ? nil : K3sImages(node: node),
+    ]
+    return parts.compactMap(\.self)
+  }
+
+  package var dependencies: [Dependency] {
+    // Every server gets a new token before any node restarts.
+    let servers = node.cluster.rotation?.subject == .token ? node.cluster.managedServers : []
+    let tokens = servers.filter { $0.host != node.host }.map {
+      ResourceAddress(host: $0.host, kind: K3sToken.kind)
+    }
+    return dependencies(on: parts.map(\.address) + [node.address(K3sStaleNode.kind)] + tokens)
+  }
+
+  package var ownFacts: [FactQuery] {
+    parts.flatMap(\.ownFacts) + [FactQuery(CertificateExpiries.sampleFact, on: node.host)]
+      + (firstServer.map(NodeSettings.facts) ?? [])
+      + (node.cluster.rotation?.requiredFacts(of: node) ?? [])
+  }
+
+  /// The server that initializes the cluster, if this node is the first to join it.
+  private var firstServer: K3sNode? {
+    let servers = node.cluster.managedServers
+    guard servers.count > 1, servers[1].host == node.host else { return nil }
+    return node.cluster.node(servers[0], .server, at: node.location)
+  }
+
+  package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    K3sArtifact(node: node).artifacts(&facts)
+  }
+
+  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let changes = try changes(&facts)
+    let changing = changes.map(\.reason) + (try otherRestartReasons(&facts))
+    return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
+      guard let decision = RestartDecision(self.node, context, changing: changing) else {
+        return .unchanged(
+          reason: "running and joined to the cluster", warning: self.keptUpgradeWarning(context))
+      }
+      if let diagnostic = self.upgradeWhileStopped(context) { return .deferred(diagnostic) }
+      if decision.isRestart, let diagnostic = context.clusterState.runningUpgradeJob(on: self.node)
+      {
+        return .deferred(diagnostic)
+      }
+      let removed = self.obsoleteFiles(context.state).map(StagedFile.removal)
+      var steps = ServiceSteps(
+        service: self, decision: decision, context: context,
+        files: changes.flatMap(\.files) + removed)
+      if context.membership.joinPoint?.identity == .learned, let server = self.firstServer {
+        let url = self.node.cluster.url(self.node.member)
+        steps.firstConfig = try NodeSettings(server, .server(url: url), &facts).settings(.written)
+      }
+      let token = K3sToken(node: self.node)
+      if self.node.role == .agent {
+        steps.oldTokenSuffices = try !token.outcome(.postponed, &facts).needsRestart
+      }
+      return .change(self.change(steps))
+    }
+  }
+
+  /// The reasons for a restart that changes none of the parts.
+  func otherRestartReasons(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    var reasons =
+      try certificateRenewalReasons(&facts)
+      + [node.rotationRestartReason(&facts)].compactMap(\.self)
+    reasons += try unappliedFiles(&facts).map { "\($0) was modified after k3s started" }
+    reasons += try filesChangedByTasks(&facts).map { "an earlier task changes \($0)" }
+    if !obsoleteFiles(try facts.read(K3sHostState.fact, on: node.host)).isEmpty {
+      reasons.append("k3s.environment was removed")
+    }
+    return reasons
+  }
+
+  private func obsoleteFiles(_ state: K3sHostState) -> [String] {
+    node.cluster.environment == nil ? state.environmentFiles : []
+  }
+
+  /// Returns the environment files and drop-ins that this run changes before it reaches the node.
+  ///
+  /// They may change the flags that a migration has read, so a node that is not migrated waits for the next plan.
+  private func filesChangedByTasks(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    let files = try ServiceFiles.changing(on: node.host, &facts)
+    guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted
+    else { return files }
+    return try EffectiveSettings.read(node, &facts)?.isMigrated == true ? files : []
+  }
+
+  /// Returns the files that have changed since k3s started.
+  private func unappliedFiles(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    // Without registries in cluster.yaml, the user manages the file and the restart that it needs.
+    let files = try facts.read(K3sHostState.fact, on: node.host).newerFiles
+      .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
+    // Installers rewrite the unit and the config on every run. The Node shows whether that changed a setting.
+    guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted,
+      let running = try ClusterState.read(node.cluster, &facts).nodes[node.name]?.arguments,
+      let settings = try EffectiveSettings.read(node, &facts),
+      settings.differences(from: running, facts.fingerprints).isEmpty
+    else { return files }
+    return files.filter {
+      !$0.hasSuffix(".service") && ($0 != K3sPaths.config || settings.isMigrated)
+    }
+  }
+
+  /// Returns the changes of parts that need a restart, with the files that each part stages.
+  private func changes(
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> [(reason: String, files: [StagedFile])] {
+    var changes: [(reason: String, files: [StagedFile])] = []
+    for part in parts {
+      let outcome = try part.partOutcome(&facts)
+      guard outcome.needsRestart else { continue }
+      var files: [StagedFile] = []
+      for file in outcome.stagedFiles { files.append(try file.staged(facts.fingerprints)) }
+      changes.append((restartReason(for: part, outcome), files))
+    }
+    return changes
+  }
+
+  private func restartReason(for part: any ServicePart, _ outcome: PartOutcome) -> String {
+    if part is K3sToken, node.cluster.rotation?.subject != .token,
+      case .change(let change) = outcome.comparison, change.action == .create
+    {
+      return "the token file is created"
+    }
+    let word = part.address.kind.dropFirst("k3s-".count)
+    return "the \(word) change\(word.hasSuffix("s") ? "" : "s")"
+  }
+
+  /// Returns a reason to restart an unchanged k3s whose certificates expire within 30 days; at startup it renews those
+  /// that expire within 90 days (k3s pkg/daemons/control/deps; docs.k3s.io/cli/certificate).
+  private func certificateRenewalReasons(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    let day = 86_400
+    let certificates = try facts.read(CertificateExpiries.sampleFact, on: node.host)
+    guard let first = certificates.earliest, let now = certificates.now,
+      first.expiresAt - now < 30 * day,
+      let started = try facts.read(K3sHostState.fact, on: node.host).startTime,
+      // A k3s that started within those 90 days did not renew them, and another restart would not either.
+      started < first.expiresAt - 90 * day
+    else { return [] }
+    return ["certificates expire on \(first.expiryDate), and k3s renews them at startup"]
+  }
+
+  /// Defers the restart with a version that an interrupted run installed, while no server responds.
+  private func upgradeWhileStopped(_ context: NodeContext) -> Diagnostic? {
+    guard context.clusterState.isStopped, context.state.hasUnverifiedFiles,
+      context.state.newerFiles.contains(K3sPaths.binary)
+    else { return nil }
+    return Diagnostic(
+      "cannot change the k3s version on \(node.host) while no server of \(node.cluster.name) is responding",
+      reason:
+        "an interrupted run installed a different version, and k3s is still running the old one",
+      remedy:
+        "start the servers, then run helix-infra apply; or restart k3s manually: "
+        + FixCommand.asRoot(
+          "systemctl restart --no-block \(context.state.unit(node.role).name)", on: node.host),
+      at: node.place)
+  }
+
+  private func crashLoopWarning(_ context: NodeContext) -> Diagnostic? {
+    let crashLoop = context.state.unit(node.role).crashLoop
+    var warning = crashLoop?.diagnostic(on: node.member, node.role, in: node.cluster)
+    warning?.severity = .warning
+    return warning
+  }
+
+  private func keptUpgradeWarning(_ context: NodeContext) -> Diagnostic? {
+    guard context.state.hasKeptFailedUpgrade else { return nil }
+    return Diagnostic(
+      "workloads on \(node.host) failed after its upgrade in an earlier run",
+      reason: "the new version was kept, and apply continues without checking them again",
+      remedy: "repair them first; to see the failure and the steps for a rollback, run: "
+        + FixCommand.asRoot("sed 1d /var/lib/helix-infra/k3s-trial.outcome", on: node.host),
+      at: node.place, severity: .warning)
+  }
+
+  private func irreversibleUpgradeWarning(_ context: NodeContext) -> Diagnostic? {
+    guard let release = context.release, context.isPointOfNoReturn(for: node) else { return nil }
+    return Diagnostic(
+      "\(release.to) on \(node.host) cannot be rolled back automatically to \(release.from)",
+      reason: "etcd converts its data once this last server runs the new etcd version",
+      remedy:
+        "to roll back, restore the snapshot that this run saves before the upgrade; to find it, run: helix-infra etcd list",
+      severity: .warning)
+  }
+
+  private func change(_ steps: ServiceSteps) -> ResourceChange {
+    var steps = steps
+    let (decision, context, files) = (steps.decision, steps.context, steps.files)
+    let removals = files.filter(\.isRemoval).map { FieldChange($0.path, before: "present") }
+    var change = ResourceChange(
+      decision.action, fields: [decision.field] + removals, reason: decision.reason,
+      disruption: decision.isRestart
+        ? context.clusterState.restartDescription(node, release: context.release) : nil,
+      warnings: [crashLoopWarning(context), irreversibleUpgradeWarning(context)].compactMap(\.self),
+      steps: steps.all)
+    if decision.isRestart {
+      steps.watchSeconds = node.cluster.rollout.watch
+      change.canarySteps = steps.all
+      change.canaryFields = RolloutChecks(on: node, watch: node.cluster.rollout.watch).fields
+      change.confirmationReason = context.state.rolledBack?.confirmationReason(for: files, on: node)
+    }
+    if steps.sqliteSnapshot != nil {
+      change.disruption? += "; a rollback that restores the data restarts the containers"
+    }
+    // A stopped agent waits for no other node.
+    if node.role == .server || decision.kind != .resume {
+      change.wait(for: context.clusterState.serviceDependencies(of: node, context.membership))
+    }
+    if decision.kind == .start, let position = context.clusterState.firstJoinPosition(of: node) {
+      change.rollout = position
+    }
+    return change
+  }
+
+  /// Returns whether the change is a restart caused by file changes in this run, not by a stopped or unhealthy k3s.
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+    // Only restarts have canary steps.
+    guard change.canarySteps != nil else { return false }
+    var facts = facts
+    let changes = parts.flatMap { facts.changing($0.address.kind, on: node.host) }
+    return changes.contains { $0.change.needsRestart }
+      || (try? ServiceFiles.changing(on: node.host, &facts))?.isEmpty == false
+  }
+}
+
+extension K3sNode {
+  /// Returns why this run's rotation, or an unfinished one, restarts k3s; nil if neither does.
+  func rotationRestartReason(_ facts: inout FactReader) throws(Diagnostic) -> String? {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let state = try facts.read(K3sHostState.fact, on: host)
+    if clusterState.isFormerCA(role == .server ? state.serverCA : state.agentCA) {
+      return "the node still uses the previous certificate authorities"
+    }
+    return try cluster.rotation?.restartReason(of: self, &facts)
+  }
+}

@@ -1,0 +1,186 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// Prepares a node to rejoin: removes what an earlier machine of its name left in the cluster,
+/// which would block it.
+struct K3sStaleNode: K3sResource {
+  static let kind = "k3s-member"
+  let node: K3sNode
+
+  /// Runs last before the join, so that nothing is deleted for a node that cannot be prepared.
+  var dependencies: [Dependency] {
+    let required =
+      ([K3sArtifact.kind, K3sToken.kind, K3sConfig.kind, K3sUnit.kind]
+      + (node.cluster.images == nil ? [] : [K3sImages.kind])).map(node.address)
+    return dependencies(on: required)
+  }
+
+  var ownFacts: [FactQuery] { [FactQuery(MachineFacts.fact, on: node.host)] }
+
+  func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let machine = try facts.read(MachineFacts.fact, on: node.host)
+    return try node.compareInCluster(&facts) { (_, context) throws(Diagnostic) in
+      if context.membership.isMember { return self.compareMember(context, machine) }
+      guard let stale = context.clusterState.nodes[self.node.name] else {
+        guard context.clusterState.orphanedMembers.contains(self.node.name),
+          let apiServer = context.clusterState.apiServer(for: self.node)
+        else { return .unchanged(reason: "the cluster has no node with this name") }
+        return .change(self.orphanedMemberRemoval(apiServer, context))
+      }
+      if stale.isReporting, !stale.machineID.isEmpty, stale.machineID != machine.machineID {
+        return .refused(self.nameConflict(stale))
+      }
+      let unit = context.state.unit(self.node.role)
+      let isThisHost = stale.machineID.isEmpty || stale.machineID == machine.machineID
+      // A k3s that lost its data and cannot rejoin stays "activating", and sends no heartbeat.
+      if isThisHost, unit.isActive || unit.isStarting && stale.isReporting {
+        return .refused(self.missingDataRefusal)
+      }
+      guard let apiServer = context.clusterState.apiServer(for: self.node) else {
+        return .deferred(Diagnostic("no server of \(self.node.cluster.name) is responding"))
+      }
+      if context.clusterState.keepsNode(of: self.node, context.state, machine) {
+        return .change(self.changeKeepingNode(apiServer, context))
+      }
+      return .change(self.change(stale, apiServer, context))
+    }
+  }
+
+  /// Compares a member, which is unchanged unless the cluster still has the node password of an earlier machine.
+  private func compareMember(_ context: NodeContext, _ machine: MachineFacts) -> ComparisonOutcome {
+    // The rejection that k3s logged at startup may have been resolved since.
+    let live = context.clusterState.nodes[node.name]
+    let isKnown = live?.isReady == true && live?.machineID == machine.machineID
+    guard context.state.passwordIsRejected, !isKnown,
+      let apiServer = context.clusterState.apiServer(for: node)
+    else {
+      return .unchanged(reason: "already a member of the cluster")
+    }
+    let title = "delete the stale node password of \(node.name) using kubectl on \(apiServer.host)"
+    return .change(
+      ResourceChange(
+        .replace,
+        fields: [
+          FieldChange("\(node.name).node-password.k3s", before: "password of another machine")
+        ],
+        reason: "the node password of \(node.name) in the cluster differs from the one on the host",
+        dependencies: Dependency.on(
+          context.clusterState.restartDependencies(of: apiServer, before: node), .succeededIfChanged
+        ),
+        steps: [
+          step(
+            "forget", title, on: apiServer.host, run: NodeDeletion(name: node.name).deletePassword)
+        ]))
+  }
+
+  private func change(
+    _ stale: LiveNode, _ apiServer: K3sCluster.Member, _ context: NodeContext
+  ) -> ResourceChange {
+    let isVoter = stale.isVoter != nil
+    let votes = context.clusterState.voterCounts(around: node)
+    let voterSummary =
+      isVoter
+      ? "; voting members after its removal: \(votes.voters - 1) (\(votes.wellOthers) healthy)" : ""
+    let title = "delete the stale node \(node.name) using kubectl on \(apiServer.host)"
+    return ResourceChange(
+      .replace,
+      fields: [
+        FieldChange(
+          "node", before: "registered by machine \(abbreviatedHash(stale.machineID))",
+          after: "rejoins"),
+        FieldChange("\(node.name).node-password.k3s", before: "password of the old machine"),
+      ],
+      reason: "\(node.host) has no cluster data, but node \(node.name) is still registered"
+        + voterSummary,
+      disruption: isVoter ? "removes the stale etcd member of \(node.name)" : nil,
+      dependencies: joinDependencies(apiServer, context),
+      steps: [
+        step(
+          "forget", title, on: apiServer.host,
+          NodeDeletion(name: node.name).deletion(machineID: stale.machineID),
+          spends: isVoter ? .membership : nil, timeout: 180)
+      ])
+  }
+
+  /// Returns the removal of a server's old etcd member, if any, and of its password, which may be from a snapshot.
+  private func changeKeepingNode(
+    _ apiServer: K3sCluster.Member, _ context: NodeContext
+  ) -> ResourceChange {
+    let hasMember = context.clusterState.tracker.votes.members?.contains(node.name) == true
+    let removal: [Instruction] =
+      hasMember ? [.run(script: EtcdAPI.removalScript(ofMember: node.name))] : []
+    return ResourceChange(
+      .replace,
+      fields: [
+        FieldChange(
+          "etcd", before: hasMember ? "member without data" : "no member", after: "rejoins"),
+        FieldChange("\(node.name).node-password.k3s", after: "registered again"),
+      ],
+      reason: "\(node.host) has no etcd data; it keeps its Node and its pods",
+      disruption: hasMember ? "removes the stale etcd member of \(node.name)" : nil,
+      dependencies: joinDependencies(apiServer, context),
+      steps: [
+        step(
+          "forget", "prepare \(node.name) to rejoin etcd using \(apiServer.host)",
+          on: apiServer.host,
+          removal + [.run(script: NodeDeletion(name: node.name).deletePassword)],
+          spends: hasMember ? .membership : nil, timeout: 180)
+      ])
+  }
+
+  private func joinDependencies(_ apiServer: K3sCluster.Member, _ context: NodeContext)
+    -> [Dependency]
+  {
+    context.clusterState.serviceDependencies(of: node, context.membership).dependencies
+      + Dependency.on(
+        context.clusterState.restartDependencies(of: apiServer, before: node), .succeededIfChanged)
+  }
+
+  /// Returns the removal of an orphaned etcd member, which blocks a server of the same name from joining.
+  private func orphanedMemberRemoval(
+    _ apiServer: K3sCluster.Member, _ context: NodeContext
+  ) -> ResourceChange {
+    ResourceChange(
+      .replace,
+      fields: [FieldChange("etcd", before: "voting member without a node", after: "rejoins")],
+      reason: "\(node.name) is still an etcd member, but its node no longer exists",
+      disruption: "removes the stale etcd member of \(node.name)",
+      dependencies: Dependency.on(
+        context.clusterState.restartDependencies(of: apiServer, before: node), .succeededIfChanged),
+      steps: [
+        step(
+          "forget",
+          "remove the stale etcd member of \(node.name) using the etcd API on \(apiServer.host)",
+          on: apiServer.host, [.run(script: EtcdAPI.removalScript(ofMember: node.name))],
+          spends: .removal
+        )
+      ])
+  }
+
+  private var missingDataRefusal: Diagnostic {
+    let data = node.role == .server ? node.dataDirectory.database : K3sPaths.nodePassword
+    return Diagnostic(
+      "k3s is running on \(node.host) as node \(node.name), but its data was not found",
+      reason:
+        "\(data) or the cluster's CA is missing on the host, and rejoining would delete the Node"
+        + " of a running host",
+      remedy: "if the data is in another directory, set data-dir in cluster.yaml; if it is lost,"
+        + " stop k3s before you run apply again: "
+        + FixCommand.asRoot("systemctl stop \(node.role.service)", on: node.host),
+      at: node.place)
+  }
+
+  private func nameConflict(_ stale: LiveNode) -> Diagnostic {
+    Diagnostic(
+      "node name \"\(node.name)\" is in use by another machine",
+      reason:
+        "node names must be unique, and \(node.name) is still reporting status from machine-id"
+        + " \(abbreviatedHash(stale.machineID))",
+      remedy:
+        "rename one of the hosts; if this host was reinstalled, wait a minute until the old node is marked unreachable",
+      at: node.place)
+  }
+}

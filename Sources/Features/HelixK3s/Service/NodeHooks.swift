@@ -1,0 +1,185 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+package import HelixRollout
+import HelixSpec
+
+/// The before and after hooks around a disruptive change of one node.
+package struct NodeHooks: Sendable {
+  let purpose: HookPurpose
+  let resource: any K3sResource
+  /// The resources that precede the before hook.
+  let prerequisites: [ResourceAddress]
+  /// The resources that the after hook follows, whether or not they succeed.
+  let lastResources: [ResourceAddress]
+
+  package init(
+    purpose: HookPurpose, resource: any K3sResource, first: [ResourceAddress],
+    ends: [ResourceAddress]
+  ) {
+    self.purpose = purpose
+    self.resource = resource
+    self.prerequisites = first
+    self.lastResources = ends
+  }
+
+  /// Returns the resources of the node between its hooks, if the cluster has any.
+  package func around(_ resources: [any Resource]) -> [any Resource] {
+    guard resource.node.cluster.rollout.hasCommands else { return resources }
+    return [BeforeHook(hooks: self)] + resources + [AfterHook(hooks: self)]
+  }
+
+  /// Whether an earlier run left the after hook pending, and no other role of this run handles it.
+  func isPending(_ clusterState: ClusterState) -> Bool {
+    guard let mark = clusterState.nodes[resource.node.name]?.pendingHooks else { return false }
+    let other = purpose == .restart ? RoleSpec.rolloutUpdate.name : RoleSpec.k3s.name
+    return mark == purpose.rawValue || !resource.node.cluster.rolesInRun.contains(other)
+  }
+
+  /// Returns the disruptive change; nil if there is none, or if it repairs an unhealthy node.
+  func change(_ facts: inout FactReader) throws(Diagnostic) -> ResourceChange? {
+    // Only disruptive changes have canary steps.
+    guard case .change(let change) = try resource.compare(&facts), change.canarySteps != nil,
+      change.rollout?.isHealthy == true
+    else { return nil }
+    return change
+  }
+}
+
+extension NodeHooks {
+  init(restart node: K3sNode) {
+    purpose = .restart
+    resource = K3sService(node: node)
+    prerequisites = Array(node.prerequisites.prefix { $0.kind != BeforeHook.kind })
+    lastResources = node.cluster.lastRolloutResources(of: node.host, node.role).filter {
+      $0.kind != AfterHook.kind
+    }
+  }
+}
+
+/// The hook before a node is changed; it annotates the node before its first command.
+///
+/// An interrupted run leaves the annotation, so the next run detects that the after hook is pending.
+package struct BeforeHook: K3sResource {
+  package static let kind = HookStep.Phase.before.rawValue
+  let hooks: NodeHooks
+
+  package var node: K3sNode { hooks.resource.node }
+  package var address: ResourceAddress { hooks.purpose.beforeHook(on: node.host) }
+  /// A plan that is narrowed to this hook also includes the hooks that undo it.
+  package var dependencies: [Dependency] {
+    Dependency.on(hooks.prerequisites + [BeforeAllHook.address])
+      + Dependency.on(
+        hooks.resource.dependencies.targets(.selected) + [
+          hooks.purpose.afterHook(on: node.host), AfterAllHook.address,
+        ], .selected)
+  }
+  package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
+
+  static func markStepID(_ node: HostName, _ purpose: HookPurpose) -> StepID {
+    HookStep.mark(of: purpose.beforeHook(on: node))
+  }
+
+  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(node.cluster, &facts)
+    guard let nodeChange = try hooks.change(&facts), let server = kubectlHost(clusterState) else {
+      guard case .change(let change) = try hooks.resource.compare(&facts),
+        change.rollout?.isHealthy == false, clusterState.nodes[node.name] != nil
+      else { return .unchanged(reason: "no disruptive change to the node") }
+      return .unchanged(
+        reason: "skipped while the node is being repaired", warning: skippedForRepairWarning)
+    }
+    let commands = node.cluster.rollout.before.filter { $0.appliesTo(node.host) }
+    let mark = Step(
+      Self.markStepID(node.host, hooks.purpose),
+      title: "mark the after hook of \(node.name) as pending using kubectl on \(server)",
+      on: server, [HookAnnotation.node.set(hooks.purpose.rawValue, on: [node.name])])
+    var change = ResourceChange(
+      .update, fields: commands.fields, reason: nodeChange.reason,
+      dependencies: nodeChange.dependencies.filter {
+        [.succeeded, .succeededIfChanged].contains($0.condition)
+      }
+        + Dependency.on([hooks.resource.address], .planned),
+      steps: [mark] + commands.steps(of: address, on: node, in: node.cluster, after: [mark.id]))
+    change.rollout = nodeChange.rollout
+    change.confirmationReason = nodeChange.confirmationReason
+    return .change(change)
+  }
+
+  private var skippedForRepairWarning: Diagnostic {
+    Diagnostic(
+      "rollout hooks are skipped for the repair of \(node.name)",
+      reason:
+        "the node is unhealthy, and a hook that waits for a healthy cluster would block the repair",
+      remedy: "run the hooks manually if the node needs them", severity: .warning)
+  }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+}
+
+/// The hook after a node is healthy again, whether its change succeeded or was rolled back.
+package struct AfterHook: K3sResource {
+  package static let kind = HookStep.Phase.after.rawValue
+  let hooks: NodeHooks
+
+  package var node: K3sNode { hooks.resource.node }
+  package var address: ResourceAddress { hooks.purpose.afterHook(on: node.host) }
+  package var ownFacts: [FactQuery] { hooks.resource.ownFacts }
+  package var dependencies: [Dependency] {
+    Dependency.on(hooks.resource.dependencies.targets(.selected) + hooks.lastResources, .selected)
+  }
+
+  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(node.cluster, &facts)
+    let nodeChange = try hooks.change(&facts)
+    let isPending = hooks.isPending(clusterState)
+    guard nodeChange != nil || isPending, let server = kubectlHost(clusterState) else {
+      return .unchanged(reason: "no disruptive change to the node")
+    }
+    let commands = node.cluster.rollout.after.filter { $0.appliesTo(node.host) }
+    // If the before hook did not start, there is nothing to undo.
+    let prerequisiteSteps = isPending ? [] : [BeforeHook.markStepID(node.host, hooks.purpose)]
+    let check = step(
+      HookStep.check(of: address).name, "check on \(server) that \(node.name) is back in service",
+      on: server, after: prerequisiteSteps,
+      [.wait(nodeInService)])
+    let steps = [check] + commands.steps(of: address, on: node, in: node.cluster, after: [check.id])
+    let done = step(
+      "done", "mark the after hook of \(node.name) as complete using kubectl on \(server)",
+      on: server,
+      after: steps.suffix(1).map(\.id), [HookAnnotation.node.remove(from: [node.name])])
+    var change = ResourceChange(
+      .update, fields: commands.fields,
+      reason: isPending
+        ? "an interrupted run left this hook pending"
+        : "hook runs when the node is back in service",
+      dependencies: Dependency.on(isPending ? [] : [hooks.resource.address], .planned)
+        + Dependency.on([hooks.purpose.beforeHook(on: node.host)] + hooks.lastResources, .finished),
+      steps: steps + [done])
+    if case .change(let resourceChange) = try hooks.resource.compare(&facts),
+      resourceChange.rollout != nil
+    {
+      change.rollout = resourceChange.rollout
+    } else {
+      change.hook = .resumed
+    }
+    return .change(change)
+  }
+
+  /// The node must be ready, and no longer cordoned by its drain.
+  private var nodeInService: Wait {
+    var wait = HealthGate(node: node).nodeReady
+    wait.timeout = 120
+    // The readiness script already defines `helix_kubectl`.
+    wait.script = """
+      \(wait.script) || exit 1
+      helix_cordon=$(helix_kubectl get node \(shellQuoted(node.name)) \\
+        -o jsonpath='{.metadata.annotations.\(CordonAnnotation.path)}') && [ -z "$helix_cordon" ]
+      """
+    return wait
+  }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool {
+    facts.changing(hooks.purpose.beforeHook(on: node.host)) != nil
+  }
+}

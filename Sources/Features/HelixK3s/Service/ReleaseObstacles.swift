@@ -1,0 +1,117 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// The checks that refuse, defer or skip installing this run's k3s version on a node.
+struct ReleaseObstacles {
+  let node: K3sNode
+
+  /// Returns why this run's version must not be installed on the node.
+  func refusal(_ installed: K3sVersion?, _ context: NodeContext) -> Diagnostic? {
+    if let installed, context.membership.isMember, node.cluster.version.value < installed {
+      return downgrade(from: installed)
+    }
+    if let refusal = context.round.refusal { return refusal }
+    return node.role == .agent ? versionSkewRefusal(context) : nil
+  }
+
+  private func downgrade(from installed: K3sVersion) -> Diagnostic {
+    let wanted = node.cluster.version.value
+    return Diagnostic(
+      "cannot downgrade k3s on \(node.host) from \(installed) to \(wanted)",
+      reason: "an older k3s version cannot read data written by a newer one",
+      remedy: node.role == .server
+        ? "keep \(installed), or restore a snapshot saved by \(wanted)"
+        : "keep \(installed), or reinstall the node",
+      at: node.cluster.version.location)
+  }
+
+  /// Refuses an agent that would be newer than a server outside this plan; servers in the plan are upgraded first.
+  private func versionSkewRefusal(_ context: NodeContext) -> Diagnostic? {
+    let clusterState = context.clusterState
+    let behind = node.cluster.servers.first { server in
+      guard !node.cluster.managed.contains(server.host),
+        let version = clusterState.versions[server.host]
+      else { return false }
+      return version < context.round.target
+    }
+    guard let behind, let version = clusterState.versions[behind.host] else { return nil }
+    return Diagnostic(
+      "\(node.host) would run a newer k3s version than \(behind.host)",
+      reason: "\(behind.host) runs \(version), and an agent must not be newer than its servers",
+      remedy: "upgrade the servers first, or run apply without --limit",
+      at: node.cluster.version.location)
+  }
+}
+
+// MARK: - Versions that this run does not install
+
+extension ReleaseObstacles {
+  /// Returns the outcome for a member that system-upgrade-controller upgrades; nil if this role manages the binary.
+  func controllerOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
+    let cluster = node.cluster
+    guard let upgrade = cluster.upgrade, upgrade.strategy == .controller,
+      let installed = try facts.read(InstalledBinary.fact, on: node.host)?.version
+    else { return nil }
+    let clusterState = try ClusterState.read(cluster, &facts)
+    guard clusterState.isMember(node.role, try facts.read(K3sHostState.fact, on: node.host)) else {
+      return nil
+    }
+    let wanted = cluster.version.value
+    if upgrade.channel != nil {
+      return .unchanged(reason: "running \(installed); the release channel determines the version")
+    }
+    let round = try UpgradeRound.read(cluster, &facts)
+    if installed == wanted {
+      return round.target == wanted ? nil : .unchanged(reason: "already \(wanted)")
+    }
+    if wanted < installed { return .refused(downgrade(from: installed)) }
+    if let diagnostic = missingRoleDeferral(from: installed) { return .deferred(diagnostic) }
+    return .unchanged(
+      reason: "running \(installed); system-upgrade-controller upgrades it to \(wanted)")
+  }
+
+  /// Returns why a member's changes wait for the controller's upgrade: a file would be written for a deferred restart,
+  /// and a crash would activate it.
+  func upgradeDeferral(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    guard case .deferred(let diagnostic) = try controllerOutcome(&facts) else { return nil }
+    return diagnostic
+  }
+
+  private func missingRoleDeferral(from installed: K3sVersion) -> Diagnostic? {
+    guard !node.cluster.rolesInRun.contains(RoleSpec.systemUpgrade.name) else { return nil }
+    return Diagnostic(
+      "\(node.host) runs \(installed), but cluster.yaml specifies \(node.cluster.version.value)",
+      reason: "upgrade.strategy is controller, but this run does not include the role"
+        + " \(RoleSpec.systemUpgrade.name)",
+      remedy:
+        "also apply a playbook with that role, such as playbooks/upgrade.yaml (both can be in"
+        + " one run), or set upgrade.strategy to ssh in cluster.yaml",
+      at: node.cluster.version.location)
+  }
+
+  /// Returns the outcome while no server responds; nil if the binary must be installed anyway, because the node has
+  /// none that works.
+  func stoppedClusterOutcome(_ installed: InstalledBinary?, _ context: NodeContext)
+    -> ComparisonOutcome?
+  {
+    guard context.clusterState.isStopped else { return nil }
+    let target = context.round.target
+    if context.membership.isMember {
+      guard let version = installed?.version, version != target else { return nil }
+      return .unchanged(reason: "keeping \(version), because no server is responding")
+    }
+    guard
+      let holder = context.clusterState.serversWithData.first(where: {
+        context.clusterState.versions[$0.host].map { $0 != target } ?? false
+      }), let version = context.clusterState.versions[holder.host]
+    else { return nil }
+    return .deferred(
+      Diagnostic(
+        "\(node.host) cannot join until cluster \(node.cluster.name) is running",
+        reason: "\(holder.host) has \(version), and a new node must join with the same k3s version",
+        remedy: "apply this plan to start the cluster, then run apply again", at: node.place))
+  }
+}

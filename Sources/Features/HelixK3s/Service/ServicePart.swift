@@ -1,0 +1,108 @@
+import HelixCluster
+package import HelixModel
+package import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// A resource for files that k3s reads when it starts, such as its binary or its config.
+///
+/// While k3s runs, a part only stages its new files, since a crash would activate them at once. The
+/// restart of `K3sService` activates them when the rollout reaches the node.
+package protocol ServicePart: K3sResource {
+  /// Compares the files. Callers use `partOutcome`, which caches the result.
+  func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome
+}
+
+extension ServicePart {
+  package func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    try partOutcome(&facts).comparison
+  }
+
+  func partOutcome(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome {
+    try facts.shared(PartOutcome.self, for: address) { (facts) throws(Diagnostic) in
+      try self.decidePart(&facts)
+    }
+  }
+
+  /// Returns a change that k3s applies only after a restart: its files are staged if k3s runs.
+  func replace(
+    _ files: [StartupFile], _ context: NodeContext,
+    change: (StartupFile.Placement) -> ResourceChange
+  ) -> PartOutcome {
+    let unit = context.state.unit(node.role)
+    guard unit.isActive || unit.isStarting else { return PartOutcome(.change(change(.inPlace))) }
+    var change = change(.staged)
+    change.dependencies += Dependency.on([ClusterState.service(node.host)], .planned)
+    change.wait(for: context.clusterState.rolloutDependencies(of: node))
+    var outcome = PartOutcome(.change(change))
+    outcome.stagedFiles = files
+    return outcome
+  }
+}
+
+/// The result of comparing a part, with the files that it stages for the next restart.
+package struct PartOutcome: NodeOutcome, Sendable {
+  package let comparison: ComparisonOutcome
+  fileprivate(set) var stagedFiles: [StartupFile] = []
+
+  package init(_ comparison: ComparisonOutcome) { self.comparison = comparison }
+
+  var needsRestart: Bool {
+    if case .change(let change) = comparison { change.needsRestart } else { false }
+  }
+}
+
+/// A new file of a part, with the path at which k3s reads it.
+enum StartupFile: Sendable {
+  case text(FileWrite)
+  case artifact(ArtifactInstall)
+
+  enum Placement {
+    case inPlace
+    /// Written next to the current file, and activated by the restart.
+    case staged
+
+    func path(_ path: String) -> String { self == .staged ? K3sPaths.stagedPath(path) : path }
+  }
+
+  /// Returns the instruction that writes the file.
+  func instruction(_ placement: Placement) -> Instruction {
+    switch self {
+    case .text(var file):
+      file.path = placement.path(file.path)
+      return .write(file)
+    case .artifact(var install):
+      install.path = placement.path(install.path)
+      return .install(install)
+    }
+  }
+
+  /// Returns the path and fingerprint that the restart needs to activate this file.
+  func staged(_ fingerprints: any Fingerprinter) throws(Diagnostic) -> StagedFile {
+    switch self {
+    case .text(let file):
+      StagedFile(
+        path: file.path,
+        fingerprint: try fingerprints.fingerprint(of: file.content) ?? file.content.displayText)
+    case .artifact(let install): StagedFile(path: install.path, fingerprint: install.sha256)
+    }
+  }
+}
+
+/// A file that a restart activates or removes.
+struct StagedFile {
+  /// The path at which k3s reads the file.
+  let path: String
+  /// A keyed fingerprint or a checksum of the content.
+  let fingerprint: String
+  var isRemoval = false
+
+  static func removal(_ path: String) -> StagedFile {
+    StagedFile(path: path, fingerprint: "", isRemoval: true)
+  }
+}
+
+/// Sets only owner and mode; the modification time is kept, so that the file does not look changed.
+func restrictToRoot(_ path: String) -> Instruction {
+  .run(script: "chown root: \(path) && chmod 600 \(path)")
+}

@@ -1,0 +1,232 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// The steps that start or restart k3s on a node.
+package struct ServiceSteps {
+  let service: K3sService
+  let decision: RestartDecision
+  let context: NodeContext
+  /// The files that the restart activates.
+  let files: [StagedFile]
+  /// The new config of the server that initialized the cluster, if this node is its first peer.
+  var firstConfig: K3sSettings?
+  /// Whether the old token file still works, because its change is only a correction.
+  var oldTokenSuffices = false
+  /// Seconds for which a canary must stay healthy after its restart.
+  var watchSeconds = 0
+
+  private var node: K3sNode { service.node }
+  private var role: K3sNodeRole { node.role }
+  private var unitName: String { context.state.unit(role).name }
+
+  private var gate: HealthGate {
+    HealthGate(node: node, release: context.release?.to, service: unitName, usesSQLite: usesSQLite)
+  }
+
+  private var usesSQLite: Bool { context.state.datastore == .sqlite }
+
+  var all: [Step] {
+    switch role {
+    case .server: [serverStep] + [joinConfigStep].compactMap(\.self)
+    case .agent: [agentStep] + [nodeStep].compactMap(\.self)
+    }
+  }
+
+  private var verb: String {
+    switch decision.kind {
+    case .start, .resume: "start"
+    case .restart: "restart"
+    case .wait: "wait"
+    }
+  }
+
+  /// The instructions that start k3s and wait until it runs, or on a server until it is healthy.
+  private var start: [Instruction] {
+    if decision.isRestart { return [restart.instruction] }
+    // The start does not block, because a k3s that cannot join would block forever. An agent may exit after it has
+    // become active, which only a wait on its own host can diagnose; but it must not wait for servers that start later.
+    let startsBeforeServers =
+      role == .agent && decision.kind == .resume && context.clusterState.runningServers.isEmpty
+    var waits =
+      startsBeforeServers && !context.state.hasUnverifiedFiles
+      ? [gate.serviceRunning] : gate.localChecks
+    if context.state.unit(role).crashLoop != nil {
+      waits.append(CrashLoop.recovery(of: unitName, on: node.host))
+    }
+    let unit = "\(unitName).service"
+    let removals = files.filter(\.isRemoval).map { "rm -f \(shellQuoted($0.path))\n" }.joined()
+    var instructions =
+      [.run(script: removals + Self.startScript(unit))] + waits.map(Instruction.wait)
+    if context.state.hasUnverifiedFiles {
+      instructions.append(K3sRestart.resume(on: node, service: unitName))
+    }
+    if decision.kind != .wait {
+      instructions.append(
+        .run(titled: "record the files of \(unit)", ServiceFiles.recordScript(unit)))
+    }
+    return instructions
+  }
+
+  private var restart: K3sRestart {
+    K3sRestart(
+      node: node, service: unitName, release: context.release?.to, files: files,
+      canRollBack: !context.isPointOfNoReturn(for: node) && !oldTokenIsInvalid, watch: watchSeconds,
+      snapshot: sqliteSnapshot, etcdSnapshot: etcdSnapshot)
+  }
+
+  /// The name of the pre-upgrade snapshot; the snapshot of a resumed upgrade lacks the previous version's data.
+  private var etcdSnapshot: String? {
+    guard role == .server, !usesSQLite, let release = context.release else { return nil }
+    return ClusterSnapshot.name(for: release.to, hasBegun: false)
+  }
+
+  var sqliteSnapshot: K3sRestart.SQLiteSnapshot? {
+    guard role == .server, usesSQLite, let release = context.release else { return nil }
+    return K3sRestart.SQLiteSnapshot(
+      name: ClusterSnapshot.name(for: release.to, hasBegun: context.round.hasBegun),
+      crossesMinor: release.from.minor != release.to.minor)
+  }
+
+  /// Whether an agent can no longer start with its old token, because the CA or the token has changed.
+  private var oldTokenIsInvalid: Bool {
+    role == .agent && !oldTokenSuffices && files.contains { $0.path == K3sPaths.token }
+  }
+
+  package static func startScript(_ unit: String) -> String {
+    """
+    set -e
+    rm -f \(K3sPaths.noRestart)
+    systemctl enable --quiet --no-reload \(unit)
+    systemctl daemon-reload
+    systemctl reset-failed \(unit) 2>/dev/null || true
+    systemctl --no-block start \(unit)
+    """
+  }
+}
+
+// MARK: - Servers
+
+extension ServiceSteps {
+  private var serverStep: Step {
+    var instructions = start
+    if decision.isRestart, !usesSQLite {
+      instructions =
+        [.run(script: EtcdLeadership.transferScript)] + instructions
+        + [.wait(EtcdLeadership.electionWait), .wait(gate.otherNodesReady(context.clusterState))]
+    }
+    if context.membership == .initialise {
+      instructions += [
+        .wait(tokenFileExists), .learn(JoinPoint.Identity.name, script: caHashScript),
+      ]
+    }
+    if decision.kind == .start, !context.clusterState.caHistory.isEmpty {
+      let list = context.clusterState.caHistory.map { "\($0)\n" }.joined()
+      instructions.append(
+        .write(FileWrite(path: K3sPaths.authorities, content: .init(list), mode: "0600")))
+    }
+    return service.step(
+      verb, "\(title) and wait until it is healthy", on: node.host, instructions,
+      spends: quorumCost,
+      brings: node.host
+    ).watching(for: watchSeconds)
+  }
+
+  private var title: String {
+    switch (decision.kind, context.membership) {
+    case (.start, .initialise): "initialize the cluster on \(node.host)"
+    case (.start, _): "join \(node.host) as a server"
+    case (.resume, _): "start k3s on \(node.host)"
+    case (.restart, _): "restart k3s on \(node.host)"
+    case (.wait, _): "check k3s on \(node.host)"
+    }
+  }
+
+  /// The step that removes `cluster-init` from the first server once it has a peer, so that it never initializes a
+  /// second cluster after losing its data.
+  private var joinConfigStep: Step? {
+    guard let firstConfig, let server = node.cluster.managedServers.first else { return nil }
+    return service.step(
+      "tie", "replace cluster-init on \(server.host) with the join address of \(node.host)",
+      on: server.host,
+      after: [StepID(service.address, verb)],
+      K3sConfig.writeWithoutRestart(firstConfig))
+  }
+
+  private var quorumCost: QuorumCost? {
+    switch decision.kind {
+    case .start: .membership
+    case .restart: .voter(node.host)
+    case .resume, .wait: nil
+    }
+  }
+
+  private var tokenFileExists: Wait {
+    Wait(
+      "the cluster's token is written", script: "[ -s \(node.dataDirectory.serverToken) ]",
+      timeout: 120,
+      diagnosis: JoinDiagnosis.name)
+  }
+
+  private var caHashScript: String {
+    """
+    set -e
+    \(ScriptLibrary.caHash)
+    helix_ca_hash <\(node.dataDirectory.serverCA)
+    """
+  }
+}
+
+// MARK: - Agents
+
+extension ServiceSteps {
+  private var agentStep: Step {
+    service.step(
+      verb,
+      "\(decision.isRestart ? "restart" : "start") k3s on \(node.host) and wait until it is running",
+      on: node.host, start
+    ).watching(for: watchSeconds)
+  }
+
+  /// The readiness check of an agent, which runs on a server because an agent has no admin kubeconfig.
+  private var nodeStep: Step? {
+    guard let server = kubectlHost else { return nil }
+    return Step(
+      StepID(service.address, "ready"),
+      title: "check on \(server) that \(node.name) is \(gate.readyDescription)",
+      host: server, after: [StepID(service.address, verb)],
+      instructions: [.wait(gate.nodeReady)]
+        + (decision.isRestart ? [.wait(gate.otherNodesReady(context.clusterState))] : []),
+      timeout: 780)
+  }
+
+  private var kubectlHost: HostName? {
+    context.clusterState.apiServer(for: node)?.host ?? context.membership.joinPoint?.server
+      ?? context.clusterState.serversWithData.first?.host
+  }
+}
+
+// MARK: - The point of no return
+
+extension NodeContext {
+  /// Returns whether this is the last server with the old etcd version; its upgrade converts the data, which an older
+  /// etcd cannot open (etcd server/version/monitor.go).
+  func isPointOfNoReturn(for node: K3sNode) -> Bool {
+    guard node.role == .server, state.datastore != .sqlite, let release,
+      !release.from.hasSameEtcd(as: release.to)
+    else { return false }
+    let before = clusterState.servers(before: node)
+    return node.cluster.servers.allSatisfy { server in
+      server.host == node.host || before.contains(server.host)
+        || clusterState.versions[server.host].map { $0.hasSameEtcd(as: release.to) } ?? false
+    }
+  }
+}
+
+extension K3sVersion {
+  fileprivate func hasSameEtcd(as other: K3sVersion) -> Bool {
+    KnownReleases.etcd(of: self).minor == KnownReleases.etcd(of: other).minor
+  }
+}

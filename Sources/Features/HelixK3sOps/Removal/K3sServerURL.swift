@@ -1,0 +1,86 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Points a node's config at a remaining server before the server that it names is removed.
+///
+/// A running node does not read the setting, but a restarted node would not find the cluster.
+struct K3sServerURL: Resource {
+  let node: K3sNode
+  let leaving: [String]
+
+  var address: ResourceAddress { node.address("k3s-server-url") }
+
+  var requiredFacts: [FactQuery] {
+    node.cluster.facts.clusterState + node.settingsQueries
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let config = try facts.read(InstalledConfig.fact, on: node.host)
+    let url = config.settings?["server"]?.texts.first
+    let unit = try facts.read(InstalledUnit.fact(node.role), on: node.host)
+    if let effective = EffectiveSettings(config, unit, node.role)?.joinURL, effective != url,
+      let removed = leavingServer(at: effective)
+    {
+      return .unchanged(
+        reason: "its join address is not in the config", warning: staleAddressWarning(removed))
+    }
+    guard let url, let removed = leavingServer(at: url) else {
+      return .unchanged(reason: "config does not point to a server that is being removed")
+    }
+    let remaining = try ClusterState.read(node.cluster, &facts).runningServers.filter {
+      !leaving.contains($0.nodeName) && $0.host != node.host
+    }
+    guard let server = remaining.first else {
+      return .unchanged(reason: "no other server is available")
+    }
+    let other = node.cluster.url(server)
+    return .change(
+      ResourceChange(
+        .update, fields: [FieldChange("server", before: url, after: other)],
+        reason: "\(removed.host) is being removed from the cluster",
+        steps: [
+          step(
+            "write", "point the config of \(node.host) to \(server.host)", on: node.host,
+            run: script(from: url, to: other))
+        ]))
+  }
+
+  private func leavingServer(at url: String) -> K3sCluster.Member? {
+    node.cluster.servers.first {
+      leaving.contains($0.nodeName) && url.hasPrefix(node.cluster.url($0))
+    }
+  }
+
+  /// Returns the warning for a join address that is set outside config.yaml.
+  ///
+  /// A refusal would prevent the removal of a lost server, because the migration requires all servers to run.
+  private func staleAddressWarning(_ removed: K3sCluster.Member) -> Diagnostic {
+    Diagnostic(
+      "\(node.host) keeps the join address of \(removed.host), which is being removed",
+      reason:
+        "another tool set it outside config.yaml, so k3s may not find the cluster after a restart",
+      remedy: "after the removal, migrate all nodes with a rolling restart: helix-infra certificate"
+        + " rotate", at: node.member.place, severity: .warning)
+  }
+
+  /// Preserves the file's mode, and its modification time so that k3s does not appear to need a restart.
+  private func script(from old: String, to new: String) -> String {
+    """
+    set -e
+    umask 077
+    cp -p \(K3sPaths.config) \(K3sPaths.config).new
+    awk -v old=\(shellQuoted(old)) -v new=\(shellQuoted(new)) '
+      { start = match($0, /(^|[{,])[ \\t]*["\\047]?server["\\047]?[ \\t]*:/); if (start) is_due = 1 }
+      is_due && (at = index(substr($0, start + 1), old)) {
+        $0 = substr($0, 1, start + at - 1) new substr($0, start + at + length(old)); is_due = 0 }
+      { print }' \(K3sPaths.config) >\(K3sPaths.config).new
+    touch -r \(K3sPaths.config) \(K3sPaths.config).new
+    \(ScriptLibrary.selinuxLabel)
+    helix_keep_label \(K3sPaths.config).new \(K3sPaths.config)
+    sync \(K3sPaths.config).new 2>/dev/null || sync
+    mv -f \(K3sPaths.config).new \(K3sPaths.config)
+    """
+  }
+}

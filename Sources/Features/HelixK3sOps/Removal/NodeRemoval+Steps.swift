@@ -1,0 +1,109 @@
+import HelixCluster
+import HelixK3s
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// The steps of each phase of a removal.
+extension NodeRemoval {
+  func drainNode(_ found: Findings) -> [Step] {
+    guard let drain = found.drain else { return [] }
+    return phase(
+      "drain", "drain \(name) using the API on \(found.server)", on: found.server,
+      drain.cordonAndDrain,
+      undo: [drain.uncordon]
+    )
+  }
+
+  func saveSnapshot(_ found: Findings) -> [Step] {
+    guard found.installed != nil else { return [] }
+    let save = BackgroundScript(
+      "save an etcd snapshot",
+      script: SnapshotList.saveScript("before-removal", of: cluster, on: found.server), timeout: 600
+    )
+    return phase(
+      "save", "save an etcd snapshot on \(found.server)", on: found.server, [.launch(save)])
+  }
+
+  /// k3s exits when its member is removed from etcd, and would join again if systemd restarted it.
+  ///
+  /// The drop-in in /run lasts until the next boot, after which the disabled service does not start.
+  func disableRestart(_ found: Findings) -> [Step] {
+    guard let node = found.installed else { return [] }
+    let script = """
+      mkdir -p "$(dirname \(K3sPaths.noRestart))"
+      printf '[Service]\\nRestart=no\\n' >\(K3sPaths.noRestart)
+      systemctl disable --quiet k3s.service
+      systemctl daemon-reload
+      """
+    return phase(
+      "end", "disable automatic restarts of k3s on \(node.host)", on: node.host,
+      [.run(script: EtcdLeadership.transferScript), .run(script: script)])
+  }
+
+  /// Disables and stops k3s and its containers.
+  ///
+  /// A server that is still a member first transfers etcd's leadership.
+  func stopK3s(_ found: Findings) -> [Step] {
+    guard let node = found.installed else { return [] }
+    let isStillMember = found.isEtcdMember && !found.isNeededForQuorum
+    // Containers outlive k3s, and the cluster starts replacements for them.
+    let script = """
+      \(ScriptLibrary.killK3s)
+      unit=$(helix_k3s_service \(node.role.rawValue)).service
+      if systemctl cat "$unit" >/dev/null 2>&1; then systemctl disable --quiet --now "$unit"; fi
+      helix_kill_k3s
+      rm -f \(K3sPaths.noRestart)
+      """
+    return phase(
+      "stop", "stop and disable k3s on \(node.host)", on: node.host,
+      (isStillMember ? [.run(script: EtcdLeadership.transferScript)] : []) + [.run(script: script)],
+      spends: isStillMember ? .voter(node.host) : nil)
+  }
+
+  /// Deletes the node, after which k3s removes its etcd member.
+  ///
+  /// A member without a node is removed directly.
+  func deleteNode(_ found: Findings) -> [Step] {
+    let server = found.server
+    if let live = found.live {
+      return phase(
+        "delete", "delete node \(name) using the API on \(server)", on: server,
+        (isLost ? [.wait(nodeStopsReporting)] : [])
+          + NodeDeletion(name: name).deletion(machineID: live.machineID),
+        spends: found.isEtcdMember ? (isLost || !live.isReporting ? .removal : .membership) : nil)
+    }
+    guard found.isEtcdMember else { return [] }
+    return phase(
+      "delete", "remove member \(name) from etcd on \(server)", on: server,
+      [.run(script: EtcdAPI.removalScript(ofMember: name))], spends: .removal)
+  }
+
+  func uninstallK3s(_ found: Findings) -> [Step] {
+    guard let node = found.installed else { return [] }
+    return phase(
+      "uninstall", "uninstall k3s on \(node.host)", on: node.host,
+      [NodeScripts.uninstallation(node.role)])
+  }
+
+  private func phase(
+    _ id: String, _ title: String, on host: HostName, _ instructions: [Instruction],
+    undo: [Instruction] = [], spends: QuorumCost? = nil
+  ) -> [Step] {
+    [step(id, title, on: host, instructions, undo: undo, spends: spends, timeout: 300)]
+  }
+
+  /// The cluster detects an unreachable node with a delay, and a node that keeps reporting is not lost.
+  private var nodeStopsReporting: Wait {
+    Wait(
+      "node \(name) is no longer Ready",
+      script: """
+        ready=$(NO_PROXY='*' timeout 20 \(K3sPaths.binary) kubectl get node \(shellQuoted(name)) --ignore-not-found \\
+          -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' 2>&1) || ready="not known: $ready"
+        echo "ready: $ready"
+        case $ready in True | "not known"*) exit 1 ;; esac
+        """, timeout: 180, interval: 2)
+  }
+}

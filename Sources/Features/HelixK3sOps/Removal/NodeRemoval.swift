@@ -1,0 +1,180 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// Removes one node from the cluster; `steps` lists the phases.
+struct NodeRemoval: Resource {
+  let cluster: K3sCluster
+  let leaving: LeavingNode
+  /// The nodes that this run removes before this one.
+  let removedEarlier: [String]
+  /// All nodes that this run removes.
+  let allRemoved: [String]
+  /// Whether the node's machine is permanently lost.
+  let isLost: Bool
+  /// The resources that point the remaining nodes at another server.
+  let serverURLs: [ResourceAddress]
+  let after: [ResourceAddress]
+
+  /// The facts about the node that select the steps.
+  struct Findings {
+    /// The remaining server through which the node is drained and deleted.
+    let server: HostName
+    /// The node in the cluster; nil if it is deleted already.
+    let live: LiveNode?
+    /// The node, if k3s must be stopped and uninstalled on its machine.
+    let installed: K3sNode?
+    /// Nil if the node cannot be drained.
+    let drain: NodeDrain?
+    let isEtcdMember: Bool
+    /// Whether etcd needs this member's vote to remove it.
+    let isNeededForQuorum: Bool
+  }
+
+  /// The phases of a removal, in order.
+  ///
+  /// A phase that does not apply to the node has no steps.
+  ///
+  /// k3s is stopped before the node is deleted. A server that is removed from etcd while it runs rejoins by itself, and
+  /// one that starts with its old data can create a second cluster (k3s issues 4023 and 13623).
+  private func steps(_ found: Findings) -> [Step] {
+    guard found.isNeededForQuorum else {
+      return inOrder([
+        drainNode(found),
+        stopK3s(found),
+        deleteNode(found),
+        uninstallK3s(found),
+      ])
+    }
+    // One of two voting members must keep running until etcd has removed it.
+    return inOrder([
+      drainNode(found),
+      saveSnapshot(found),
+      disableRestart(found),
+      deleteNode(found),
+      stopK3s(found),
+      uninstallK3s(found),
+    ])
+  }
+
+  var name: String { leaving.name }
+  var address: ResourceAddress { ResourceAddress(host: leaving.host, kind: "k3s-removal") }
+  var location: SourceLocation? { leaving.declared?.location }
+
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] {
+    cluster.facts.clusterState
+      + cluster.servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) }
+      + possibleHosts.flatMap { host in
+        [FactQuery(K3sHostState.fact, on: host), FactQuery(MachineFacts.fact, on: host)]
+      }
+  }
+
+  /// The hosts that the node may run on; an undeclared node may belong to any of them.
+  private var possibleHosts: [HostName] {
+    leaving.declared.map { [$0.host] } ?? (isLostHost ? [] : cluster.members.map(\.host))
+  }
+
+  private var isLostHost: Bool {
+    (cluster.lost.servers + cluster.lost.agents).contains { cluster.nodeName(of: $0) == name }
+  }
+
+  func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
+    try ClusterState.read(cluster, &facts).quorum
+  }
+
+  func outcome(
+    whenUnreachable failure: Diagnostic, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    try outcome(nil, leaving.declared.map { _ in failure }, &facts)
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let state = try leaving.declared.map { node throws(Diagnostic) in
+      try facts.read(K3sHostState.fact, on: node.host)
+    }
+    return try outcome(state, nil, &facts)
+  }
+
+  /// Compares the node; `state` is nil if its machine is unreachable or in no inventory.
+  private func outcome(
+    _ state: K3sHostState?, _ failure: Diagnostic?, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    if let layout = clusterState.layoutRefusal(forRemovalOf: leaving, state) {
+      return .refused(layout)
+    }
+    if case .inconsistent(let diagnostic) = clusterState.status { return .refused(diagnostic) }
+    if let nameError = clusterState.nameMismatch(name) ?? ambiguousNameError(clusterState) {
+      return .refused(nameError)
+    }
+    guard
+      let server = clusterState.runningServers.first(where: { !allRemoved.contains($0.nodeName) })
+    else {
+      return isLost ? .deferred(K3sCluster.quorumDeferral(name)) : .refused(noRemainingServer)
+    }
+    let live = clusterState.nodes[name]
+    if live == nil, state.map({ !$0.hasK3s }) ?? true, !clusterState.orphanedMembers.contains(name)
+    {
+      guard leaving.declared != nil || isLostHost else {
+        // An earlier run may have deleted it already.
+        return isLost ? .deferred(alreadyDeleted) : .refused(unknownNode(clusterState))
+      }
+      return .unchanged(reason: "node is not in the cluster")
+    }
+    if let refusal = refusal(live, state, failure, clusterState) { return .refused(refusal) }
+    var drain: NodeDrain?
+    if live?.isReporting == true, !isLost {
+      drain = self.drain.awaiting(try facts.read(DisruptionBudgets.fact, on: server.host))
+    }
+    let isMember = live?.etcd != nil || clusterState.tracker.votes.members?.contains(name) == true
+    // After a machine was reinstalled, only its etcd member may remain.
+    let isInstalled = state.map { live != nil || $0.hasK3s } ?? false
+    let found = Findings(
+      server: server.host, live: live, installed: isInstalled ? leaving.declared : nil,
+      drain: drain, isEtcdMember: isMember,
+      isNeededForQuorum: isMember && live != nil && isOneOfTwoVoters(clusterState) && !isLost)
+    return .change(
+      ResourceChange(
+        .delete, fields: fields(found),
+        reason: "node is being removed from cluster \(cluster.name)",
+        disruption: disruption(found, clusterState),
+        dependencies: Dependency.on(serverURLs, .succeededIfChanged),
+        warnings: warnings(state) + (drain?.warnings ?? []), steps: steps(found)))
+  }
+
+  private func refusal(
+    _ live: LiveNode?, _ state: K3sHostState?, _ failure: Diagnostic?, _ clusterState: ClusterState
+  ) -> Diagnostic? {
+    if let state, let foreign = clusterState.foreignCluster(of: leaving.host, state) {
+      return foreign
+    }
+    if state == nil, live?.isReporting == true, !isLost { return stillRunning(failure) }
+    if isOneOfTwoVoters(clusterState),
+      !clusterState.tracker.votes.unhealthyVoters.isEmpty || state == nil
+    {
+      return noQuorum
+    }
+    return nil
+  }
+
+  /// Whether only this node and one other are voting members after the earlier removals of this run.
+  private func isOneOfTwoVoters(_ clusterState: ClusterState) -> Bool {
+    let remaining = clusterState.tracker.votes.voters.filter { !removedEarlier.contains($0) }
+    return remaining.count == 2 && remaining.contains(name)
+  }
+
+  private var drain: NodeDrain {
+    let node =
+      leaving.declared
+      ?? K3sNode(
+        cluster: cluster, member: .init(host: leaving.host, address: name), role: .agent,
+        location: SourceLocation(file: name, line: 1, column: 1))
+    return NodeDrain(
+      node: node, purpose: "removal",
+      drain: cluster.upgrade?.plan(for: node.role).drain ?? UpgradeSpec.Drain())
+  }
+}

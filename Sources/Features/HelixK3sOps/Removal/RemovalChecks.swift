@@ -1,0 +1,36 @@
+import HelixCluster
+import HelixModel
+import HelixSpec
+
+extension K3sHostState {
+  /// Whether k3s runs on the host, is enabled, or has left data.
+  var hasK3s: Bool {
+    datastore != nil || serverCA != nil || agentCA != nil
+      || units.values.contains { $0.isActive || $0.isStarting || $0.isEnabled }
+  }
+}
+
+extension ClusterState {
+  /// Returns the refusal to delete anything on a host that belongs to another cluster.
+  func foreignCluster(of host: HostName, _ state: K3sHostState) -> Diagnostic? {
+    guard ca != nil, let other = state.serverCA ?? state.agentCA, !isClusterCA(other) else {
+      return nil
+    }
+    return Diagnostic(
+      "\(host) belongs to a different cluster",
+      reason:
+        "its CA hash is \(abbreviatedHash(other)); continuing would delete that cluster's data on the host",
+      remedy: "check the host's address in the inventory",
+      at: .host(host, address: address(of: host)))
+  }
+
+  /// Returns the refusal to remove a node from an unsupported layout; the servers' layout does not affect an agent.
+  func layoutRefusal(forRemovalOf leaving: LeavingNode, _ state: K3sHostState?) -> Diagnostic? {
+    guard let node = leaving.declared else {
+      let isInEtcd = nodes[leaving.name]?.etcd != nil || orphanedMembers.contains(leaving.name)
+      return isInEtcd ? unsupportedLayout : nil
+    }
+    return node.role == .server
+      ? unsupportedLayout : state.flatMap { hostLayoutRefusal(node.member, .agent, $0) }
+  }
+}

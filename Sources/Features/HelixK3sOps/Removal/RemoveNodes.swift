@@ -1,0 +1,61 @@
+import HelixCluster
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// `node remove` and `--lost`: removes nodes from the cluster permanently.
+///
+/// `NodeRemoval` lists the phases for each node.
+package struct RemoveNodes: ClusterOperation {
+  /// Host names or node names.
+  let names: [String]
+  /// Whether the machines are permanently lost and must never start again.
+  let isLost: Bool
+
+  package init(names: [String], isLost: Bool) {
+    self.names = names
+    self.isLost = isLost
+  }
+
+  package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    let all = cluster.nodes(at: spec.name.location)
+    let nodeNames = names.map(spec.k3s.nodeName(forArgument:))
+    let leaving = nodeNames.uniqued().map { name in
+      LeavingNode(
+        name: name, declared: all.first { $0.name == name },
+        hostArgument: zip(names, nodeNames).first { $1 == name && $0.lowercased() != name }?.0)
+    }
+    let leavingNames = leaving.map(\.name)
+
+    let recoverQuorum =
+      isLost ? [QuorumRecovery(cluster: cluster, lost: names, location: spec.name.location)] : []
+    let repointRemainingNodes = all.filter { !leavingNames.contains($0.name) }
+      .map { K3sServerURL(node: $0, leaving: leavingNames) }
+    // Each removal changes the number of voting members, so nodes are removed one at a time.
+    var removals: [NodeRemoval] = []
+    for node in leaving {
+      removals.append(
+        NodeRemoval(
+          cluster: cluster, leaving: node, removedEarlier: removals.map(\.name),
+          allRemoved: leavingNames, isLost: isLost,
+          serverURLs: repointRemainingNodes.map(\.address),
+          after: removals.suffix(1).map(\.address)))
+    }
+    let phases: [[any Resource]] = [recoverQuorum, repointRemainingNodes, removals]
+    return phases.flatMap(\.self)
+  }
+}
+
+/// A node to remove, by its name in the cluster.
+struct LeavingNode: Sendable {
+  var name: String
+  /// Nil for a node that is in no inventory, whose machine helix-infra cannot log in to.
+  var declared: K3sNode?
+  /// The host name by which the user selected the node, if it differs from the node name.
+  var hostArgument: String?
+
+  var host: HostName { declared?.host ?? HostName(name) }
+}

@@ -1,0 +1,45 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// `reset`: uninstalls k3s from all hosts.
+package struct ResetCluster: ClusterOperation {
+  /// A local directory that receives a last snapshot; nil saves none.
+  let snapshotDirectory: String?
+  let pools: any PoolCleanup
+
+  package init(snapshotDirectory: String?, pools: any PoolCleanup) {
+    self.snapshotDirectory = snapshotDirectory
+    self.pools = pools
+  }
+
+  package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    let snapshot = snapshotDirectory.map {
+      SnapshotSave(cluster: cluster, name: "before-reset", copyDirectory: $0, isFinalSnapshot: true)
+    }
+    let saved = snapshot.map { [$0.address] } ?? []
+    let poolCheck = pools.emptinessCheck(of: cluster)
+    // Agents are uninstalled first: without servers they would retry their connection forever.
+    let agents = cluster.agents.map {
+      Uninstallation(
+        cluster: cluster, host: $0.host, role: .agent, after: saved + [poolCheck.address])
+    }
+    let servers = cluster.servers.map {
+      Uninstallation(
+        cluster: cluster, host: $0.host, role: .server, after: saved + agents.map(\.address))
+    }
+    let autoscalers = pools.autoscalerRemovals(of: cluster, in: inventory)
+    return (snapshot.map { [$0] } ?? []) + [poolCheck] + autoscalers + agents + servers
+  }
+}
+
+/// The part of a reset that concerns autoscaled node pools.
+package protocol PoolCleanup: Sendable {
+  /// Returns a resource that refuses the reset while pools have machines.
+  func emptinessCheck(of cluster: K3sCluster) -> any Resource
+  func autoscalerRemovals(of cluster: K3sCluster, in inventory: Inventory) -> [any Resource]
+}

@@ -1,0 +1,122 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+
+/// Recovers etcd after most of its members were lost permanently.
+///
+/// It runs the phases of `SnapshotRestore` on the remaining server with the newest data, which serves as the snapshot.
+struct QuorumRecovery: Resource {
+  /// The cluster without its lost nodes.
+  let cluster: K3sCluster
+  let lost: [String]
+  let location: SourceLocation
+
+  private var restore: SnapshotRestore {
+    SnapshotRestore(cluster: cluster, name: "the data that is left", location: location)
+  }
+
+  var address: ResourceAddress { restore.address }
+  var requiredFacts: [FactQuery] {
+    cluster.facts.clusterState + cluster.servers.map { FactQuery(Self.revision, on: $0.host) }
+      + cluster.lostServerQueries
+  }
+
+  /// The revision of a server's data, from the metrics that etcd reports even without a quorum.
+  ///
+  /// mawk limits `%d` to 2^31 - 1, which a revision can exceed.
+  private static let revision = Fact<Int?>(
+    "k3s-etcd-revision",
+    command: """
+      \(ScriptLibrary.http)
+      helix_http 127.0.0.1 2381 /metrics |
+        awk '$1 == "etcd_debugging_mvcc_current_revision" { printf "revision %.0f\\n", $2 }'
+      """,
+    parse: { answer throws(Diagnostic) in
+      FactLines(answer.output)["revision"].flatMap { Int($0) }
+    }, summary: { _ in "etcd revision" })
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    guard clusterState.hasLostQuorum else {
+      let declared = cluster.lost.servers + cluster.lost.agents
+      let known = Set(declared.map(cluster.nodeName(of:)))
+      if clusterState.isStopped, let name = cluster.lost.names.subtracting(known).min() {
+        return .refused(unknownRole(name))
+      }
+      return .unchanged(reason: "etcd can reach quorum without the lost nodes")
+    }
+    if let layout = clusterState.unsupportedLayout { return .refused(layout) }
+    if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
+    if let host = clusterState.unreachableServers.keys.min() {
+      return .refused(restore.unreachable(host, clusterState.unreachableServers[host]))
+    }
+    var revisions: [(server: K3sCluster.Member, revision: Int?)] = []
+    for server in clusterState.serversWithData {
+      revisions.append((server, try facts.read(Self.revision, on: server.host)))
+    }
+    if revisions.count > 1, let unknown = revisions.first(where: { $0.revision == nil }) {
+      return .refused(unknownRevision(unknown.server))
+    }
+    let best = revisions.max { ($0.revision ?? 0) < ($1.revision ?? 0) }
+    guard let server = best?.server else { return .unchanged(reason: "no server has etcd data") }
+    var change = restore.change(
+      from: .init(server: server, path: nil),
+      .init(agents: cluster.agents.map(\.host).filter(facts.isReachable)))
+    let names = lost.joined(separator: ", ")
+    change.action = .update
+    change.fields = [
+      FieldChange("etcd", before: "no quorum", after: "\(server.host) as the only member")
+    ]
+    change.reason = "etcd has no quorum without the permanently lost \(names)"
+    change.disruption =
+      "restarts etcd from the data on \(server.host); writes that reached only \(names) are lost"
+      + "; \(restore.containerDisruption)"
+    return .change(change)
+  }
+
+  private func unknownRole(_ name: String) -> Diagnostic {
+    Diagnostic(
+      "no server is responding, and it is unknown whether \(name) was a server",
+      reason: "etcd is recovered from a single server only if so many servers are lost that it"
+        + " has no quorum",
+      remedy: "add \(name) back to the inventory until the cluster is running again")
+  }
+
+  private func unknownRevision(_ server: K3sCluster.Member) -> Diagnostic {
+    Diagnostic(
+      "cannot determine whether \(server.host) has newer etcd data than the other servers",
+      reason: "its etcd does not report a revision, and recovery must use the newest data",
+      remedy: "start k3s, which need not become ready, and run apply again a minute later: "
+        + FixCommand.asRoot("systemctl --no-block start k3s", on: server.host), at: server.place)
+  }
+}
+
+extension K3sCluster {
+  /// Probes the addresses of the lost servers.
+  private var lostServerProbes: Fact<[String: EndpointProbe]> {
+    EndpointProbe.fact(lost.addresses.map(hostAndPort), id: "k3s-lost-served")
+  }
+
+  var lostServerQueries: [FactQuery] {
+    lost.addresses.isEmpty ? [] : members.map { FactQuery(lostServerProbes, on: $0.host) }
+  }
+
+  /// Returns the refusal of a reset if any host still reaches a server that is declared lost.
+  func runningLostServer(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    guard !lost.addresses.isEmpty else { return nil }
+    for member in members where facts.isReachable(member.host) {
+      let found = try facts.read(lostServerProbes, on: member.host)
+      guard let address = found.keys.sorted().first(where: { found[$0]?.isCluster == true }) else {
+        continue
+      }
+      return Diagnostic(
+        "a server that is marked as lost still responds at \(address)",
+        reason:
+          "\(member.host) can reach it, so recovering etcd on another server would"
+          + " create two clusters",
+        remedy: "repair the network between the servers, or power off the lost server permanently",
+        at: member.place)
+    }
+    return nil
+  }
+}

@@ -1,0 +1,63 @@
+package import HelixCluster
+package import HelixModel
+package import HelixPlan
+
+/// Verifies on the first server that the token decrypts a snapshot in S3, without starting k3s or touching its data.
+package struct SnapshotCheck: Resource {
+  let cluster: K3sCluster
+  let name: String
+  /// The snapshot's key prefix in the bucket (`etcd-s3-folder`).
+  let folder: String
+  package let location: SourceLocation?
+
+  package init(cluster: K3sCluster, name: String, folder: String, location: SourceLocation?) {
+    self.cluster = cluster
+    self.name = name
+    self.folder = folder
+    self.location = location
+  }
+
+  package var address: ResourceAddress { ResourceAddress(.cluster, kind: "snapshot-check") }
+  package var requiredFacts: [FactQuery] { [] }
+
+  /// The resources that install k3s, which the restore also depends on.
+  package var dependencies: [Dependency] {
+    SnapshotRestore(cluster: cluster, name: name, location: location).dependencies
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    guard let host = cluster.servers.first?.host,
+      let bucket = SnapshotBucket(cluster.settings(of: host, .server)), bucket.hasKeys
+    else { return .refused(noCredentials) }
+    let key = (folder.split(separator: "/").map(String.init) + [name]).joined(separator: "/")
+    let url = "s3://\(bucket.name)/\(key)"
+    let request = bucket.curlConfig(
+      for: key, options: ["fail", "connect-timeout = 30", "retry = 3"])
+    let script = renderScript(
+      PackageResources.snapshot_check_sh,
+      [
+        "name": name.split(separator: "/").last.map(String.init) ?? name, "url": url,
+        "secret_name": cluster.token.rawValue,
+      ], using: [.tokenKey, .snapshotFile, .hostSettings, .k3sEnvironment])
+    let check = StdinScript(
+      "check that the token decrypts \(name)", script: script,
+      input: "\(secret: cluster.token.coded(.trimmed))\n\(request)")
+    return .change(
+      ResourceChange(
+        .update, fields: [FieldChange("snapshot", after: url)],
+        reason: "the token must be verified against the snapshot before anything is stopped",
+        steps: [
+          step(
+            "check", "download \(name) and check its token on \(host)", on: host, [.feed(check)],
+            timeout: 3600)
+        ]))
+  }
+
+  private var noCredentials: Diagnostic {
+    Diagnostic(
+      "cannot download \"\(name)\" to check its token",
+      reason: "cluster.yaml does not set the S3 bucket and credentials",
+      remedy: "set etcd-s3, etcd-s3-bucket, etcd-s3-access-key and etcd-s3-secret-key in"
+        + " k3s.server-config, then run the command again", at: location.map { .source($0) })
+  }
+}

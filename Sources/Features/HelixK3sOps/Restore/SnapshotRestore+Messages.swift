@@ -1,0 +1,119 @@
+import HelixCluster
+import HelixModel
+import HelixRollout
+
+// MARK: - Refusals
+
+extension SnapshotRestore {
+  func unreachable(_ host: HostName, _ failure: Diagnostic?) -> Diagnostic {
+    if let failure, failure.isAccessDenied { return failure }
+    return Diagnostic(
+      "cannot restore while \(host) is unreachable",
+      reason:
+        "\(failure?.summary ?? "the host does not respond"); if k3s is still running"
+        + " there, the restore would create a second cluster",
+      remedy: "bring \(host) back online or, if it is permanently powered off, add --lost \(host)",
+      at: .host(host, address: nil))
+  }
+
+  func notInstalled(_ host: HostName) -> Diagnostic {
+    Diagnostic(
+      "k3s is not installed on \(host)", reason: "restoring a snapshot requires k3s",
+      remedy: isSQLite
+        ? "install k3s with SQLite as described in \(SQLiteServer.guide), then run the restore again"
+        : "on new hosts, create an empty cluster before you restore: helix-infra apply",
+      at: .host(host, address: nil))
+  }
+
+  func tokenMismatch(_ server: K3sCluster.Member) -> Diagnostic {
+    Diagnostic(
+      "the token of cluster \(cluster.name) cannot decrypt \(name)",
+      reason:
+        "the cluster's keys in the snapshot are encrypted with a different token",
+      remedy:
+        "set the secret \"\(cluster.token.rawValue)\" to the token that was in use when"
+        + " the snapshot was saved, create an empty cluster with it, and restore into that"
+        + " cluster", at: server.place)
+  }
+
+  /// The refusal that k3s would also report, but only after all servers are stopped (pkg/etcd/s3).
+  var s3ConfigSecretRefusal: Diagnostic {
+    Diagnostic(
+      "k3s cannot download \(name) from S3",
+      reason:
+        "etcd-s3-config-secret refers to a Secret, which cannot be read while the"
+        + " cluster is stopped",
+      remedy: "download the snapshot to this machine with the aws CLI, then restore from that file")
+  }
+
+  func unknownSnapshot(_ names: [String]) -> Diagnostic {
+    Diagnostic(
+      "snapshot \"\(name)\" does not exist",
+      remedy: suggestion(for: name, among: names)
+        ?? "list the snapshots with: helix-infra etcd list")
+  }
+}
+
+// MARK: - Warnings
+
+extension SnapshotRestore {
+  var containerDisruption: String {
+    (restartsContainers ? "" : "the next apply ")
+      + "restarts the containers of all nodes, one node at a time"
+  }
+
+  func warnings(_ source: Source, _ peers: Peers) -> [Diagnostic] {
+    let others = part == .whole ? cluster.servers.count - 1 : 0
+    return [
+      source.isRemote && part == .whole ? uncheckedSnapshotWarning : nil,
+      source.hasOldKeys ? oldKeysWarning : nil,
+      others == 0 ? nil : deferredRejoinWarning(others),
+      deferredRestartWarning(peers),
+      cluster.rollout.hasCommands ? hooksSkipped : nil,
+    ].compactMap(\.self)
+  }
+
+  private func deferredRestartWarning(_ peers: Peers) -> Diagnostic? {
+    let hosts = cluster.agents.map(\.host).filter { !peers.agents.contains($0) }.map(\.rawValue)
+    guard restartsContainers, !hosts.isEmpty else { return nil }
+    return Diagnostic(
+      "the containers on unreachable nodes restart only at the next apply: \(shortList(hosts))",
+      reason: ContainerRestart.reason,
+      remedy: "when the nodes are reachable again, run: helix-infra apply", severity: .warning)
+  }
+
+  private var uncheckedSnapshotWarning: Diagnostic {
+    Diagnostic(
+      "\(name) is downloaded from S3 only after all servers have stopped",
+      reason: "its k3s version cannot be checked in advance",
+      remedy:
+        "to check it first, download it to this machine with the aws CLI and restore from that file",
+      severity: .warning)
+  }
+
+  private var oldKeysWarning: Diagnostic {
+    Diagnostic(
+      "restoring \(name) also restores the old CAs and the old Secrets encryption key",
+      reason: "keys were rotated after the snapshot was saved, so anyone who has the old keys"
+        + " could use them again",
+      remedy: isSQLite
+        ? "after the restore, rotate them again with the k3s CLI; see https://docs.k3s.io/cli"
+        : "after the restore, rotate them again: helix-infra certificate rotate-ca &&"
+          + " helix-infra secrets-encrypt rotate-keys", severity: .warning)
+  }
+
+  private var hooksSkipped: Diagnostic {
+    Diagnostic(
+      "rollout hooks do not run during a restore", reason: "all servers stop at once",
+      remedy: "run the hook commands manually if the nodes need them", severity: .warning)
+  }
+
+  private func deferredRejoinWarning(_ others: Int) -> Diagnostic {
+    Diagnostic(
+      "\(others) server\(others == 1 ? " rejoins" : "s rejoin") the cluster only at the"
+        + " next apply",
+      reason: "until then, etcd has only one voting member, and no containers are restarted;"
+        + " Kubernetes evicts the pods of stopped servers after five minutes",
+      remedy: "after the restore, run: helix-infra apply", severity: .warning)
+  }
+}

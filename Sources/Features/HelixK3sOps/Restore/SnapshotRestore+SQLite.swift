@@ -1,0 +1,54 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+
+/// The restore of a single server with SQLite.
+extension SnapshotRestore {
+  /// Whether the file name indicates a SQLite snapshot; the check on the host verifies the contents.
+  var isSQLite: Bool { name.hasSuffix(SQLiteServer.snapshotSuffix) }
+
+  /// Stops k3s, saves the current data as another snapshot, and replaces it.
+  func replaceSQLite(with source: Source) -> [Step] {
+    let host = source.server.host
+    let script = renderScript(
+      PackageResources.restore_sqlite_sh,
+      [
+        "snapshot": source.path ?? "",
+        "prefix": SnapshotList.pathPrefix("before-restore", of: cluster, on: host),
+      ], using: [.dataDir, .sqlite])
+    let restore = BackgroundScript(
+      "restore the SQLite datastore", script: script, timeout: 2 * SQLiteServer.copyTimeout)
+    return [
+      step(
+        "reset", "stop k3s on \(host), save its SQLite datastore and restore \(name)", on: host,
+        [.launch(restore)])
+    ]
+  }
+
+  /// Returns the refusal to restore a snapshot of one datastore onto the other.
+  func datastoreMismatch(_ source: Source, _ clusterState: ClusterState) -> Diagnostic? {
+    guard isSQLite else {
+      guard let server = clusterState.sqliteServer?.node else { return nil }
+      return Diagnostic(
+        "cannot restore \(name), because \(server.host) uses SQLite as its datastore",
+        reason: "only SQLite snapshots, whose names end in \(SQLiteServer.snapshotSuffix), can be"
+          + " restored there",
+        remedy: "to restore an etcd snapshot, first migrate to etcd as described in"
+          + " \(SQLiteServer.guide); or choose another snapshot: helix-infra etcd list",
+        at: server.member.place)
+    }
+    // k3s uploads only etcd snapshots to S3.
+    if source.isRemote { return unknownSnapshot([]) }
+    let hasEtcd = clusterState.states.values.contains { $0.datastore == .etcd }
+    guard hasEtcd || cluster.servers.count > 1 else { return nil }
+    return Diagnostic(
+      "cannot restore the SQLite snapshot \(name) onto "
+        + (hasEtcd ? "etcd" : "\(cluster.servers.count) servers"),
+      reason: hasEtcd
+        ? "k3s ignores a SQLite database on a server that has etcd data"
+        : "a cluster with SQLite has exactly one server",
+      remedy: "restore onto a single server with SQLite as described in \(SQLiteServer.guide), or"
+        + " choose an etcd snapshot: helix-infra etcd list", at: source.server.place)
+  }
+}

@@ -1,0 +1,165 @@
+package import HelixCluster
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+import HelixRollout
+
+/// Restores a cluster from a snapshot; `steps` lists the phases.
+///
+/// One server is reset to the snapshot. The others keep their old data under another name, and join again with the next
+/// apply. This also restores a cluster on other machines (docs.k3s.io/cli/etcd-snapshot).
+package struct SnapshotRestore: Resource {
+  let cluster: K3sCluster
+  /// The name of a snapshot, or the path of a local file.
+  let name: String
+  /// The checksum of the local file; nil for a name.
+  let sha256: String?
+  /// Whether a newer k3s than the installed one may have written the snapshot.
+  let allowsNewerVersion: Bool
+  let part: Part
+  package let location: SourceLocation?
+
+  package init(
+    cluster: K3sCluster, name: String, sha256: String? = nil, allowsNewerVersion: Bool = false,
+    part: Part = Part.whole, location: SourceLocation?
+  ) {
+    self.cluster = cluster
+    self.name = name
+    self.sha256 = sha256
+    self.allowsNewerVersion = allowsNewerVersion
+    self.part = part
+    self.location = location
+  }
+
+  /// The phases to run.
+  ///
+  /// A failover runs them in two parts, and stops the former site in between.
+  package enum Part: Sendable, Hashable {
+    case whole
+    /// Restores a snapshot from this key prefix of the bucket, and starts nothing.
+    case data(folder: String)
+    /// Starts the server whose data is restored already.
+    case start
+  }
+
+  /// The nodes that join the restored server again.
+  struct Peers {
+    /// The reachable agents.
+    var agents: [HostName] = []
+    /// The machine ID of every other reachable node, by the name of the node.
+    var machines: [(name: String, id: String)] = []
+  }
+
+  /// Whether this run restarts the containers; otherwise `K3sContainers` does, after the other nodes have joined.
+  ///
+  /// The pods of stopped servers, which may include CoreDNS, leave their Services and are evicted after five minutes
+  /// (kubernetes.io/docs/concepts/scheduling-eviction/taint-and-toleration), so those servers rejoin first.
+  var restartsContainers: Bool { part == .whole && cluster.servers.count == 1 }
+
+  /// The phases of a restore, in order.
+  private func steps(from source: Source, _ peers: Peers) -> [Step] {
+    let server = source.server
+    let replaceData =
+      isSQLite
+      ? [replaceSQLite(with: source)]
+      : [stopServers(keepingDataOf: server.host), resetEtcd(to: source)]
+    let restoreData = [checkSnapshot(source)] + replaceData
+    let startCluster = [
+      startServer(server),
+      deleteStaleNodes(on: server.host, peers) + prepareToRejoin(server.host, peers),
+    ]
+    let restartPods =
+      restartsContainers
+      ? [readRestoreTime(on: server.host), restartContainers(server, peers)] : []
+    switch part {
+    case .whole: return inOrder(restoreData + startCluster + restartPods)
+    case .data: return inOrder(restoreData)
+    case .start: return inOrder(startCluster)
+    }
+  }
+
+  package var address: ResourceAddress { ResourceAddress(.cluster, kind: "restore") }
+
+  package var requiredFacts: [FactQuery] {
+    let lists = cluster.servers.map { FactQuery(snapshots(on: $0), on: $0.host) }
+    let machines = cluster.members.map { FactQuery(MachineFacts.fact, on: $0.host) }
+    let markers =
+      part == .start ? cluster.servers.map { FactQuery(Self.restoreMarkerFact, on: $0.host) } : []
+    return cluster.facts.clusterState + lists + machines + cluster.lostServerQueries + markers
+  }
+
+  /// The installation of k3s, if the same run installs the cluster.
+  package var dependencies: [Dependency] {
+    guard cluster.startsFromSnapshot, let first = cluster.servers.first else { return [] }
+    return Dependency.on(K3sService(node: node(first)).parts.map(\.address))
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    if let layout = clusterState.unsupportedLayout { return .refused(layout) }
+    if let host = clusterState.unreachableServers.keys.min() {
+      return .refused(unreachable(host, clusterState.unreachableServers[host]))
+    }
+    if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
+    // The restore deletes nodes that the inventory does not name.
+    if let mismatch = clusterState.misnamedNodes.keys.min().flatMap(clusterState.nameMismatch) {
+      return .refused(mismatch)
+    }
+    let source: Source
+    switch part {
+    case .whole:
+      if let serverWithoutK3s = cluster.servers.first(where: {
+        clusterState.versions[$0.host] == nil
+      }) {
+        return .refused(notInstalled(serverWithoutK3s.host))
+      }
+      switch try findSnapshot(&facts) {
+      case .success(let found): source = found
+      case .failure(let diagnostic): return .refused(diagnostic)
+      }
+      if let mismatch = datastoreMismatch(source, clusterState) { return .refused(mismatch) }
+    case .data:
+      guard let first = cluster.servers.first else { return .refused(unknownSnapshot([])) }
+      source = Source(server: first, path: name, isRemote: true)
+    case .start:
+      guard let server = try findRestoredServer(&facts) else {
+        return .unchanged(reason: "cluster has already started from the restored data")
+      }
+      source = Source(server: server)
+    }
+    if source.isRemote, cluster.serverSettings["etcd-s3-config-secret"] != nil {
+      return .refused(s3ConfigSecretRefusal)
+    }
+    var restore = change(from: source, try peers(of: source.server.host, &facts))
+    if part == .whole, let warning = clusterState.manualContainerRestart {
+      restore.warnings.append(warning)
+    }
+    return .change(restore)
+  }
+
+  private func peers(of host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> Peers {
+    let agents = cluster.agents.filter { facts.isReachable($0.host) }
+    var peers = Peers(agents: agents.map(\.host))
+    for member in cluster.servers + agents where member.host != host {
+      peers.machines.append(
+        (member.nodeName, try facts.read(MachineFacts.fact, on: member.host).machineID))
+    }
+    return peers
+  }
+
+  func change(from source: Source, _ peers: Peers = Peers()) -> ResourceChange {
+    let steps = steps(from: source, peers)
+    if part == .start {
+      return ResourceChange(
+        .update, fields: [FieldChange("data", after: "restored snapshot")],
+        reason: "cluster \(cluster.name) has not started from the restored data yet", steps: steps)
+    }
+    return ResourceChange(
+      .replace,
+      fields: [FieldChange("data", before: "current", after: "snapshot \(name)")],
+      reason: "requested",
+      disruption: "stops all servers; changes made after the snapshot are lost"
+        + (part == .whole ? "; \(containerDisruption)" : ""),
+      warnings: warnings(source, peers), steps: steps)
+  }
+}

@@ -1,0 +1,107 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+
+/// The preflight checks of a rotation, which ensure that no server misses it and then fails to start.
+struct RotationChecks {
+  let cluster: K3sCluster
+  /// The rotated item as messages name it, for example `the token`.
+  let subject: String
+  var place: Diagnostic.Place?
+  /// The text that a remedy appends to the `apply` command that must run first.
+  var remedySuffix = ""
+
+  /// Returns the refusal if a server is not running or `conflict` finds one; nil if the rotation may start.
+  func refusal(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let running = Set(clusterState.runningServers.map(\.host))
+    let others = cluster.servers.filter { !running.contains($0.host) }
+    guard others.isEmpty else {
+      return Diagnostic(
+        "cannot rotate \(subject) unless all servers are running",
+        reason:
+          "\(others.map(\.host.rawValue).joined(separator: ", ")) would miss the rotation",
+        remedy: "start the missing servers, or remove them and their data: helix-infra node remove "
+          + others.map { shellQuoted($0.nodeName) }.joined(separator: " "), at: place)
+    }
+    return try conflict(&facts)
+  }
+
+  /// Returns the refusal if another change is in progress, or if the cluster has no etcd to snapshot.
+  ///
+  /// This check is sufficient for a rotation that an unreachable server can complete later.
+  func conflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    if cluster.rotation?.subject != .secretsKey,
+      let diagnostic = clusterState.unfinishedSecretsKeyRotation
+    {
+      return diagnostic
+    }
+    guard clusterState.states.values.contains(where: { $0.datastore == .etcd }) else {
+      return Diagnostic(
+        "helix-infra cannot rotate \(subject) in a cluster without etcd",
+        remedy: "use the k3s CLI instead; see https://docs.k3s.io/cli", at: place)
+    }
+    guard try UpgradeRound.read(cluster, &facts).changes.isEmpty else {
+      return pendingUpgradeRefusal(
+        "an upgrade is pending, so servers would restart with new keys and a new k3s"
+          + " version at once")
+    }
+    return nil
+  }
+
+  func pendingUpgradeRefusal(_ reason: String) -> Diagnostic {
+    Diagnostic(
+      "cannot rotate \(subject) now", reason: reason,
+      remedy:
+        "first bring all servers to the configured k3s version: run helix-infra apply\(remedySuffix)",
+      at: place)
+  }
+
+  /// Returns the refusal if k3s is too old for a change that the other servers must load from etcd when they restart.
+  ///
+  /// In those versions, a server whose config names another server copies the keys from its disk (k3s issue 11233).
+  func oldVersionRefusal(_ clusterState: ClusterState) -> Diagnostic? {
+    let old = clusterState.versions(of: cluster.servers, before: [29: 15, 30: 11, 31: 7, 32: 3])
+      .min()
+    // A single server loads its own keys, but may fail to start with another CA (k3s issue 11014).
+    guard cluster.servers.count > 1 || cluster.rotation?.subject == .authorities, let old else {
+      return nil
+    }
+    return Diagnostic(
+      "k3s \(old) is too old to rotate \(subject)",
+      reason: "in this version, a restarting server can copy the old keys from another server,"
+        + " or fail to start",
+      remedy:
+        "upgrade first: to at least patch v1.29.15, v1.30.11, v1.31.7 or v1.32.3, or to v1.33 or later",
+      at: place)
+  }
+}
+
+extension Fact where Value == Bool {
+  /// Returns a fact for whether a file was written in the last hour, the period in which a repeated rotation resumes.
+  ///
+  /// With `notAfter`, the file must also not be newer than the file at that path.
+  static func recentlyWritten(
+    _ path: String, id: String, notAfter other: String? = nil, using libraries: [ScriptLibrary] = []
+  ) -> Self {
+    Fact(
+      id,
+      command: libraries.map { "\($0)\n" }.joined()
+        + (other.map { "[ \(path) -nt \($0) ] || " } ?? "")
+        + "[ ! -e \(path) ] || [ $(($(date +%s) - $(stat -c %Y \(path)))) -ge 3600 ] || echo recent",
+      parse: { FactLines($0.output).has("recent") }, summary: { $0 ? "recent" : "not recent" })
+  }
+}
+
+extension ClusterState {
+  /// Returns the versions of nodes that lack a fix.
+  ///
+  /// `patches` maps a minor version to its first patch with the fix; later minor versions all have it.
+  func versions(of members: [K3sCluster.Member], before patches: [Int: Int]) -> [K3sVersion] {
+    members.compactMap { nodes[$0.nodeName]?.version }.filter { version in
+      version.minor <= patches.keys.max() ?? 0 && version.patch < patches[version.minor] ?? .max
+    }
+  }
+}

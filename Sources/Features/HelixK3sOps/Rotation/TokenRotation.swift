@@ -1,0 +1,124 @@
+import HelixCluster
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Changes the token of a running cluster to the current value of its secret; `RotateToken` lists the phases.
+///
+/// k3s re-encrypts the cluster's keys in etcd for all servers at once, and a server that starts with the old token then
+/// exits. After an interruption, the same command reads from etcd which token is current, and resumes.
+struct TokenRotation: Resource {
+  static let address = ResourceAddress(.cluster, kind: "token")
+  static let rotateStep = StepID(address, "rotate")
+  let cluster: K3sCluster
+  var location: SourceLocation? { cluster.version.location }
+
+  var address: ResourceAddress { Self.address }
+  var requiredFacts: [FactQuery] {
+    cluster.facts.clusterState
+      + cluster.servers.map { FactQuery(Self.recentlyRotated, on: $0.host) }
+  }
+
+  /// Whether the server got a new token file from a rotation that started within the last hour.
+  static let recentlyRotated = Fact.recentlyWritten(
+    K3sPaths.keptTokens, id: "k3s-token-rotated", notAfter: K3sPaths.token)
+
+  func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
+    try ClusterState.read(cluster, &facts).quorum
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let token: TemplateText = "\(secret: try facts.fingerprints.trimmed(cluster.token))"
+    let new = try facts.fingerprints.fingerprint(of: token)
+    guard clusterState.holder(ofAnotherTokenThan: new) != nil else {
+      return .unchanged(
+        reason: "the cluster token already matches the secret \(cluster.token.rawValue)")
+    }
+    let checks = RotationChecks(
+      cluster: cluster, subject: "the token", place: .source(cluster.version.location),
+      remedySuffix: " with the secret set to the old token")
+    if let diagnostic = try checks.refusal(&facts) { return .refused(diagnostic) }
+    // A server that did not receive the new token could not start again.
+    for file in cluster.serverTokens {
+      switch try file.compare(&facts) {
+      case .change, .unchanged: continue
+      case .deferred(let diagnostic), .refused(let diagnostic):
+        return .refused(checks.pendingUpgradeRefusal(diagnostic.summary))
+      }
+    }
+    return .change(change(to: token, on: cluster.servers[0].host))
+  }
+
+  private func change(to token: TemplateText, on server: HostName) -> ResourceChange {
+    ResourceChange(
+      .replace,
+      fields: [
+        FieldChange("token", before: "‹another value›", after: "‹secret \(cluster.token.rawValue)›")
+      ],
+      reason: "requested",
+      warnings: [
+        Diagnostic(
+          "existing snapshots can only be restored with the old token",
+          reason: "k3s encrypts the cluster's keys in a snapshot with the token; this run saves"
+            + " a new snapshot",
+          remedy:
+            "keep the old token for as long as you keep those snapshots; it is saved in"
+            + " \(K3sPaths.keptTokens) on every server", severity: .warning)
+      ],
+      steps: steps(to: token, on: server))
+  }
+}
+
+extension K3sCluster {
+  fileprivate var serverTokens: [K3sToken] {
+    servers.map { K3sToken(node: node($0, .server, at: version.location)) }
+  }
+}
+
+/// Saves the first snapshot that the new token decrypts, which a failover needs.
+///
+/// k3s can save it only after it has restarted with that token.
+struct NewTokenSnapshot: Resource {
+  let cluster: K3sCluster
+
+  private var save: SnapshotSave { SnapshotSave(cluster: cluster, name: "new-token") }
+  var address: ResourceAddress { save.address }
+  var dependencies: [Dependency] {
+    Dependency.on(cluster.managedServers.map { ClusterState.service($0.host) })
+  }
+  var requiredFacts: [FactQuery] { cluster.serverTokens.flatMap(\.requiredFacts) }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    for token in cluster.serverTokens {
+      if case .change = try token.compare(&facts) { return try save.compare(&facts) }
+    }
+    return .unchanged(reason: "no server switches to a new token")
+  }
+}
+
+// MARK: - Steps
+
+extension TokenRotation {
+  func saveBothTokens(_ token: TemplateText) -> [Step] {
+    let script = renderScript(PackageResources.rotate_token_keep_sh, using: [.dataDir, .token])
+    return cluster.servers.map { member in
+      step(
+        "keep-\(member.nodeName)",
+        "save the old and new tokens in a root-only file on \(member.host)", on: member.host,
+        [.feed(StdinScript("save both tokens", script: script, input: token))])
+    }
+  }
+
+  func changeTokenInEtcd(to token: TemplateText, on server: HostName) -> [Step] {
+    let script = renderScript(
+      PackageResources.rotate_token_sh, ["api_port": cluster.apiPort],
+      using: [.atomicWrite, .etcdAPI, .tokenKey])
+    return [
+      step(
+        Self.rotateStep.name, "rotate the cluster token on \(server)", on: server,
+        [.feed(StdinScript("rotate the token", script: script, input: token))], spends: .membership)
+    ]
+  }
+}

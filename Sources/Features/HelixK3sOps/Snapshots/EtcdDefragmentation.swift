@@ -1,0 +1,87 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+
+/// Defragments etcd to reclaim disk space.
+///
+/// A member serves no requests meanwhile, so it defragments one member at a time, and the leader last.
+struct EtcdDefragmentation: Resource {
+  let cluster: K3sCluster
+  let location: SourceLocation?
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "defragmentation") }
+  var requiredFacts: [FactQuery] {
+    cluster.facts.clusterState + cluster.servers.map { FactQuery(EtcdMetrics.fact, on: $0.host) }
+  }
+
+  func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
+    try ClusterState.read(cluster, &facts).quorum
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    if let server = clusterState.sqliteServer?.node {
+      return .refused(
+        Diagnostic(
+          "cannot defragment, because \(server.host) uses SQLite as its datastore",
+          reason: "defragmentation applies only to etcd",
+          remedy: "no action is needed: SQLite reuses the space of deleted data",
+          at: server.member.place))
+    }
+    var members: [(server: K3sCluster.Member, etcd: EtcdMetrics)] = []
+    // A member that is over its quota responds, although it is unhealthy.
+    for server in cluster.servers where clusterState.unreachableServers[server.host] == nil {
+      if let etcd = try facts.read(EtcdMetrics.fact, on: server.host) {
+        members.append((server, etcd))
+      }
+    }
+    guard !members.isEmpty else {
+      return .refused(
+        Diagnostic(
+          "no etcd member of cluster \(cluster.name) is responding",
+          reason: "only a running member can be defragmented",
+          remedy: "start the servers; check them with: helix-infra status"))
+    }
+    members = members.filter { !$0.etcd.isLeader } + members.filter(\.etcd.isLeader)
+    let steps = inOrder(
+      members.map { [defragment($0.server, isLast: $0.server == members.last?.server)] })
+    return .change(
+      ResourceChange(
+        .update,
+        fields: members.map { server, etcd in
+          FieldChange(
+            "etcd on \(server.host)", before: etcd.databaseBytes.map(Self.size),
+            after: etcd.usedBytes.map { "about \(Self.size($0))" })
+        }, reason: "requested", steps: steps))
+  }
+
+  private static func size(_ bytes: Int) -> String { "\(bytes >> 20) MiB" }
+
+  private func defragment(_ server: K3sCluster.Member, isLast: Bool) -> Step {
+    let node = cluster.node(server, .server, at: location ?? cluster.version.location)
+    let healthy = HealthGate(node: node).etcdIsHealthy
+    let script = renderScript(
+      PackageResources.etcd_defragment_sh, ["is_last": isLast], using: [.etcdMembers, .etcdAlarms])
+    return step(
+      server.nodeName, "defragment etcd on \(server.host)", on: server.host,
+      [
+        .run(titled: "defragment etcd", script),
+        .wait(isLast ? healthy : Self.toleratingNoSpace(healthy)),
+      ], spends: .voter(server.host), brings: server.host, timeout: 660)
+  }
+
+  /// Also accepts a member that is unhealthy only until the other members are defragmented.
+  ///
+  /// Listing alarms goes through Raft, so a response shows that the member takes part in the quorum.
+  private static func toleratingNoSpace(_ healthy: Wait) -> Wait {
+    var wait = healthy
+    wait.script = """
+      \(ScriptLibrary.etcdAPI)
+      \(ScriptLibrary.etcdAlarms)
+      [ -z "$(helix_full_members)" ] || exit 0
+      \(healthy.script)
+      """
+    return wait
+  }
+}

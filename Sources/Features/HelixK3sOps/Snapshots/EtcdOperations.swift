@@ -1,0 +1,84 @@
+import HelixCluster
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// `etcd save`: saves a snapshot now.
+package struct SaveSnapshot: ClusterOperation {
+  let name: String
+  /// A local directory that receives a copy.
+  let copyDirectory: String?
+
+  package init(name: String, copyDirectory: String?) {
+    self.name = name
+    self.copyDirectory = copyDirectory
+  }
+
+  package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    return [
+      SnapshotSave(cluster: cluster, name: name, copyDirectory: copyDirectory, requiresUpload: true)
+    ]
+  }
+}
+
+/// `etcd prune`: deletes the oldest snapshots of one name on every server.
+package struct PruneSnapshots: ClusterOperation {
+  let name: String
+  let keep: Int
+
+  package init(name: String, keep: Int) {
+    self.name = name
+    self.keep = keep
+  }
+
+  package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    return cluster.servers.map {
+      SnapshotPrune(cluster: cluster, host: $0.host, name: name, keep: keep)
+    }
+  }
+}
+
+/// `etcd restore`: restores the cluster from a snapshot.
+package struct RestoreSnapshot: ClusterOperation {
+  /// The name of a snapshot, or the path of a local file.
+  let name: String
+  /// The checksum of the local file; nil for a name.
+  let sha256: String?
+  let allowsNewerVersion: Bool
+  package let leavesDrift = true
+
+  package init(name: String, sha256: String?, allowsNewerVersion: Bool) {
+    self.name = name
+    self.sha256 = sha256
+    self.allowsNewerVersion = allowsNewerVersion
+  }
+
+  package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    return [
+      SnapshotRestore(
+        cluster: cluster, name: name, sha256: sha256, allowsNewerVersion: allowsNewerVersion,
+        location: spec.name.location)
+    ]
+  }
+}
+
+/// `etcd defragment`: defragments one member at a time.
+package struct DefragmentEtcd: ClusterOperation {
+  package init() {}
+
+  package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    return [EtcdDefragmentation(cluster: cluster, location: spec.name.location)]
+  }
+}

@@ -1,0 +1,46 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+
+/// Deletes the oldest snapshots on a server's disk; k3s removes its records of them, and copies in S3 are kept.
+struct SnapshotPrune: Resource {
+  let cluster: K3sCluster
+  let host: HostName
+  let name: String
+  let keep: Int
+
+  private var list: Fact<SnapshotList> { SnapshotList.fact(of: cluster, on: host) }
+  var address: ResourceAddress { ResourceAddress(host: host, kind: "snapshots", name: name) }
+  var requiredFacts: [FactQuery] { [FactQuery(list, on: host)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let all = try facts.read(list, on: host).snapshots.filter {
+      !$0.isRemote && matchesName($0.name)
+    }
+    let old = all.sorted { ($0.savedAt, $0.name) > ($1.savedAt, $1.name) }.dropFirst(keep)
+    guard !old.isEmpty else {
+      return .unchanged(
+        reason:
+          "\(all.count) snapshot\(all.count == 1 ? "" : "s"), within the retention limit of \(keep)"
+      )
+    }
+    let files = old.map { shellQuoted($0.location) }.joined(separator: " ")
+    return .change(
+      ResourceChange(
+        .delete, fields: old.map { FieldChange($0.name, before: "\($0.size >> 10) KiB") },
+        reason: "retention limit is \(keep)",
+        steps: [
+          step(
+            "delete", "delete \(old.count) old snapshot\(old.count == 1 ? "" : "s") on \(host)",
+            on: host,
+            run: "rm -f -- \(files)")
+        ]))
+  }
+
+  /// Whether a file is named `NAME-NODE-TIME`, as k3s names it; other names with the same prefix do not match.
+  private func matchesName(_ file: String) -> Bool {
+    let prefix = "\(name)-\(cluster.nodeName(of: host))-"
+    let time = file.dropFirst(prefix.count).prefix { $0 != "." }
+    return file.hasPrefix(prefix) && !time.isEmpty && time.allSatisfy(\.isNumber)
+  }
+}

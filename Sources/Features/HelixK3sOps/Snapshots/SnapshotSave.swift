@@ -1,0 +1,71 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+
+/// Saves an on-demand snapshot, and optionally downloads a copy.
+struct SnapshotSave: Resource {
+  let cluster: K3sCluster
+  let name: String
+  var copyDirectory: String?
+  /// Whether k3s is uninstalled afterwards, in which case a cluster without data needs no snapshot.
+  var isFinalSnapshot = false
+  /// Whether a failed upload to S3 is an error.
+  ///
+  /// A snapshot that only guards another operation is restored from the server's disk, so S3 must not block it.
+  var requiresUpload = false
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "snapshot", name: name) }
+  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let server = clusterState.runningServers.first {
+      clusterState.states[$0.host]?.datastore == .etcd
+    }
+    if isFinalSnapshot, clusterState.serversWithData.isEmpty {
+      return .unchanged(reason: "no server has cluster data")
+    }
+    let sqlite = clusterState.sqliteServer
+    if let node = sqlite?.node, requiresUpload, cluster.uploadsSnapshotsToS3(on: node.host) {
+      return .refused(uploadUnsupported(from: node))
+    }
+    guard let host = sqlite?.node.host ?? server?.host else {
+      return .refused(
+        Diagnostic(
+          "cannot save a snapshot: no etcd member of cluster \(cluster.name) is responding",
+          remedy: isFinalSnapshot
+            ? "start the servers, or skip the final snapshot with --no-snapshot"
+            : "start the servers; list existing snapshots with: helix-infra etcd list"))
+    }
+    let id = StepID(address, "save")
+    var steps = [
+      sqlite?.save(id, as: name) ?? SnapshotList.save(id, as: name, of: cluster, on: host)
+    ]
+    if let copyDirectory {
+      let newest = SnapshotList.newestPathScript(name, of: cluster, on: host)
+      steps.append(
+        step(
+          "copy", "download the snapshot to \(copyDirectory)", on: host, after: steps.map(\.id),
+          [.download(FileDownload(script: newest, folder: copyDirectory))], timeout: 3600))
+    }
+    if requiresUpload, cluster.uploadsSnapshotsToS3(on: host) {
+      steps.append(
+        step(
+          "upload", "verify that k3s uploaded the snapshot to S3", on: host, after: steps.map(\.id),
+          [S3Snapshots.verifyUpload(name, of: cluster, on: host)]))
+    }
+    return .change(
+      ResourceChange(
+        .create, fields: [FieldChange("snapshot", after: "\(name)-… on \(host)")],
+        reason: "requested", disruption: sqlite?.outage, steps: steps))
+  }
+
+  private func uploadUnsupported(from server: K3sNode) -> Diagnostic {
+    Diagnostic(
+      "cannot upload a snapshot to S3, because \(server.host) uses SQLite as its datastore",
+      reason: "etcd-s3 is set, but k3s uploads only etcd snapshots",
+      remedy: "migrate to etcd as described in \(SQLiteServer.guide), or remove etcd-s3 from"
+        + " cluster.yaml and run: helix-infra etcd save --copy backups", at: server.member.place)
+  }
+}

@@ -1,0 +1,298 @@
+import HelixCluster
+import HelixK3s
+import HelixKubernetes
+import HelixLinodeAPI
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// Installs `helix-autoscaler` on a server, where it creates and deletes pool machines for cluster-autoscaler.
+///
+/// `PoolConfiguration` in HelixLinodeAPI reads the files that this resource writes.
+package struct AutoscalerService: Resource {
+  package static let kind = "autoscaler"
+  package static let address = "127.0.0.1:8086"
+  private static let directory = "/etc/helix-infra/autoscaler"
+  fileprivate static let tokenPath = "\(directory)/token"
+  fileprivate static let binary = "/usr/local/bin/helix-autoscaler"
+  fileprivate static let unit = "helix-autoscaler.service"
+  fileprivate static let socket = "helix-autoscaler.socket"
+
+  let host: HostName
+  let pools: [LinodePool]
+  let token: SecretName
+  let program: LocalProgram
+  let after: [ResourceAddress]
+
+  package var address: ResourceAddress { ResourceAddress(host: host, kind: Self.kind) }
+  private var fact: Fact<InstalledAutoscaler> {
+    InstalledAutoscaler.fact(
+      files: ["pools.json", "cluster", "token"].map { "\(Self.directory)/\($0)" }
+        + pools.map { userDataPath($0.pool) } + Self.units.map(\.path))
+  }
+  package var dependencies: [Dependency] { Dependency.on(after) }
+  package var requiredFacts: [FactQuery] {
+    pools.flatMap(\.requiredFacts).filter { $0.host != .linode } + [FactQuery(fact, on: host)]
+  }
+
+  package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    pools.first?.artifacts(&facts) ?? []
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let installed = try facts.read(fact, on: host)
+    var writes: [FileWrite] = []
+    for file in try files(&facts) {
+      let fingerprint = try facts.fingerprints.fingerprint(of: file.content)
+      guard fingerprint == nil || installed.files[file.path] != fingerprint else { continue }
+      writes.append(file)
+    }
+    let isBinaryOutdated = installed.binary != program.sha256
+    guard !writes.isEmpty || isBinaryOutdated || !installed.isActive else {
+      return .unchanged(reason: "running with the current pool configuration")
+    }
+    let fields =
+      (isBinaryOutdated
+        ? [
+          FieldChange(
+            Self.binary, before: installed.binary.map(abbreviatedHash),
+            after: abbreviatedHash(program.sha256)
+          ).generated
+        ] : [])
+      + writes.map { file in
+        FieldChange(
+          file.path, before: installed.files[file.path].map { _ in "old content" },
+          after: "written anew")
+      }
+    return .change(
+      ResourceChange(
+        installed.binary == nil ? .create : .update, fields: fields,
+        reason: installed.isActive ? "files have changed" : "service is not running",
+        steps: [
+          step(
+            "install", "install and start helix-autoscaler on \(host)", on: host,
+            (isBinaryOutdated ? upload : []) + writes.map { .write($0) } + [
+              start, waitUntilHealthy,
+            ], timeout: 600)
+        ]))
+  }
+
+  private var upload: [Instruction] {
+    [
+      .upload(
+        FileUpload(localPath: program.path, path: "\(Self.binary).new", sha256: program.sha256)),
+      .run(
+        script: "chmod 755 \(Self.binary).new && mv -f \(Self.binary).new \(Self.binary)"),
+    ]
+  }
+
+  private var start: Instruction {
+    .run(
+      script: """
+        set -e
+        systemctl daemon-reload
+        systemctl enable --quiet \(Self.socket) \(Self.unit)
+        # An older release listens itself, where the socket is to be.
+        systemctl stop \(Self.unit) 2>/dev/null
+        systemctl start \(Self.socket) \(Self.unit)
+        """)
+  }
+
+  private var waitUntilHealthy: Instruction {
+    .wait(
+      Wait(
+        "helix-autoscaler is healthy",
+        script: """
+          \(ScriptLibrary.http)
+          helix_http 127.0.0.1 8087 /healthz || {
+            journalctl -u \(Self.unit) -n 5 --no-pager -o cat
+            exit 1
+          }
+          """, timeout: 30))
+  }
+}
+
+// MARK: - Files
+
+extension AutoscalerService {
+  private func userDataPath(_ pool: LinodeSpec.Pool) -> String {
+    "\(Self.directory)/\(pool.name.value).user-data"
+  }
+
+  private func files(_ facts: inout FactReader) throws(Diagnostic) -> [FileWrite] {
+    var configured: [ManifestValue] = []
+    var userData: [FileWrite] = []
+    for pool in pools {
+      var template = try pool.template(&facts)
+      configured.append(pool.configuration(template))
+      template.script.token = TemplateText(PoolSizes.joinTokenPlaceholder)
+      userData.append(secret(userDataPath(pool.pool), template.script.userData(of: pool.pool)))
+    }
+    let ca = try ClusterState.read(pools[0].api.cluster, &facts).identity
+    let location = pools[0].pool.name.location
+    let json = JSONText.write(
+      ManifestValue.fields([("pools", .list(configured))]).node(at: location))
+    return [
+      secret("\(Self.directory)/pools.json", TemplateText(json + "\n")),
+      secret(
+        "\(Self.directory)/cluster",
+        ca.map { "\($0)\n" } ?? "\(learned: JoinPoint.Identity.name)\n"),
+      secret(Self.tokenPath, "\(secret: token)\n"),
+    ] + userData + Self.units
+  }
+
+  private func secret(_ path: String, _ content: TemplateText) -> FileWrite {
+    FileWrite(path: path, content: content, mode: "0600")
+  }
+
+  /// The script that uninstalls the service, after deleting cluster-autoscaler if the API is reachable.
+  fileprivate static let removal = """
+    # remove helix-autoscaler, and cluster-autoscaler with it
+    \(ScriptLibrary.kubectl)
+    if helix_served; then
+      helix_kubectl -n kube-system delete --ignore-not-found deployment/\(PoolAutoscaler.name) \\
+        configmap/\(PoolAutoscaler.configMap) serviceaccount/\(PoolAutoscaler.name) \\
+        secret/\(AutoscalerCertificate.name) || exit
+    fi
+    systemctl disable --quiet --now \(socket) \(unit) 2>/dev/null || :
+    rm -rf \(directory) \(binary) \(units.map(\.path).joined(separator: " "))
+    systemctl daemon-reload
+    """
+
+  /// The socket and service units.
+  ///
+  /// systemd holds the socket, so that requests wait while the service restarts: cluster-autoscaler 1.29 exits if its
+  /// connection is refused while it drains a node.
+  private static let units = [
+    FileWrite(
+      path: "/etc/systemd/system/\(socket)",
+      content: """
+        # \(GeneratedFile.mark)
+        [Unit]
+        Description=Linode pools for cluster-autoscaler
+
+        [Socket]
+        ListenStream=\(address)
+
+        [Install]
+        WantedBy=sockets.target
+
+        """),
+    FileWrite(
+      path: "/etc/systemd/system/\(unit)",
+      content: """
+        # \(GeneratedFile.mark)
+        [Unit]
+        Description=Linode pools for cluster-autoscaler
+        Wants=network-online.target
+        After=network-online.target k3s.service
+
+        [Service]
+        EnvironmentFile=-/etc/default/%N
+        Environment=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        ExecStart=\(binary) --config \(directory) --address \(address)
+        Restart=always
+        RestartSec=5s
+
+        [Install]
+        WantedBy=multi-user.target
+
+        """),
+  ]
+}
+
+extension LinodePool {
+  /// Returns the pool's entry in `pools.json`.
+  fileprivate func configuration(_ template: PoolTemplate) -> ManifestValue {
+    let machine = template.machine
+    let settings = template.script.settings
+    let labels = settings.words(of: "node-label").map { label -> (String, ManifestValue) in
+      let halves = label.split(separator: "=", maxSplits: 1).map(String.init)
+      return (halves[0], .text(halves.count > 1 ? halves[1] : ""))
+    }
+    return [
+      "minimum": .number(pool.minimum), "maximum": .number(pool.maximum),
+      "labels": .fields(labels),
+      "taints": .list(settings.words(of: "node-taint").map { .text($0) }),
+      "template": [
+        "pool": .text(machine.pool), "cluster": .text(machine.cluster),
+        "region": .text(machine.region), "type": .text(machine.type),
+        "image": .text(machine.image), "firewall": .text(machine.firewall),
+        "authorizedKeys": .list(machine.authorizedKeys.map { .text($0) }),
+        "digest": .text(machine.digest),
+      ],
+    ]
+  }
+}
+
+/// Removes `helix-autoscaler` from a server when no pool may grow or shrink.
+struct AutoscalerRemoval: Resource {
+  let host: HostName
+
+  var address: ResourceAddress {
+    ResourceAddress(host: host, kind: AutoscalerService.kind)
+  }
+  var requiredFacts: [FactQuery] { [FactQuery(InstalledAutoscaler.presence, on: host)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let installed = try facts.read(InstalledAutoscaler.presence, on: host)
+    guard installed.binary != nil || !installed.files.isEmpty else {
+      return .unchanged(reason: "not installed")
+    }
+    return .change(
+      ResourceChange(
+        .delete, fields: [FieldChange("helix-autoscaler", before: "installed")],
+        reason: "no node pool uses autoscaling",
+        steps: [
+          step(
+            "remove", "remove the autoscaler on \(host)", on: host, run: AutoscalerService.removal)
+        ]))
+  }
+}
+
+/// The state of `helix-autoscaler` on a server.
+struct InstalledAutoscaler: Sendable, Hashable {
+  /// Keyed fingerprints by path.
+  var files: [String: String]
+  var binary: String?
+  var isActive: Bool
+
+  /// The fact that detects whether the binary or the token file is installed.
+  static let presence = fact(files: [AutoscalerService.tokenPath])
+
+  static func fact(files: [String]) -> Fact<InstalledAutoscaler> {
+    let binary = AutoscalerService.binary
+    return Fact<InstalledAutoscaler>(
+      "autoscaler",
+      command: """
+        for helix_file in \(files.joined(separator: " ")); do
+          [ ! -f "$helix_file" ] ||
+            printf 'file %s %s\\n' "$helix_file" "$(helix_fingerprint <"$helix_file")"
+        done
+        [ ! -f \(binary) ] || printf 'binary %s\\n' "$(sha256sum <\(binary) | cut -c1-64)"
+        ! systemctl is-active --quiet \(AutoscalerService.unit) || echo active
+        echo end
+        """,
+      parse: { (answer) throws(Diagnostic) in
+        let lines = FactLines(answer.output)
+        guard lines.has("end") else {
+          throw Diagnostic("cannot read the files of helix-autoscaler")
+        }
+        let pairs = lines.all("file").map(words).filter { $0.count == 2 }
+        return InstalledAutoscaler(
+          files: Dictionary(pairs.map { ($0[0], $0[1]) }) { first, _ in first },
+          binary: lines["binary"], isActive: lines.has("active"))
+      },
+      summary: { found in
+        let files = found.files.sorted { $0.key < $1.key }.map {
+          "\($0.key) \(abbreviatedHash($0.value))"
+        }
+        return
+          ([
+            found.binary.map(abbreviatedHash) ?? "no binary",
+            found.isActive ? "active" : "inactive",
+          ]
+          + files).joined(separator: ", ")
+      })
+  }
+}

@@ -1,0 +1,111 @@
+import HelixCluster
+import HelixLinodeAPI
+package import HelixModel
+package import HelixPlan
+import HelixRollout
+package import HelixSpec
+
+/// Deletes all machines of the cluster's pools after a failover, because Linode also bills idle machines.
+///
+/// Nodes are not drained: the machines belong to the stopped site, and cannot reach the API at the target.
+package struct DeletePoolMachines: ClusterOperation {
+  package init() {}
+
+  package func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)
+    -> [any Resource]
+  {
+    guard let linode = inventory.linode else { return [] }
+    // A drill's copy has the name and the CA of the live cluster, so the live machines would match.
+    guard PoolPause(inventory) != .drill else {
+      throw Diagnostics(
+        Diagnostic(
+          "cannot delete Linode instances in a drill",
+          reason: "they belong to the cluster that is still running at the primary site"))
+    }
+    let cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    return [
+      StrandedMachines(api: ClusterAPI(cluster: cluster), pools: linode.pools.map(\.name.value))
+    ]
+  }
+}
+
+/// Removes the pool machines that a failover has left without a cluster, with their nodes and node passwords.
+struct StrandedMachines: Resource {
+  let api: ClusterAPI
+  /// The pools that linode.yaml declares; the machines of removed pools are also deleted.
+  let pools: [String]
+
+  var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "machines") }
+  private var machines: Fact<PoolMachines> {
+    PoolMachines.fact(cluster: api.cluster.name, pools: pools)
+  }
+  var requiredFacts: [FactQuery] { api.requiredFacts + [FactQuery(machines, on: .linode)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    // Refused, not deferred: the caller must report that the machines are still billed.
+    if let failure = facts.observation.unreachableReason(of: .linode) { return .refused(failure) }
+    let clusterState = try ClusterState.read(api.cluster, &facts)
+    guard let identity = clusterState.identity, let server = clusterState.runningServers.first
+    else { return .refused(noServer) }
+    let clusterTag = LinodeMachine.caHashPrefix(identity)
+    let clusterMachines = try facts.read(machines, on: .linode).machines
+      .filter { $0.cluster == clusterTag && !$0.isLeaving }.sorted { $0.name < $1.name }
+    let nodes = clusterState.nodes.filter { _, node in
+      node.pool != nil && node.providerID?.hasPrefix("linode://") == true
+    }
+    guard !clusterMachines.isEmpty || !nodes.isEmpty else {
+      return .unchanged(reason: "the cluster has no Linode instances")
+    }
+    let names = clusterMachines.map(\.name).joined(separator: ", ")
+    var fields: [FieldChange] = []
+    if !clusterMachines.isEmpty { fields.append(FieldChange(names, before: "Linode instance")) }
+    if !nodes.isEmpty {
+      fields.append(FieldChange(nodes.keys.sorted().joined(separator: ", "), before: "node"))
+    }
+    return .change(
+      ResourceChange(
+        .delete, fields: fields, reason: "the cluster has moved to another site",
+        disruption: clusterMachines.isEmpty ? nil : "deletes \(names) without draining",
+        steps: steps(clusterMachines, nodes, clusterState, on: server.host)))
+  }
+
+  /// Returns the deletion steps; machines are deleted first, so that billing stops even if the Kubernetes API fails.
+  private func steps(
+    _ machines: [LinodeMachine], _ nodes: [String: LiveNode], _ clusterState: ClusterState,
+    on server: HostName
+  ) -> [Step] {
+    var steps: [Step] = []
+    for machine in machines {
+      steps.append(
+        Step(
+          deletionID(machine), title: "delete Linode instance \(machine.name)", on: .controller,
+          [.linode(.delete(id: machine.id, name: machine.name))], timeout: 300))
+    }
+    for (name, node) in nodes.sorted(by: { $0.key < $1.key }) {
+      steps.append(
+        Step(
+          StepID(address, "node-\(name)"), title: "delete node \(name)", on: server,
+          after: machines.filter { $0.providerID == node.providerID }.map(deletionID),
+          NodeDeletion(name: name).deletion(machineID: node.machineID), timeout: 300))
+    }
+    for machine in machines where clusterState.nodes[machine.name] == nil {
+      steps.append(
+        Step(
+          StepID(address, "password-\(machine.name)"),
+          title: "delete the node password of \(machine.name)", on: server,
+          after: [deletionID(machine)],
+          [.run(script: NodeDeletion(name: machine.name).deletePassword)]))
+    }
+    return steps
+  }
+
+  private func deletionID(_ machine: LinodeMachine) -> StepID {
+    StepID(address, "delete-\(machine.name)")
+  }
+
+  private var noServer: Diagnostic {
+    Diagnostic(
+      "no server of cluster \(api.cluster.name) is responding",
+      reason: "Linode instances are deleted only after the cluster is running at its new site")
+  }
+}

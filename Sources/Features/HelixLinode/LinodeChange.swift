@@ -1,0 +1,77 @@
+package import HelixLinodeAPI
+package import HelixModel
+import HelixPlan
+
+extension HostName {
+  /// The pseudo-host whose facts are read from Linode's API.
+  package static let linode = HostName("linode")
+}
+
+extension Instruction {
+  static func linode(_ change: LinodeChange) -> Instruction { .provider(AnyProviderChange(change)) }
+}
+
+/// A change that is made through Linode's API.
+package enum LinodeChange: Hashable, Sendable {
+  case create(MachineCreation)
+  case delete(id: Int, name: String)
+  case write(LinodeFirewall)
+}
+
+/// The machines to create from one template; names that already exist are skipped.
+package struct MachineCreation: Hashable, Sendable, Codable {
+  package var names: [String]
+  package var template: MachineTemplate
+  /// The CA hash of the cluster that the machines join.
+  package var cluster: TemplateText
+  package var userData: TemplateText
+
+  package init(
+    names: [String], template: MachineTemplate, cluster: TemplateText, userData: TemplateText
+  ) {
+    self.names = names
+    self.template = template
+    self.cluster = cluster
+    self.userData = userData
+  }
+}
+
+extension LinodeChange: ProviderChange {
+  package static let provider = "linode"
+
+  package var summary: String {
+    switch self {
+    case .create(let creation): "create \(creation.names.joined(separator: ", ")) on Linode"
+    case .delete(_, let name): "delete Linode instance \(name)"
+    case .write(let firewall): "configure Linode firewall \(firewall.label)"
+    }
+  }
+}
+
+extension LinodeChange: EnumCodable {
+  private struct Deletion: Codable {
+    var id: Int
+    var name: String
+  }
+
+  package func encodeCase(into container: inout KeyedEncodingContainer<AnyCodingKey>) throws {
+    switch self {
+    case .create(let creation): try container.encode(creation, as: "create")
+    case .delete(let id, let name): try container.encode(Deletion(id: id, name: name), as: "delete")
+    case .write(let firewall): try container.encode(firewall, as: "firewall")
+    }
+  }
+
+  package static func decodeCase(
+    _ word: AnyCodingKey, from container: KeyedDecodingContainer<AnyCodingKey>
+  ) throws -> LinodeChange? {
+    switch word.stringValue {
+    case "create": return .create(try container.decode(MachineCreation.self, forKey: word))
+    case "delete":
+      let deletion = try container.decode(Deletion.self, forKey: word)
+      return .delete(id: deletion.id, name: deletion.name)
+    case "firewall": return .write(try container.decode(LinodeFirewall.self, forKey: word))
+    default: return nil
+    }
+  }
+}

@@ -1,0 +1,255 @@
+import HelixCluster
+import HelixK3s
+import HelixLinodeAPI
+package import HelixModel
+package import HelixPlan
+import HelixSpec
+
+/// A pool of machines at Linode, which join the cluster as agents.
+///
+/// Any size between the minimum and the maximum is up to date, because cluster-autoscaler decides the number of
+/// machines.
+package struct LinodePool: Resource {
+  package static let kind = "pool"
+  static let joinToken = LearnedName("join token")
+  /// The period after a server starts in which node statuses may be stale, in seconds.
+  private static let staleStatusPeriod = 300
+
+  let api: ClusterAPI
+  let pool: LinodeSpec.Pool
+  let spec: LinodeSpec
+  /// The base URL of the k3s release files.
+  let mirror: String
+  /// The size that a command requests; nil keeps the current size.
+  var size: Int?
+  let firewall: LinodeFirewall
+  let after: [ResourceAddress]
+
+  private var name: String { pool.name.value }
+  private var cluster: K3sCluster { api.cluster }
+
+  package var address: ResourceAddress {
+    ResourceAddress(.provider("linode"), kind: Self.kind, name: name)
+  }
+  package var location: SourceLocation? { pool.name.location }
+  package var dependencies: [Dependency] {
+    Dependency.on(after) + Dependency.on(api.serverServices, .selected)
+  }
+
+  private var machines: Fact<PoolMachines> {
+    PoolMachines.fact(cluster: cluster.name, pools: spec.pools.map(\.name.value))
+  }
+  private var type: Fact<LinodeType> {
+    LinodeType.fact(pool.type.value, region: pool.region.value)
+  }
+
+  package var requiredFacts: [FactQuery] {
+    api.requiredFacts + cluster.servers.map { FactQuery(ClockReading.fact, on: $0.host) }
+      + [
+        FactQuery(machines, on: .linode), FactQuery(type, on: .linode),
+        FactQuery(image, on: .linode),
+      ]
+  }
+
+  package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
+    // Linode offers no other architecture.
+    JoinScript.artifacts(of: cluster, machine: "x86_64", &facts)
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
+    let host: HostName
+    switch try api.availability(&facts) {
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
+    case .available(let server), .starting(let server): host = server
+    }
+    let clusterState = try ClusterState.read(cluster, &facts)
+    // Without the node list, every machine would appear not to have joined.
+    guard clusterState.isNew || !clusterState.runningServers.isEmpty else {
+      return .deferred(Self.nodeListUnavailable(of: cluster))
+    }
+    let all = try facts.read(machines, on: .linode)
+    let type = try facts.read(type, on: .linode)
+    let template = try template(&facts)
+    let clusterTag = clusterState.identity.map(LinodeMachine.caHashPrefix)
+    let clusterMachines = all.machines.filter { $0.cluster == clusterTag }
+    let others = all.machines.filter { $0.cluster != clusterTag && $0.pool == name }
+    let now = try facts.read(ClockReading.fact, on: host).host
+    var state = PoolState(
+      pool, machines: clusterMachines, nodes: clusterState.nodes,
+      taken: Set(all.otherNames + others.map(\.name)), digest: template.digest, size: size,
+      now: now)
+    // A site that resumes with its own etcd data lists the nodes of deleted machines as ready, until
+    // kube-controller-manager's --node-monitor-grace-period has elapsed.
+    let starts = clusterState.states.values.compactMap { $0.startTime }
+    if let latest = starts.max(), now - latest < Self.staleStatusPeriod {
+      state.presumeUnknownNodesLost()
+    }
+    guard state.unknownNodes.isEmpty else {
+      return .deferred(wrongAccountError(state.unknownNodes))
+    }
+    let problem = imageProblem(try facts.read(image, on: .linode), state)
+    if let problem, problem.severity == .error { return .refused(problem) }
+    let warnings = [
+      problem, others.isEmpty ? nil : otherClusterWarning(others),
+      commaInLabel(template, clusterMachines),
+    ].compactMap { $0 }
+    guard !state.namesToCreate.isEmpty || !state.removals.isEmpty || !state.lostNodes.isEmpty else {
+      return .unchanged(reason: description(state, type), warning: warnings.first)
+    }
+    var change = change(
+      state, type, clusterState,
+      MachineCreation(
+        names: state.namesToCreate, template: template.machine,
+        cluster: clusterState.identity.map { TemplateText($0) }
+          ?? "\(learned: JoinPoint.Identity.name)",
+        userData: template.script.userData(of: pool)), on: host)
+    change.warnings = warnings
+    return .change(change)
+  }
+
+  private func description(_ state: PoolState, _ type: LinodeType) -> String {
+    let joining = state.joining.isEmpty ? "" : ", \(state.joining.count) still joining"
+    return "\(machineCount(state.members.count))\(joining); minimum \(pool.minimum), maximum"
+      + " \(pool.maximum); \(dollars(state.members.count * type.price)) per hour"
+  }
+}
+
+func machineCount(_ count: Int) -> String { count == 1 ? "1 instance" : "\(count) instances" }
+
+/// Formats millionths of a dollar for display, for example `0.0225 USD`.
+package func dollars(_ millionths: Int) -> String {
+  var digits = String(millionths % 1_000_000 + 1_000_000).dropFirst()
+  while digits.utf8.count > 2, digits.hasSuffix("0") { digits.removeLast() }
+  return "\(millionths / 1_000_000).\(digits) USD"
+}
+
+// MARK: - The template
+
+/// The template from which the machines of a pool are created.
+struct PoolTemplate {
+  var script: JoinScript
+  let machine: MachineTemplate
+  var digest: String { machine.digest }
+}
+
+extension LinodePool {
+  /// Returns the pool's template, or throws if a checksum is unknown or the user data is too large.
+  func template(_ facts: inout FactReader) throws(Diagnostic) -> PoolTemplate {
+    let artifacts = artifacts(&facts)
+    let installs = try JoinScript.installs(of: artifacts, in: cluster, group: name, facts)
+    let script = JoinScript(
+      cluster: cluster, pool: pool, mirror: mirror, installs: installs,
+      token: "\(learned: Self.joinToken)")
+    do throws(Diagnostic) {
+      try MachineTemplate.check(
+        userDataSize: script.userData(of: pool).displayText.utf8.count, of: name)
+    } catch {
+      throw Diagnostic(
+        error.summary, reason: error.reason, remedy: error.remedy,
+        at: pool.userData?.location ?? pool.name.location)
+    }
+    // The digest covers the settings, not the generated script, so that upgrading helix-infra replaces no machine.
+    let parts = [
+      pool.type.value, pool.region.value, pool.image.value, script.unsplitSettings.displayText,
+      pool.userData?.value.displayText ?? "", cluster.registries?.content.displayText ?? "",
+    ]
+    return PoolTemplate(
+      script: script,
+      machine: MachineTemplate(
+        pool: name, cluster: cluster.name, region: pool.region.value, type: pool.type.value,
+        image: pool.image.value, firewall: firewall.label, authorizedKeys: spec.authorizedKeys,
+        digest: shortDigest((parts + installs.map(\.sha256)).joined(separator: "\0"))))
+  }
+}
+
+// MARK: - Diagnostics
+
+extension LinodePool {
+  static func nodeListUnavailable(of cluster: K3sCluster) -> Diagnostic {
+    Diagnostic(
+      "no server of cluster \(cluster.name) is responding",
+      reason: "without the node list, helix-infra cannot determine which instances have joined",
+      remedy: "start the servers, then run apply again"
+    )
+  }
+
+  private func wrongAccountError(_ nodes: [String]) -> Diagnostic {
+    Diagnostic(
+      "Linode lists no instances for these nodes: \(nodes.joined(separator: ", "))",
+      reason: "the nodes are running, so the API token probably belongs to another account",
+      remedy:
+        "set secret \"\(spec.token.value.rawValue)\" to a token of the account that owns the instances",
+      at: spec.token.location)
+  }
+
+  /// Returns a warning if existing machines may have been created with several labels in one `node-label` item.
+  ///
+  /// A machine's config cannot be read or corrected, and its template digest does not show whether labels were split.
+  private func commaInLabel(_ template: PoolTemplate, _ machines: [LinodeMachine]) -> Diagnostic? {
+    let labels = template.script.unsplitSettings["node-label"]?.texts ?? []
+    guard labels.contains(where: { $0.contains(",") }),
+      machines.contains(where: { $0.template == template.digest })
+    else { return nil }
+    return Diagnostic(
+      "a node-label of pool \(name) has a comma",
+      reason: "a machine that an earlier version created starts no pod network after a reboot",
+      remedy: "write one label per item in cluster.yaml; the next apply then replaces the machines,"
+        + " which deletes their local volumes, so move that data first",
+      at: pool.name.location, severity: .warning)
+  }
+
+  private func otherClusterWarning(_ machines: [LinodeMachine]) -> Diagnostic {
+    Diagnostic(
+      "Linode instances belong to another cluster that is also named \(cluster.name): "
+        + machines.map(\.name).joined(separator: ", "),
+      reason: "they were created with a different cluster CA, and are still billed",
+      remedy: "if that cluster no longer exists, delete them in Linode Cloud Manager",
+      at: pool.name.location,
+      severity: .warning)
+  }
+}
+
+// MARK: - Facts
+
+/// The machines of all pools of a cluster, read from Linode with one query.
+struct PoolMachines: Sendable, Hashable {
+  var machines: [LinodeMachine]
+  /// The labels of unrelated machines that a new pool machine could conflict with.
+  var otherNames: [String]
+
+  static func fact(cluster: String, pools: [String]) -> Fact<PoolMachines> {
+    Fact<PoolMachines>(
+      "linode-machines",
+      command: LinodeQuery.machines(cluster: cluster, pools: pools).description, parse: parse,
+      summary: { all in
+        all.machines.map { "\($0.name) \($0.status)" }.joined(separator: ", ")
+      })
+  }
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> PoolMachines {
+    let found = try JSONReader.read(answer.output).mapping
+    let listed = found?["machines"]?.list
+    let machines = (listed ?? []).compactMap { LinodeMachine($0) }
+    guard let listed, machines.count == listed.count else {
+      throw Diagnostic("cannot parse the list of Linode instances")
+    }
+    return PoolMachines(
+      machines: machines, otherNames: (found?["otherNames"]?.list ?? []).compactMap(\.text))
+  }
+}
+
+extension LinodeType {
+  static func fact(_ type: String, region: String) -> Fact<LinodeType> {
+    Fact<LinodeType>(
+      "linode-type:\(type):\(region)",
+      command: LinodeQuery.type(type, region: region).description,
+      parse: { (answer) throws(Diagnostic) in
+        guard let found = LinodeType(try JSONReader.read(answer.output)) else {
+          throw Diagnostic("cannot parse the details of Linode type \(type)")
+        }
+        return found
+      }, summary: \.description)
+  }
+}

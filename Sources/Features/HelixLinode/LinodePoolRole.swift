@@ -1,0 +1,105 @@
+import HelixCluster
+import HelixK3s
+import HelixManifests
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The built-in role that creates a cluster's Linode pools and autoscales them.
+package enum LinodePoolRole: BuiltInRole {
+  package static let role = RoleSpec(name: "helix.infra.linode_pool")
+
+  package static func resources(
+    for call: RoleCall, inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let clusterSpec = try call.clusterSpec(in: inventory, for: role)
+    if inventory.linode != nil, let pause = PoolPause(inventory) {
+      return [PausedPools(pause: pause, call: call.location)]
+    }
+    let (firewall, pools, cluster) = try declared(
+      clusterSpec, in: inventory,
+      managed: Set(call.earlier[K3sRole.role.name] ?? []), at: call.location)
+    let autoscaled = pools.filter { $0.pool.minimum < $0.pool.maximum }
+    // The autoscaler is removed first, because it would recreate deleted machines.
+    let removals =
+      autoscaled.isEmpty ? cluster.servers.map { AutoscalerRemoval(host: $0.host) } : []
+    let former = FormerPools(
+      api: ClusterAPI(cluster: cluster), pools: pools.map(\.pool.name.value),
+      after: removals.map(\.address))
+    return removals + [firewall, former] + pools + (try autoscaler(autoscaled, call, inventory))
+  }
+
+  /// Returns the resources that linode.yaml declares.
+  static func declared(
+    _ clusterSpec: ClusterSpec, in inventory: Inventory, managed: Set<HostName>,
+    at location: SourceLocation
+  ) throws(Diagnostics) -> (firewall: PoolFirewall, pools: [LinodePool], cluster: K3sCluster) {
+    guard let spec = inventory.linode else { throw Diagnostics(noPools(at: location)) }
+    guard case .mirror(let mirror) = clusterSpec.k3s.artifacts else {
+      throw Diagnostics(noMirror(spec))
+    }
+    let cluster = try K3sCluster(clusterSpec, inventory: inventory, managed: managed)
+    let firewall = PoolFirewall(spec, of: cluster)
+    let pools = spec.pools.map { pool in
+      LinodePool(
+        api: ClusterAPI(cluster: cluster), pool: pool, spec: spec, mirror: mirror,
+        firewall: firewall.firewall, after: [firewall.address])
+    }
+    return (firewall, pools, cluster)
+  }
+
+  /// Returns the autoscaler's resources; none if every pool has a fixed size.
+  private static func autoscaler(
+    _ pools: [LinodePool], _ call: RoleCall, _ inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    guard let first = pools.first else { return [] }
+    guard let program = inventory.autoscaler else { throw Diagnostics(noProgram(first)) }
+    let api = first.api
+    let services = api.cluster.servers.map { server in
+      AutoscalerService(
+        host: server.host, pools: pools, token: first.spec.token.value, program: program,
+        after: api.cluster.managed.contains(server.host)
+          ? [ClusterState.service(server.host)] : [])
+    }
+    var previous = services.map(\.address)
+    let objects = PoolAutoscaler(
+      version: api.cluster.version.value, location: first.pool.name.location
+    ).all.map { object in
+      let resource = ClusterObject(
+        api: api, manifest: object, after: previous, bundle: PoolAutoscaler.name)
+      previous = [resource.address]
+      return resource
+    }
+    return services + objects
+  }
+}
+
+// MARK: - Diagnostics
+
+extension LinodePoolRole {
+  private static func noPools(at location: SourceLocation) -> Diagnostic {
+    Diagnostic(
+      "role \(role.name) has no node pools", reason: "the inventory has no linode.yaml",
+      remedy:
+        "create linode.yaml (see docs/guides/linode.md), or remove the role from the playbook",
+      at: location)
+  }
+
+  private static func noMirror(_ spec: LinodeSpec) -> Diagnostic {
+    Diagnostic(
+      "Linode instances cannot install k3s from a directory on this machine",
+      reason: "cluster.yaml sets k3s.artifacts.folder, but pool instances download k3s themselves",
+      remedy: "serve the directory over HTTP, and set k3s.artifacts.mirror to its URL instead",
+      at: spec.token.location)
+  }
+
+  private static func noProgram(_ pool: LinodePool) -> Diagnostic {
+    Diagnostic(
+      "cannot find helix-autoscaler next to the helix-infra executable",
+      reason:
+        "pool \(pool.pool.name.value) uses autoscaling, which requires helix-autoscaler on the servers",
+      remedy: "install the helix-infra package, or build helix-autoscaler (see"
+        + " docs/guides/linode.md); or disable autoscaling by setting the pool's minimum"
+        + " equal to its maximum", at: pool.pool.name.location)
+  }
+}

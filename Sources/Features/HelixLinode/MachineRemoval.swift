@@ -1,0 +1,107 @@
+import HelixCluster
+import HelixLinodeAPI
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// Removes a pool machine: drains its node, deletes the node, and then deletes the machine.
+struct MachineRemoval {
+  let cluster: K3sCluster
+  let machine: LinodeMachine
+  /// The machine's node; nil if the machine is not a node of the cluster.
+  let node: LiveNode?
+
+  init(_ machine: LinodeMachine, in clusterState: ClusterState) {
+    cluster = clusterState.cluster
+    self.machine = machine
+    let node = clusterState.nodes[machine.name]
+    self.node = node?.providerID == machine.providerID ? node : nil
+  }
+
+  private var drain: NodeDrain {
+    let location = SourceLocation(file: machine.name, line: 1, column: 1)
+    return NodeDrain(
+      node: K3sNode(
+        cluster: cluster, member: .init(host: HostName(machine.name), address: ""), role: .agent,
+        location: location), purpose: "removal", drain: UpgradeSpec.Drain())
+  }
+
+  /// Returns the removal as a step of the resource at `address`, which runs on a reachable server.
+  func step(of address: ResourceAddress, on server: HostName, after: [StepID]) -> Step {
+    let deletion = NodeDeletion(name: machine.name)
+    var instructions: [Instruction] = []
+    if let node {
+      if node.isReporting { instructions += drain.cordonAndDrain }
+      instructions += deletion.deletion(machineID: node.machineID)
+    } else {
+      // k3s keeps the password of a machine that requested certificates and never became a node.
+      instructions.append(.run(script: deletion.deletePassword))
+    }
+    return Step(
+      StepID(address, "remove-\(machine.name)"), title: "remove \(machine.name)", on: server,
+      after: after, instructions + [.linode(.delete(id: machine.id, name: machine.name))],
+      undo: node?.isReporting == true ? [drain.uncordon] : [], timeout: 300)
+  }
+}
+
+/// Removes the cluster's machines whose pools are no longer in linode.yaml.
+struct FormerPools: Resource {
+  let api: ClusterAPI
+  /// The pools that linode.yaml still declares.
+  let pools: [String]
+  let after: [ResourceAddress]
+
+  static let address = ResourceAddress(.provider("linode"), kind: "former-pools")
+  var address: ResourceAddress { Self.address }
+  private var machines: Fact<PoolMachines> {
+    PoolMachines.fact(cluster: api.cluster.name, pools: pools)
+  }
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] { api.requiredFacts + [FactQuery(machines, on: .linode)] }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let failure = facts.observation.unreachableReason(of: .linode) { return .deferred(failure) }
+    let clusterState = try ClusterState.read(api.cluster, &facts)
+    let mark = clusterState.identity.map(LinodeMachine.caHashPrefix)
+    let former = try facts.read(machines, on: .linode).machines.filter {
+      $0.cluster == mark && !pools.contains($0.pool) && !$0.isLeaving
+    }
+    guard !former.isEmpty else {
+      return .unchanged(reason: "no instances belong to a removed pool")
+    }
+    guard case .available(let server) = try api.availability(&facts) else {
+      return .deferred(LinodePool.nodeListUnavailable(of: api.cluster))
+    }
+    let names = former.map(\.name).joined(separator: ", ")
+    return .change(
+      ResourceChange(
+        .delete, fields: [FieldChange(names, before: "Linode instance")],
+        reason: "pool was removed from linode.yaml", disruption: "drains \(names)",
+        steps: former.map { machine in
+          MachineRemoval(machine, in: clusterState).step(of: address, on: server, after: [])
+        }))
+  }
+}
+
+/// Refuses a reset while pools have machines, because nothing would delete them once the cluster is gone.
+struct PoolEmptinessCheck: Resource {
+  let cluster: K3sCluster
+
+  var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "machines") }
+  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let nodes = try ClusterState.read(cluster, &facts).nodes
+      .filter { $0.value.pool != nil && $0.value.providerID?.hasPrefix("linode://") == true }
+    guard !nodes.isEmpty else { return .unchanged(reason: "no nodes belong to a Linode pool") }
+    let pools = Set(nodes.values.compactMap(\.pool)).sorted()
+    return .refused(
+      Diagnostic(
+        "the cluster still has Linode instances, which would continue to be billed: "
+          + nodes.keys.sorted().joined(separator: ", "),
+        reason: "after a reset, helix-infra can no longer find or delete them",
+        remedy: "remove \(pools.joined(separator: ", ")) from linode.yaml and apply the role"
+          + " \(LinodePoolRole.role.name) first"))
+  }
+}

@@ -1,0 +1,200 @@
+import HelixCluster
+import HelixKubernetes
+import HelixLinodeAPI
+import HelixModel
+package import HelixPlan
+import HelixRollout
+import HelixSpec
+
+extension LinodePool {
+  func change(
+    _ state: PoolState, _ type: LinodeType, _ clusterState: ClusterState,
+    _ creation: MachineCreation, on server: HostName
+  ) -> ResourceChange {
+    let steps = PoolSteps(pool: self, state: state, clusterState: clusterState, server: server)
+    var change = ResourceChange(
+      action(state), fields: fields(state, type), reason: reason(state),
+      dependencies: Dependency.on(
+        api.cluster.managed.contains(server) && clusterState.runningServers.isEmpty
+          ? [ClusterState.service(server)] : [])
+        + Dependency.on(api.serverServices, .succeededIfChanged), steps: steps.all(creation))
+    let drained = state.removals.filter { $0.reason != .withoutNode }.map(\.machine.name)
+    if !drained.isEmpty { change.disruption = "drains \(drained.joined(separator: ", "))" }
+    return change
+  }
+
+  private func action(_ state: PoolState) -> Action {
+    if state.members.isEmpty, !state.namesToCreate.isEmpty { return .create }
+    if state.size == 0 { return .delete }
+    let isReplacement =
+      state.removals.allSatisfy { $0.reason == .outdated } && !state.namesToCreate.isEmpty
+    return isReplacement && !state.removals.isEmpty ? .replace : .update
+  }
+
+  private func fields(_ state: PoolState, _ type: LinodeType) -> [FieldChange] {
+    let before = state.members.count + state.removals.count { $0.reason == .withoutNode }
+    let leaving = { (why: PoolState.RemovalReason) in
+      state.removals.filter { $0.reason == why }.map(\.machine.name)
+    }
+    let machines: [(names: [String], before: String?, after: String?)] = [
+      (state.namesToCreate, nil, "\(type.id) in \(pool.region.value)"),
+      (leaving(.outdated), "instance with an outdated template", nil),
+      (leaving(.surplus), "surplus instance", nil),
+      (leaving(.withoutNode), "instance without a node", nil),
+      (state.lostNodes, "node without an instance", nil),
+    ]
+    let cost = { (count: Int) in "\(dollars(count * type.price)) per hour" }
+    let overlapNote =
+      before == state.size && !leaving(.outdated).isEmpty
+      ? ", doubled while both old and new instances are running" : ""
+    return [
+      before == state.size
+        ? nil : FieldChange("machines", before: String(before), after: String(state.size)),
+      FieldChange("cost", before: cost(before), after: cost(state.size) + overlapNote),
+    ].compactMap(\.self)
+      + machines.filter { !$0.names.isEmpty }.map { names, before, after in
+        FieldChange(names.joined(separator: ", "), before: before, after: after)
+      }
+  }
+
+  private func reason(_ state: PoolState) -> String {
+    if state.removals.contains(where: { $0.reason == .outdated }) {
+      return
+        "instance template has changed; new instances are created before the old ones are drained"
+    }
+    if let size { return "\(machineCount(size)) \(size == 1 ? "is" : "are") requested" }
+    if !state.namesToCreate.isEmpty { return "pool minimum is \(pool.minimum)" }
+    if state.removals.contains(where: { $0.reason == .surplus }) {
+      return "pool maximum is \(pool.maximum)"
+    }
+    return "Linode instances do not match the cluster's nodes"
+  }
+}
+
+/// The steps that bring a pool to its new size.
+package struct PoolSteps {
+  let pool: LinodePool
+  let state: PoolState
+  let clusterState: ClusterState
+  /// The server that runs kubectl.
+  let server: HostName
+
+  private var name: String { pool.pool.name.value }
+  private func id(_ step: String) -> StepID { StepID(pool.address, step) }
+
+  func all(_ creation: MachineCreation) -> [Step] {
+    let new = state.namesToCreate.isEmpty ? [] : [create(creation), join]
+    let last = new.last?.id ?? id("size")
+    return confirmation + [saveSize] + new
+      + state.removals.map {
+        MachineRemoval($0.machine, in: clusterState)
+          .step(of: pool.address, on: server, after: [last])
+      }
+      + state.lostNodes.map { deleteNode($0) }
+  }
+
+  /// The step that waits until the unconfirmed nodes are unreachable; empty if there are none.
+  ///
+  /// It fails if the nodes are running, so that a token for the wrong account cannot delete or duplicate them.
+  private var confirmation: [Step] {
+    let nodes = state.unconfirmedNodes
+    guard !nodes.isEmpty else { return [] }
+    let wait = Wait(
+      "\(nodes.joined(separator: ", ")) \(nodes.count == 1 ? "is" : "are") marked as unreachable",
+      script: """
+        \(ScriptLibrary.kubectl)
+        for node in \(nodes.map(shellQuoted).joined(separator: " ")); do
+          ready=$(helix_kubectl get node "$node" --ignore-not-found \\
+            -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}') || exit 1
+          case $ready in
+          True | False)
+            echo "$node is running, but Linode lists no instance for it; the API token may belong to another account"
+            exit 1 ;;
+          esac
+        done
+        """, timeout: 180, interval: 3)
+    return [
+      Step(
+        id("confirm"), title: "wait until \(wait.condition), on \(server)", on: server,
+        [.wait(wait)])
+    ]
+  }
+
+  /// Deletes stale node passwords with the new machines' names, which would make k3s reject those machines.
+  ///
+  /// A password remains if its machine was deleted while the cluster ran at another site.
+  private var deleteStalePasswords: Instruction {
+    let secrets = state.namesToCreate.map { shellQuoted("\($0).node-password.k3s") }
+    return .run(
+      script: "NO_PROXY='*' timeout 100 \(K3sPaths.binary) kubectl -n kube-system delete secret "
+        + "\(secrets.joined(separator: " ")) --ignore-not-found --wait=false")
+  }
+
+  /// The step that saves the size; it precedes all changes, which cluster-autoscaler would otherwise revert.
+  private var saveSize: Step {
+    let token = Instruction.learn(
+      LinodePool.joinToken,
+      script: "\(K3sPaths.binary) token create --ttl 1h --description \(shellQuoted(name))"
+        + " | tail -n 1")
+    return Step(
+      id("size"), title: "save the desired size of pool \(name), on \(server)", on: server,
+      after: confirmation.map(\.id),
+      [.run(script: PoolSizes.script(pool: name, size: state.size))]
+        + (state.namesToCreate.isEmpty ? [] : [deleteStalePasswords, token]))
+  }
+
+  private func create(_ creation: MachineCreation) -> Step {
+    Step(
+      id("create"), title: "create \(creation.names.joined(separator: ", "))", on: .controller,
+      after: [id("size")], [.linode(.create(creation))],
+      // Linode's rate limit is ten new machines in 30 seconds.
+      timeout: 300 + 10 * creation.names.count)
+  }
+
+  private var join: Step {
+    let names = state.namesToCreate.map(shellQuoted).joined(separator: " ")
+    let acceptedStatuses = pool.api.cluster.providesNetwork ? "True" : "True | False"
+    let wait = Wait(
+      "\(state.namesToCreate.joined(separator: ", ")) \(state.namesToCreate.count == 1 ? "is" : "are") ready",
+      script: """
+        \(ScriptLibrary.kubectl)
+        for node in \(names); do
+          case $(helix_kubectl get node "$node" \\
+            -o jsonpath='{.status.conditions[?(@.type=="Ready")].status}' 2>&1) in
+          \(acceptedStatuses)) ;;
+          False | Unknown) echo "$node is not ready"; exit 1 ;;
+          *) echo "$node has not joined"; exit 1 ;;
+          esac
+        done
+        """, timeout: PoolState.joinTimeout, interval: 3, diagnosis: Self.diagnosis.name,
+      of: state.namesToCreate)
+    return Step(
+      id("join"), title: "wait until \(wait.condition), on \(server)", on: server,
+      after: [id("create")], [.wait(wait)])
+  }
+
+  private func deleteNode(_ name: String) -> Step {
+    Step(
+      id("delete-\(name)"), title: "delete node \(name), whose instance no longer exists",
+      on: server,
+      after: [id("size")],
+      NodeDeletion(name: name).deletion(machineID: clusterState.nodes[name]?.machineID ?? ""))
+  }
+
+  /// The diagnosis of a join timeout, which points to the console because such a machine cannot be logged in to.
+  package static let diagnosis = TimeoutDiagnosis(
+    name: "linode-join",
+    script: """
+      for node in "$@"; do
+        NO_PROXY='*' \(K3sPaths.binary) kubectl get node "$node" -o name >/dev/null 2>&1 ||
+          echo "no node $node"
+      done
+      """,
+    knownErrors: [
+      TimeoutDiagnosis.KnownError(
+        "no node", cause: "a new instance has not joined the cluster",
+        remedy: "check the instance's boot log in Linode Cloud Manager (Launch LISH Console);"
+          + " if the cluster has no public endpoint, user-data in linode.yaml must set up a"
+          + " route to it, such as a VPN")
+    ])
+}

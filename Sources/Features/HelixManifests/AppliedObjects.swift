@@ -1,0 +1,251 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// The record of applied objects, stored in a ConfigMap so that objects removed from the files can be pruned.
+struct AppliedObjects: Sendable, Hashable {
+  static let namespace = "kube-system"
+  static let name = "helix-infra-manifests"
+
+  /// The state of a recorded object that is no longer in the files.
+  enum Ownership: String, Sendable {
+    case ours
+    /// Only other field managers own its fields now.
+    case others
+    case gone
+    /// `secrets.bootstrap` declares it now.
+    case bootstrap
+  }
+
+  /// The identity of each object, by key.
+  var entries: [String: String]
+  /// The ownership of the objects that are no longer in the files, by key.
+  var stale: [String: Ownership]
+  /// The side effects of deleting each stale object, by key.
+  var losses: [String: PruningLosses] = [:]
+
+  /// Returns the object's ConfigMap key, which does not depend on its API version.
+  static func key(of object: ManifestObject) -> String {
+    let kind = object.kind.lowercased() + (object.group.isEmpty ? "" : ".\(object.group)")
+    let words = [kind, object.namespace ?? "", object.name].map(escaped)
+    let key = words.joined(separator: "__")
+    // The API rejects longer keys. The digest keeps truncated keys distinct.
+    return key.utf8.count <= 253 ? key : "\(key.prefix(230)).\(shortDigest(key))"
+  }
+
+  /// Escapes invalid characters with an underscore, which no name that Kubernetes validates contains.
+  private static func escaped(_ text: String) -> String {
+    text.utf8.map { byte in
+      let letter = Character(Unicode.Scalar(byte))
+      if letter.isASCII, letter.isLetter || letter.isNumber || ".-".contains(letter) {
+        return String(letter)
+      }
+      return "_" + String(byte, radix: 16).zeroPadded(to: 2)
+    }.joined()
+  }
+
+  /// Returns the recorded value for an object, which contains neither commas nor quotes.
+  static func value(of object: ManifestObject) -> String {
+    [object.apiVersion, object.kind, object.namespace ?? "-", object.name].joined(separator: " ")
+  }
+
+  /// Parses a recorded value; returns nil if it is malformed.
+  static func object(_ value: String) -> ManifestObject? {
+    let cells = words(of: value)
+    guard cells.count == 4 else { return nil }
+    return ManifestObject(
+      apiVersion: cells[0], kind: cells[1], namespace: cells[2] == "-" ? nil : cells[2],
+      name: cells[3], body: Mapping(),
+      location: SourceLocation(file: "\(namespace)/\(name)", line: 1, column: 1))
+  }
+}
+
+extension AppliedObjects {
+  /// Returns the fact that reads the record, and the ownership of each object that is not in `wanted`.
+  static func fact(wanted: [String]) -> Fact<AppliedObjects> {
+    Fact<AppliedObjects>(
+      "applied-objects", command: command(wanted), parse: parse, summary: { $0.summary })
+  }
+
+  private static func command(_ wanted: [String]) -> String {
+    renderScript(
+      PackageResources.read_applied_objects_sh, ["wanted": wanted.joined(separator: " ")],
+      using: [.kubectl, .objectOwnership])
+  }
+
+  @Sendable
+  private static func parse(_ answer: FactAnswer) throws(Diagnostic) -> AppliedObjects {
+    let lines = FactLines(answer.output)
+    guard lines.has("whole") else { throw LiveObject.incompleteAnswer }
+    var applied = AppliedObjects(entries: [:], stale: [:])
+    for line in lines.all("entry") {
+      let cells = line.split(separator: " ", maxSplits: 1).map(String.init)
+      if cells.count == 2 { applied.entries[cells[0]] = cells[1] }
+    }
+    for line in lines.all("stale") {
+      let cells = words(of: line)
+      guard cells.count == 2 else { continue }
+      guard let ownership = Ownership(rawValue: cells[1]) else { throw LiveObject.incompleteAnswer }
+      applied.stale[cells[0]] = ownership
+    }
+    for cells in lines.all("volume").map({ words(of: $0) }) {
+      guard cells.count == 4 else { throw LiveObject.incompleteAnswer }
+      applied.losses[cells[0], default: PruningLosses()].volumes.append(
+        .init(claim: cells[1], name: cells[2], reclaimPolicy: cells[3]))
+    }
+    for cells in lines.all("content").map({ words(of: $0) }) where cells.count == 2 {
+      applied.losses[cells[0], default: PruningLosses()].contents.append(cells[1])
+    }
+    return applied
+  }
+
+  private var summary: String {
+    let stale = stale.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+    let names = entries.sorted { $0.key < $1.key }.map { "\($0.key) \($0.value)" }
+    let digest = shortDigest(names.joined(separator: "\n"))
+    let volumes = losses.values.flatMap(\.volumeEffects).sorted().uniqued()
+    return (["\(entries.count) tracked, \(digest)"] + stale + volumes).joined(separator: ", ")
+  }
+}
+
+/// The ConfigMap that records each object before it is created, so that an interrupted run leaves none untracked.
+struct AppliedObjectsConfigMap: Resource {
+  static let kind = "manifests"
+  static let address = ResourceAddress(.cluster, kind: kind)
+  let api: ClusterAPI
+  let objects: [ManifestObject]
+  let prune: Bool
+  let location: SourceLocation?
+  /// The Secrets of `secrets.bootstrap`, which have the same field manager and must not be pruned.
+  var bootstrap: [SecretManifest] = []
+
+  var address: ResourceAddress { Self.address }
+  var dependencies: [Dependency] { Dependency.on(api.serverServices, .selected) }
+
+  var fact: Fact<AppliedObjects> {
+    AppliedObjects.fact(wanted: objects.map(AppliedObjects.key).sorted())
+  }
+
+  var requiredFacts: [FactQuery] {
+    let fact = fact
+    let jobs = expiringJobs.map(\.fact)
+    return api.requiredFacts
+      + api.cluster.servers.flatMap { server in
+        [FactQuery(fact, on: server.host), FactQuery(PhaseRecord.fact, on: server.host)]
+          + jobs.map { FactQuery($0, on: server.host) }
+      }
+  }
+
+  private var expiringJobs: [(key: String, fact: Fact<LiveObject>)] {
+    objects.filter { ExpiringJob($0) != nil }.map {
+      (AppliedObjects.key(of: $0), LiveObject.fact(ClusterObject(api: api, manifest: $0)))
+    }
+  }
+
+  /// Returns the record and the server that it was read from; nil if no server is available.
+  func applied(
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> (objects: AppliedObjects, host: HostName)? {
+    guard case .available(let host) = try api.availability(&facts) else { return nil }
+    return (try readRecord(&facts, on: host), host)
+  }
+
+  /// Reads the record; objects that were handed over to other managers stay in it and are never pruned.
+  private func readRecord(
+    _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> AppliedObjects {
+    var applied = try facts.read(fact, on: host)
+    for (key, ownership) in applied.stale where ownership == .ours {
+      guard let object = applied.entries[key].flatMap(AppliedObjects.object), object.isSecret,
+        bootstrap.contains(where: { $0.namespace == object.namespace && $0.name == object.name })
+      else { continue }
+      applied.stale[key] = .bootstrap
+    }
+    for key in try facts.read(PhaseRecord.fact, on: host).handedOverKeys {
+      applied.stale[key] = nil
+    }
+    return applied
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    switch try api.availability(&facts) {
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
+    case .starting(let host):
+      return .change(change(from: AppliedObjects(entries: [:], stale: [:]), on: host))
+    case .available(let host):
+      let applied = try readRecord(&facts, on: host)
+      var change = change(from: applied, on: host)
+      // Clear the completion of a Job that was removed from the files or whose namespace is gone, so that it runs
+      // again when it is recreated. This must happen before the namespace is created.
+      let jobs = expiringJobs
+      let keys = Set(objects.map(AppliedObjects.key))
+      for completion in try facts.read(PhaseRecord.fact, on: host).completedJobs.sorted() {
+        let key = ExpiringJob.key(in: completion)
+        if keys.contains(key) {
+          guard let job = jobs.first(where: { $0.key == key }),
+            case .absent(.namespace)? = try? facts.read(job.fact, on: host)
+          else { continue }
+        }
+        change.fields.append(
+          FieldChange("recorded as complete", before: applied.entries[key].map(displayName) ?? key))
+        change.steps[0].instructions.insert(ExpiringJob.clearCompletion(completion), at: 0)
+      }
+      return change.fields.isEmpty ? .unchanged(reason: "already up to date") : .change(change)
+    }
+  }
+
+  private func change(from applied: AppliedObjects, on host: HostName) -> ResourceChange {
+    var wanted = Dictionary(
+      objects.map { (AppliedObjects.key(of: $0), AppliedObjects.value(of: $0)) },
+      uniquingKeysWith: { first, _ in first })
+    var fields: [FieldChange] = []
+    for (key, value) in wanted.sorted(by: { $0.key < $1.key }) where applied.entries[key] != value {
+      fields.append(
+        FieldChange(
+          FieldChange.trackedObject, before: applied.entries[key].map(displayName),
+          after: displayName(value)))
+    }
+    for (key, value) in applied.entries.sorted(by: { $0.key < $1.key }) where wanted[key] == nil {
+      switch applied.stale[key] {
+      case .gone:
+        fields.append(FieldChange("untracked (no longer exists)", before: displayName(value)))
+      case .others:
+        fields.append(
+          FieldChange("untracked (has another manager)", before: displayName(value)))
+      case .bootstrap:
+        fields.append(
+          FieldChange("untracked (moved to secrets.bootstrap)", before: displayName(value)))
+      case .ours, nil: wanted[key] = value
+      }
+    }
+    return ResourceChange(
+      applied.entries.isEmpty ? .create : .update, fields: fields,
+      reason: "the list of managed objects is updated before they are applied",
+      dependencies: api.writeDependencies,
+      steps: [
+        step("remember", "record the applied objects", on: host, [.feed(applyScript(wanted))])
+      ])
+  }
+
+  /// Formats a recorded value, for example as `Deployment shop/web`.
+  private func displayName(_ value: String) -> String {
+    AppliedObjects.object(value)?.title ?? value
+  }
+
+  private func applyScript(_ entries: [String: String]) -> StdinScript {
+    let quoted = { (text: String) in JSONText.write(.text(text)) }
+    let data = entries.sorted { $0.key < $1.key }.map { "\(quoted($0.key)):\(quoted($0.value))" }
+    let json =
+      #"{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"\#(AppliedObjects.name)","#
+      + #""namespace":"\#(AppliedObjects.namespace)"},"data":{\#(data.joined(separator: ","))}}"#
+    return StdinScript(
+      "record the applied objects",
+      script: """
+        \(ScriptLibrary.kubectl)
+        helix_kubectl apply --server-side --force-conflicts --field-manager=\(LiveObject.manager) -f -
+        """,
+      input: TemplateText(json + "\n"))
+  }
+}

@@ -1,0 +1,417 @@
+package import HelixCluster
+import HelixKubernetes
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// A Kubernetes object, managed by server-side apply of its manifest.
+///
+/// The plan compares the live object with the result of a server-side dry run. Defaults and fields of other managers
+/// are therefore not differences, and a field that was deleted from the manifest appears as removed.
+package struct ClusterObject: Resource {
+  static let kind = "object"
+  let api: ClusterAPI
+  let manifest: ManifestObject
+  let after: [ResourceAddress]
+  /// The CRD of the object's kind, if the project's files contain it.
+  let definition: ManifestObject?
+  let options: ManifestOptions
+  /// The name of the component that the object belongs to, if that consists of several objects.
+  let bundle: String?
+  /// The object's phase in the project's manifests; nil for objects that helix-infra generates.
+  let phase: ManifestPhase?
+  /// The manifest as it is sent to the API, without the annotations that configure helix-infra.
+  let json: String
+  /// Whether the object is created but never updated, because its controller overwrites it.
+  let isCreateOnly: Bool
+
+  package init(
+    api: ClusterAPI, manifest: ManifestObject, after: [ResourceAddress] = [],
+    definition: ManifestObject? = nil, bundle: String? = nil, phase: ManifestPhase? = nil,
+    isCreateOnly: Bool = false
+  ) {
+    self.isCreateOnly = isCreateOnly
+    self.bundle = bundle
+    self.phase = phase
+    self.api = api
+    self.manifest = manifest
+    self.after = after
+    self.definition = definition
+    var parsed = ManifestOptions(of: manifest.body)
+    // Only affects the dry run, where a conflict would cost more calls for every object in its batch.
+    if isCreateOnly { parsed.forcesConflicts = true }
+    options = parsed
+    json = JSONText.write(.mapping(Self.applied(manifest)))
+  }
+
+  package var address: ResourceAddress { Self.address(of: manifest) }
+  package var location: SourceLocation? { manifest.location }
+  package var dependencies: [Dependency] {
+    Dependency.on(after) + Dependency.on(api.serverServices, .selected)
+  }
+  package var isRefusalLocal: Bool { true }
+
+  /// Returns an address such as `cluster/object:deployment.apps/NAMESPACE/NAME` or `cluster/object:namespace/NAME`.
+  package static func address(of manifest: ManifestObject) -> ResourceAddress {
+    // A Secret keeps its address when it moves from or to `secrets.bootstrap`.
+    if manifest.isSecret, let namespace = manifest.namespace {
+      return ResourceAddress(
+        .cluster, kind: ClusterSecret.kind, name: "\(namespace)/\(manifest.name)")
+    }
+    let group = manifest.group.isEmpty ? "" : ".\(manifest.group)"
+    let words = [manifest.kind.lowercased() + group, manifest.namespace, manifest.name]
+    return ResourceAddress(
+      .cluster, kind: kind, name: words.compactMap(\.self).joined(separator: "/"))
+  }
+
+  /// Returns the manifest to apply, with an explicit namespace.
+  ///
+  /// An object without fields gets an annotation, because a manager must own a field to manage an object.
+  static func applied(_ manifest: ManifestObject) -> Mapping {
+    var body = ManifestOptions.stripped(manifest.body)
+      .replacing(["metadata", "annotations", LiveSecret.lastApplied], with: nil)
+    if HelmChartSpec.isHelmChart(manifest) { body = HelmChartSpec.normalized(body) }
+    // The aggregation controller owns the rules, and an empty list would conflict with them.
+    if manifest.kind == "ClusterRole", body["aggregationRule"]?.mapping != nil,
+      body["rules"]?.list?.isEmpty ?? true
+    {
+      body = body.replacing(["rules"], with: nil)
+    }
+    let node = { (value: Value) in YAMLNode(value, at: manifest.location) }
+    func entry(_ key: String, _ value: Value) -> Mapping.Entry {
+      .init(key: key, keyLocation: manifest.location, value: node(value))
+    }
+    var metadata = body["metadata"]?.mapping ?? Mapping()
+    if let namespace = manifest.namespace { metadata.set(entry("namespace", .text(namespace))) }
+    if !ObjectDifference.containsValue(ObjectDifference.withoutIdentity(in: body)) {
+      metadata.set(
+        entry(
+          "annotations", .mapping(Mapping([entry(LiveObject.appliedAnnotation, .text("true"))]))))
+    }
+    body.set(entry("metadata", .mapping(metadata)))
+    return body
+  }
+
+  private var fact: Fact<LiveObject> { LiveObject.fact(self) }
+
+  private var definitionFact: Fact<LiveObject>? {
+    definition.map { LiveObject.fact(ClusterObject(api: api, manifest: $0)) }
+  }
+
+  package var requiredFacts: [FactQuery] {
+    let facts = [fact, definitionFact].compactMap(\.self)
+    return api.requiredFacts
+      + api.cluster.servers.flatMap { server in
+        facts.map { FactQuery($0, on: server.host) }
+          + (phase == nil ? [] : [FactQuery(PhaseRecord.fact, on: server.host)])
+      }
+  }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    if let diagnostic = HelmChartSpec.invalidTimeout(in: manifest) { return .refused(diagnostic) }
+    switch try api.availability(&facts) {
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
+    case .starting(let host): return .change(creation(.cluster, on: host))
+    case .available(let host):
+      if try isHandedOver(&facts, on: host) {
+        return .unchanged(reason: "object was handed over to another manager")
+      }
+      let outcome = try compare(&facts, on: host)
+      guard case .change(var change) = outcome, !change.fields.isEmpty || change.action == .create
+      else { return outcome }
+      change.warnings += warnings(facts.observation.answer(fact.request.id, on: host))
+      return .change(change)
+    }
+  }
+
+  private func compare(
+    _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> ComparisonOutcome {
+    let state = try facts.read(fact, on: host)
+    if let expiringJob, let outcome = try compare(expiringJob, state, &facts, on: host) {
+      return outcome
+    }
+    switch state {
+    case .absent(let missing): return .change(creation(missing, on: host))
+    case .same(let unfinished): return matchingManifest(unfinished, on: host)
+    case .present(let live, _, _) where isCreateOnly, .refused(let live?, _) where isCreateOnly:
+      return LiveObject.isTerminating(live)
+        ? .deferred(beingDeleted)
+        : .unchanged(reason: "object already exists and is managed by its controller")
+    case .present(let live, let after, let unfinished):
+      return comparison(live, after, unfinished, on: host)
+    case .refused(let live, let message):
+      let refusal = ApplyFailure(object: self, live: live, message: message, server: host)
+      guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
+        try changesDefinition(&facts, on: host)
+      else { return refusal.outcome }
+      // The dry run was validated against the old CRD.
+      return live == nil
+        ? .change(creation(.nothing, and: "its CRD is updated first", on: host))
+        : .deferred(refusal.pendingDefinition)
+    }
+  }
+
+  /// Compares a Job that has a TTL; returns nil if the regular comparison applies.
+  private func compare(
+    _ job: ExpiringJob, _ state: LiveObject, _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> ComparisonOutcome? {
+    let isDone = try facts.read(PhaseRecord.fact, on: host).completedJobs.contains(job.completion)
+    let expired = ComparisonOutcome.unchanged(reason: "the Job completed and its TTL has expired")
+    switch state {
+    case .absent(.nothing) where isDone: return expired
+    case .present(let live, _, _) where isDone && LiveObject.isTerminating(live): return expired
+    case .same(unfinished: nil) where !isDone:
+      let field = FieldChange("recorded as complete", after: title)
+      return .change(
+        change(
+          .update, [field], reason: "the Job must not run again after its TTL expires", on: host))
+    case .present(let live, let after, let failure?):
+      // A failed Job does not get its TTL.
+      return comparison(live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
+    case .absent, .same, .present, .refused: return nil
+    }
+  }
+
+  private func warnings(_ answer: FactAnswer?) -> [Diagnostic] {
+    (answer.map { LiveObject.warnings(in: $0) } ?? []).map { warning in
+      Diagnostic(
+        "the API server returned a warning for \(title)", reason: warning,
+        remedy: "check the manifest; the warning does not block the apply", at: manifest.location,
+        severity: .warning)
+    }
+  }
+
+  /// Returns whether the object was handed over to other managers, or was installed by them before its `once` phase.
+  func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
+    guard let phase else { return false }
+    let record = try facts.read(PhaseRecord.fact, on: host)
+    if record.isHandedOver(manifest) { return true }
+    guard phase.isAppliedOnce else { return false }
+    switch try facts.read(fact, on: host) {
+    case .absent: return record.isInstalled(manifest)
+    case .present(let live, _, _), .refused(let live?, _): return !LiveObject.isManaged(live)
+    case .same, .refused(nil, _): return false
+    }
+  }
+
+  private func changesDefinition(
+    _ facts: inout FactReader, on host: HostName
+  ) throws(Diagnostic) -> Bool {
+    guard let definitionFact,
+      case .present(let live, let after, _) = try facts.read(definitionFact, on: host)
+    else { return false }
+    return !ObjectDifference.between(
+      ObjectDifference.withoutServerFields(of: live),
+      ObjectDifference.withoutServerFields(of: after)
+    ).isEmpty
+  }
+
+  /// Compares an object that matches its manifest; a rollout that an earlier apply left unfinished is awaited again.
+  private func matchingManifest(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
+    guard let unfinished, let rollout else {
+      return .unchanged(reason: "object matches the manifest")
+    }
+    guard rollout.check.canRecover else {
+      return .unchanged(reason: "object matches the manifest but has failed: \(unfinished)")
+    }
+    var change = change(
+      .update, [FieldChange("rollout", before: unfinished, after: rollout.check.awaitedState)],
+      reason: "object matches the manifest but its rollout has not finished", waitsAgain: true,
+      on: host)
+    // Detach the wait, because the rollout may depend on later objects. Pruning still waits for it.
+    change.isDetached = true
+    return .change(change)
+  }
+
+  private func comparison(
+    _ live: Mapping, _ after: Mapping, _ unfinished: String?, on host: HostName
+  ) -> ComparisonOutcome {
+    if LiveObject.isTerminating(live) { return .deferred(beingDeleted) }
+    let strategy = StrategySwitch(for: manifest).flatMap { $0.isNeeded(after: after) ? $0 : nil }
+    var fields = ServiceAllocations.masked(
+      ObjectDifference.between(
+        ObjectDifference.withoutServerFields(of: live),
+        ObjectDifference.withoutServerFields(of: strategy?.patched(after) ?? after)), of: manifest,
+      live: live)
+    // Some objects have no fields that can be owned, and another apply would not change that.
+    let isOurs = LiveObject.isManaged(live) || !LiveObject.isManaged(after)
+    if let obstacle = ObjectAdoption.blockedRemoval(in: manifest, live: live, after: after) {
+      return .deferred(obstacle)
+    }
+    let isAdopted = isOurs && ObjectAdoption.sharedFields(of: live).isEmpty
+    guard !fields.isEmpty || !isAdopted else { return matchingManifest(unfinished, on: host) }
+    // Do not report the kubectl command that created the object as a manual change.
+    let creators = ["kubectl-create"] + (isOurs ? [] : ["kubectl-client-side-apply"])
+    let commands = LiveObject.revertedCommands(on: live, after: after).filter {
+      !creators.contains($0)
+    }
+    .joined(separator: " and ")
+    let differs =
+      commands.isEmpty ? "object differs from the manifest" : "object was changed with \(commands)"
+    let reason =
+      !fields.isEmpty
+      ? differs
+      : isOurs
+        ? "kubectl still owns some of its fields" : "object is not managed by helix-infra yet"
+    fields += [ObjectAdoption.lastAppliedRemoval(from: live)].compactMap(\.self)
+    if !isAdopted {
+      let others = LiveObject.managers(of: live).joined(separator: ", ")
+      fields.append(
+        FieldChange(
+          "managed by", before: others.isEmpty ? nil : others, after: LiveObject.manager))
+    }
+    let replacesPods =
+      manifest.group == "apps" && fields.contains { $0.name.hasPrefix("spec.template") }
+    let replacesJob = ChartRollout.replacesJob(of: manifest, from: live, to: after)
+    return .change(
+      change(
+        .update, fields, reason: reason,
+        disruption: replacesPods && ObjectRollout(of: manifest) != nil
+          ? "replaces the pods of \(title)" : nil,
+        waitsAgain: unfinished != nil && !replacesPods && !replacesJob, replacesJob: replacesJob,
+        live: live, strategy: strategy, on: host))
+  }
+}
+
+// MARK: - Steps
+
+extension ClusterObject {
+  var title: String { manifest.title }
+
+  /// The rollout to wait for after an apply; nil if the kind reports none, or if waiting is disabled.
+  var rollout: ObjectRollout? {
+    options.waits ? ObjectRollout(of: manifest) : nil
+  }
+
+  /// The instructions that wait until the object is ready; empty if it has no `rollout`.
+  var untilReady: [Instruction] {
+    guard let rollout else { return [] }
+    return expiringJob.map { [$0.requireCompletion] }
+      ?? rollout.instructions(title, within: timeout)
+  }
+
+  /// The object as a Job with a TTL; always nil for generated objects, which have no phase record.
+  private var expiringJob: ExpiringJob? { phase == nil ? nil : ExpiringJob(manifest) }
+
+  /// The readiness timeout in seconds: the object's own, or else that of its phase.
+  private var timeout: Int {
+    guard let phase, phase.name != nil, options.timeout == ManifestOptions.standardTimeout else {
+      return options.timeout
+    }
+    return phase.timeout
+  }
+
+  private func creation(
+    _ missing: LiveObject.Missing, and more: String? = nil, on host: HostName
+  ) -> ResourceChange {
+    var fields = ObjectDifference.between(
+      nil, ObjectDifference.withoutIdentity(in: Self.applied(manifest)))
+    // List the images separately, because a short plan truncates the manifest before its containers.
+    if phase != nil { fields += manifest.images.map { FieldChange("image", after: $0) } }
+    let reason =
+      switch missing {
+      case .nothing: "\(title) does not exist" + (more.map { ", and \($0)" } ?? "")
+      case .kind: "\(title) does not exist, and its kind is not registered yet"
+      case .namespace: "\(title) and its namespace do not exist yet"
+      case .cluster: "no server is running yet"
+      }
+    var change = change(
+      .create, fields, reason: reason, waitsForKind: missing == .kind || missing == .cluster,
+      isUnknown: missing == .cluster, on: host)
+    change.bundle = bundle
+    return change
+  }
+
+  private func change(
+    _ action: Action, _ fields: [FieldChange], reason: String, disruption: String? = nil,
+    waitsForKind: Bool = false, waitsAgain: Bool = false, isUnknown: Bool = false,
+    replacesJob: Bool = false, live: Mapping? = nil, strategy: StrategySwitch? = nil,
+    on host: HostName
+  ) -> ResourceChange {
+    // A plan that was made without a running server could not read which objects were handed over.
+    let checksRecord = phase != nil && isUnknown
+    var instructions: [Instruction] = []
+    if waitsForKind { instructions.append(.wait(untilKindIsKnown)) }
+    if let name = phase?.name, self.rollout != nil, !waitsAgain {
+      instructions.append(PhaseRecord.reopen(name))
+    }
+    // An object that matches its manifest is only waited for.
+    let differs = action == .create || live != nil
+    let first = expiringJob.map { JSONText.write(.mapping($0.withoutTTL)) } ?? json
+    if differs {
+      instructions.append(
+        apply(
+          first, skippedIfHandedOver: checksRecord, preparation(for: live, isUnknown: isUnknown),
+          strategyPatch: strategy?.patch))
+    }
+    if strategy != nil || live.map(LiveObject.hasManualFields) == true {
+      instructions.append(ObjectAdoption.releaseManualFields(of: manifest))
+    }
+    let rollout = options.waits ? ObjectRollout(of: manifest, replacesJob: replacesJob) : nil
+    let until = rollout.map { " and wait until it \($0.check.awaitedState)" } ?? ""
+    instructions += rollout?.instructions(title, within: timeout, again: waitsAgain) ?? []
+    if let expiringJob {
+      let patch = expiringJob.completionPatch
+      instructions.append(
+        differs
+          ? apply(json, skippedIfHandedOver: checksRecord, .nothing, completionPatch: patch)
+          : PhaseRecord.write(patch, titled: "record that \(title) has completed"))
+      instructions = instructions.map(expiringJob.skippedIfExpired)
+    }
+    return ResourceChange(
+      action, fields: fields, reason: reason, disruption: disruption,
+      dependencies: api.writeDependencies,
+      steps: [step("apply", "apply \(title)\(until)", on: host, instructions)])
+  }
+
+  /// The action that apply-object.sh takes before the apply, so that it changes no more than the plan shows.
+  private enum Preparation: String {
+    case nothing, skipIfExists
+    /// Removes the annotation of client-side apply.
+    case removeAnnotation, removeAnnotationIfExists
+  }
+
+  private func preparation(for live: Mapping?, isUnknown: Bool) -> Preparation {
+    if isCreateOnly { return .skipIfExists }
+    if isUnknown { return .removeAnnotationIfExists }
+    return live.flatMap(ObjectAdoption.lastAppliedRemoval) == nil ? .nothing : .removeAnnotation
+  }
+
+  private func apply(
+    _ json: String, skippedIfHandedOver: Bool, _ preparation: Preparation,
+    strategyPatch: String? = nil,
+    completionPatch: String? = nil
+  ) -> Instruction {
+    let script = renderScript(
+      PackageResources.apply_object_sh,
+      [
+        "helix_force": options.forcesConflicts ? "--force-conflicts" : "",
+        "left_path": skippedIfHandedOver ? PhaseRecord.handedOverPath(of: manifest) : "",
+        "preparation": preparation.rawValue, "strategy_patch": strategyPatch ?? "",
+        "completion_patch": completionPatch ?? "",
+      ], using: [.kubectl, manifest.library, .phaseRecord, .serverSideApply])
+    return .feed(StdinScript("apply \(title)", script: script, input: TemplateText(json + "\n")))
+  }
+
+  /// Waits until the API serves the kind, whose CRD may come from an earlier manifest or from a chart.
+  private var untilKindIsKnown: Wait {
+    Wait(
+      "the API serves kind \(manifest.kind) in \(manifest.apiVersion)",
+      script: """
+        \(ScriptLibrary.kubectl)
+        \(manifest.library)
+        helix_on_object get --ignore-not-found -o name >/dev/null
+        """,
+      timeout: options.timeout, interval: 2)
+  }
+
+  private var beingDeleted: Diagnostic {
+    Diagnostic(
+      "\(title) is being deleted",
+      reason: "changes made now would be lost",
+      remedy:
+        "run apply again after the deletion finishes; if it is stuck, check the object's finalizers",
+      at: .resource(address))
+  }
+}

@@ -1,0 +1,53 @@
+import HelixCluster
+import HelixK3s
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The built-in role that applies the project's manifests to the cluster.
+package enum ManifestsRole: BuiltInRole {
+  package static let role = RoleSpec(name: "helix.infra.manifests")
+
+  package static func resources(
+    for call: RoleCall, inventory: Inventory
+  ) throws(Diagnostics) -> [any Resource] {
+    let spec = try call.clusterSpec(in: inventory, for: role)
+    guard let manifests = spec.manifests else { throw Diagnostics(noManifestsError(call)) }
+    if !manifests.buildErrors.isEmpty { throw Diagnostics(manifests.buildErrors) }
+    let cluster = try K3sCluster(
+      spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
+    let api = ClusterAPI(cluster: cluster)
+    let overallOrder = ApplyOrder(manifests.objects)
+    let record = AppliedObjectsConfigMap(
+      api: api, objects: overallOrder.objects, prune: manifests.prune, location: manifests.location,
+      bootstrap: spec.secrets?.bootstrap?.allSecrets ?? [])
+    var resources: [any Resource] = [record]
+    var earlier: [ResourceAddress] = []
+    for phase in manifests.phases {
+      let order = ApplyOrder(phase.objects)
+      let objects = order.objects.map { object -> any PhaseMember in
+        let after = [record.address] + order.prerequisites(of: object) + earlier
+        if let secret = ManifestSecret(api: api, object: object, after: after, phase: phase) {
+          return secret
+        }
+        return ClusterObject(
+          api: api, manifest: object, after: after, definition: overallOrder.definition(of: object),
+          phase: phase)
+      }
+      for object in objects { resources.append(object) }
+      guard phase.name != nil else { continue }
+      let gate = PhaseGate(
+        api: api, phase: phase, objects: objects, after: earlier, location: manifests.location)
+      resources.append(gate)
+      earlier = [gate.address]
+    }
+    return resources + [ObjectPruning(record: record)]
+  }
+
+  private static func noManifestsError(_ call: RoleCall) -> Diagnostic {
+    Diagnostic(
+      "role \(role.name) has nothing to apply",
+      reason: "manifests is not set in cluster.yaml",
+      remedy: "set manifests: { files: [manifests] } in cluster.yaml", at: call.location)
+  }
+}

@@ -1,0 +1,191 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Finds the objects that were applied earlier and are no longer in any manifest.
+struct ObjectPruning: Resource {
+  static let address = ResourceAddress(.cluster, kind: "pruning")
+  let record: AppliedObjectsConfigMap
+
+  var address: ResourceAddress { Self.address }
+  var location: SourceLocation? { record.location }
+  /// All objects in the files, so that nothing is deleted before its replacement exists.
+  var dependencies: [Dependency] {
+    Dependency.on([record.address] + record.objects.map(ClusterObject.address))
+      + record.dependencies
+  }
+  var requiredFacts: [FactQuery] { record.requiredFacts }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let stale = try stale(&facts).objects
+    guard !stale.isEmpty else {
+      return .unchanged(reason: "no object was removed from the manifests")
+    }
+    let names = stale.map { ClusterObject.address(of: $0).name }.joined(separator: ", ")
+    let kept = try keptNamespaces(among: stale, &facts)
+    return .unchanged(
+      reason: record.prune
+        ? "objects removed from the manifests: \(stale.count)"
+        : "removed from the manifests, but kept because prune is disabled: \(names)",
+      warning: record.prune ? warning(about: kept) : nil)
+  }
+
+  func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
+    let (objects, host) = try stale(&facts)
+    guard record.prune, let host else { return [] }
+    var later: [ApplyPhase: [ResourceAddress]] = [:]
+    var found: [any Resource] = []
+    let kept = try keptNamespaces(among: objects, &facts).map(\.namespace)
+    for object in objects where !kept.contains(object) {
+      let phase = ApplyPhase(of: object)
+      // Objects are deleted in the reverse of the apply order.
+      let before = later.filter { $0.key > phase }.flatMap(\.value).sorted()
+      let removal = ObjectRemoval(
+        record: record, object: object, host: host, after: [address] + before)
+      later[phase, default: []].append(removal.address)
+      found.append(removal)
+    }
+    return found
+  }
+
+  /// A namespace that is no longer in the files, and an object that still needs it.
+  private typealias KeptNamespace = (namespace: ManifestObject, user: String)
+
+  private func keptNamespaces(
+    among stale: [ManifestObject], _ facts: inout FactReader
+  ) throws(Diagnostic) -> [KeptNamespace] {
+    guard let (applied, host) = try record.applied(&facts) else { return [] }
+    let handedOver = try facts.read(PhaseRecord.fact, on: host).handedOverKeys.sorted().compactMap {
+      applied.entries[$0].flatMap(AppliedObjects.object)
+    }
+    let objects = record.objects + handedOver
+    return stale.filter { ApplyPhase(of: $0) == .namespaces }.compactMap {
+      namespace -> KeptNamespace? in
+      let name = namespace.name
+      if let secret = record.bootstrap.first(where: { $0.namespace == name }) {
+        return (namespace, "Secret \(name)/\(secret.name)")
+      }
+      let user = objects.first { $0.namespace == name || $0.targetNamespace == name }
+      return user.map { (namespace, $0.title) }
+    }
+  }
+
+  private func warning(about kept: [KeptNamespace]) -> Diagnostic? {
+    guard !kept.isEmpty else { return nil }
+    let names = kept.map(\.namespace.name).joined(separator: ", ")
+    return Diagnostic(
+      kept.count == 1 ? "namespace \(names) is not pruned" : "namespaces \(names) are not pruned",
+      reason: kept.map { "\($0.user) needs namespace \($0.namespace.name)" }.joined(
+        separator: "; "),
+      remedy:
+        "restore the Namespace in the manifests; otherwise it is deleted, with everything in it,"
+        + " once no object needs it", at: .resource(address), severity: .warning)
+  }
+
+  private func stale(
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> (objects: [ManifestObject], host: HostName?) {
+    guard let (applied, host) = try record.applied(&facts) else { return ([], nil) }
+    let keys = applied.stale.filter { $0.value == .ours }.keys.sorted()
+    let objects = keys.compactMap { applied.entries[$0].flatMap(AppliedObjects.object) }
+    return (objects.sorted { ApplyPhase(of: $0) > ApplyPhase(of: $1) }, host)
+  }
+}
+
+/// The deletion of an object that was applied earlier and is no longer in the files.
+struct ObjectRemoval: Resource {
+  let record: AppliedObjectsConfigMap
+  let object: ManifestObject
+  let host: HostName
+  let after: [ResourceAddress]
+
+  var address: ResourceAddress { ClusterObject.address(of: object) }
+  var location: SourceLocation? { record.location }
+  var dependencies: [Dependency] { Dependency.on(after) }
+  var requiredFacts: [FactQuery] { record.requiredFacts }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let losses = try record.applied(&facts)?.objects.losses[AppliedObjects.key(of: object)]
+    var change = ResourceChange(
+      .delete, reason: "object was removed from the manifests",
+      disruption: disruption(losses ?? PruningLosses()), dependencies: record.api.writeDependencies,
+      steps: steps)
+    // The rollout of its replacement may still be in progress.
+    change.dependencies += Dependency.on(
+      record.objects.map(ClusterObject.address), .succeededIfDetached)
+    return .change(change)
+  }
+
+  var steps: [Step] {
+    [
+      step(
+        "delete", "delete \(title)", on: host,
+        [.run(script: deletion), .wait(untilGone), .run(script: recordRemoval)])
+    ]
+  }
+
+  private var title: String { object.title }
+
+  private func disruption(_ losses: PruningLosses) -> String? {
+    switch (object.group, object.kind) {
+    case ("", "Namespace"): losses.description(ofNamespace: object.name)
+    case ("apiextensions.k8s.io", "CustomResourceDefinition"):
+      "also deletes all custom resources of type \(object.name)"
+    case ("", "PersistentVolumeClaim"):
+      losses.volumes.isEmpty
+        ? "deletes \(title), which has no volume yet" : losses.volumeEffects.joined(separator: "; ")
+    case ("apps", _), ("batch", _): "deletes the pods of \(title)"
+    case ("helm.cattle.io", "HelmChart"): "uninstalls the chart \(object.name)"
+    default: nil
+    }
+  }
+
+  /// Defines `helix_ownership`, and sets the positional parameters to its arguments.
+  private var preparation: String {
+    let words = AppliedObjects.value(of: object).split(separator: " ").map {
+      shellQuoted(String($0))
+    }
+    return """
+      \(object.isSecret ? ScriptLibrary.secretKubectl : ScriptLibrary.kubectl)
+      \(ScriptLibrary.objectOwnership)
+      set -- \(words.joined(separator: " "))
+      """
+  }
+
+  /// The script that deletes the object, unless another manager has adopted it since the plan.
+  private var deletion: String {
+    """
+    # delete \(title)
+    \(preparation)
+    case $(helix_ownership "$@") in
+    ours) helix_stub "$@" | helix_kubectl delete --ignore-not-found --wait=false -f - ;;
+    others|gone) ;;
+    *) echo "cannot read the object from the API server" >&2; exit 1 ;;
+    esac
+    """
+  }
+
+  private var untilGone: Wait {
+    Wait(
+      "\(title) is deleted",
+      script: """
+        \(preparation)
+        helix_now=$(helix_ownership "$@")
+        echo "$helix_now"
+        [ "$helix_now" = gone ] || [ "$helix_now" = others ]
+        """,
+      timeout: 300, interval: 2)
+  }
+
+  private var recordRemoval: String {
+    let key = JSONText.write(.text(AppliedObjects.key(of: object)))
+    return """
+      # stop tracking \(title)
+      \(ScriptLibrary.kubectl)
+      helix_kubectl -n \(AppliedObjects.namespace) patch configmap \(AppliedObjects.name) \\
+        --type=merge --field-manager=\(LiveObject.manager) -p \(shellQuoted(#"{"data":{\#(key):null}}"#))
+      """
+  }
+}

@@ -1,0 +1,120 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// An object of a phase.
+protocol PhaseMember: Resource {
+  /// The instructions that wait until the object is ready.
+  var untilReady: [Instruction] { get }
+  /// Returns whether the object was handed over to other managers, or was installed by them before its `once` phase.
+  func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool
+}
+
+extension ClusterObject: PhaseMember {}
+
+/// The barrier between a phase and the next one.
+///
+/// It waits until the whole phase is ready, unless the phase is recorded as ready. Then it only orders the changes of a
+/// run, so a phase that breaks later does not block a fix in a later phase. A change of a workload removes the record
+/// until its rollout is complete, so a failed change keeps blocking later phases.
+struct PhaseGate: Resource {
+  static let kind = "phase"
+  let api: ClusterAPI
+  let phase: ManifestPhase
+  let objects: [any PhaseMember]
+  /// The gate of the previous phase.
+  let after: [ResourceAddress]
+  let location: SourceLocation?
+
+  private var name: String { phase.name ?? "" }
+
+  var address: ResourceAddress { Self.address(name) }
+  var dependencies: [Dependency] {
+    Dependency.on(after) + Dependency.on(api.serverServices + objects.map(\.address), .selected)
+  }
+  var isRefusalLocal: Bool { true }
+
+  static func address(_ name: String) -> ResourceAddress {
+    ResourceAddress(.cluster, kind: kind, name: name)
+  }
+
+  var requiredFacts: [FactQuery] {
+    api.requiredFacts + api.cluster.servers.map { FactQuery(PhaseRecord.fact, on: $0.host) }
+      + objects.flatMap(\.requiredFacts)
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    switch try api.availability(&facts) {
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
+    case .starting(let host): return .change(untilReady(objects, on: host))
+    case .available(let host):
+      var managed: [any PhaseMember] = []
+      for object in objects where try !object.isHandedOver(&facts, on: host) {
+        managed.append(object)
+      }
+      // Objects that are added to a `once` phase later must be handed over too.
+      guard try facts.read(PhaseRecord.fact, on: host).ready.contains(name),
+        !phase.isAppliedOnce || managed.isEmpty
+      else { return .change(untilReady(managed, on: host)) }
+      for object in managed {
+        if case .change = try object.compare(&facts) { return .change(orderingChange(on: host)) }
+      }
+      return .unchanged(reason: "phase has already completed")
+    }
+  }
+
+  private func untilReady(_ managed: [any PhaseMember], on host: HostName) -> ResourceChange {
+    let handoverNote =
+      phase.isAppliedOnce ? "; its objects are then handed over to other managers" : ""
+    var change = ResourceChange(
+      .update, reason: "later phases wait until this phase is ready\(handoverNote)",
+      dependencies: api.writeDependencies + Dependency.on(objects.map(\.address)),
+      steps: [
+        Step(
+          StepID(address, "ready"), title: "wait until phase \(name) is ready", host: host,
+          instructions: managed.flatMap(\.untilReady) + phase.checks.flatMap(wait) + [
+            PhaseRecord.markReady(name, leaving: phase.isAppliedOnce ? phase.objects : [])
+          ],
+          timeout: phase.timeout + 120)
+      ])
+    change.dependencies += Dependency.on(objects.map(\.address), .succeededIfDetached)
+    return change
+  }
+
+  private func orderingChange(on host: HostName) -> ResourceChange {
+    var change = ResourceChange(
+      .update, reason: "objects in this phase change; later phases are applied after them",
+      dependencies: api.writeDependencies,
+      steps: [
+        Step(
+          StepID(address, "changed"), title: "complete phase \(name)", host: host,
+          instructions: [PhaseRecord.markReady(name)])
+      ])
+    change.dependencies += Dependency.on(objects.map(\.address), .succeededIfChanged)
+    return change
+  }
+
+  private func wait(_ check: ReadyCheck) -> [Instruction] {
+    switch check {
+    case .object(let type, let namespace, let object):
+      let title = "\(type) \(namespace.map { "\($0)/" } ?? "")\(object)"
+      return ObjectRollout(type: type, namespace: namespace, name: object, phase: name)
+        .instructions(title, within: phase.timeout)
+    case .answer(let path, let text):
+      return [
+        .wait(
+          Wait(
+            "the response from \(path) contains \(text)",
+            script: """
+              \(ScriptLibrary.kubectl)
+              helix_answer=$(helix_kubectl get --raw \(shellQuoted(path)) 2>&1) || helix_failed=1
+              printf '%s\\n' "$helix_answer" | tail -n 5
+              [ -z "${helix_failed:-}" ] || exit 1
+              case $helix_answer in *\(shellQuoted(text))*) ;; *) exit 1 ;; esac
+              """, timeout: phase.timeout, interval: 2))
+      ]
+    }
+  }
+}

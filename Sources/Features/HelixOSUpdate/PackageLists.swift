@@ -1,0 +1,39 @@
+import HelixCluster
+package import HelixModel
+import HelixPackages
+package import HelixPlan
+
+/// Refreshes apt's package lists unless a complete refresh is less than a day old; this is not disruptive.
+package struct PackageLists: Resource {
+  package static let kind = "package-lists"
+  let node: K3sNode
+
+  package var address: ResourceAddress { node.address(Self.kind) }
+  package var location: SourceLocation? { node.location }
+  package var requiredFacts: [FactQuery] { [FactQuery(PendingPackages.fact, on: node.host)] }
+
+  package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    guard let packages = try facts.read(PendingPackages.fact, on: node.host) else {
+      return .unchanged(reason: "apt is not installed")
+    }
+    guard packages.lists != .current else {
+      return .unchanged(reason: "package lists are less than a day old")
+    }
+    let refresh = BackgroundScript(
+      "refresh the package lists",
+      script: "\(ScriptLibrary.packageChange)\nhelix_apt_refresh",
+      timeout: 900 + PackageManager.lockTimeout)
+    let before = packages.lists == .stale ? "missing or older than a day" : "possibly incomplete"
+    return .change(
+      ResourceChange(
+        .update, fields: [FieldChange("lists", before: before, after: "current")],
+        reason: "current package lists are needed to find pending updates",
+        steps: [
+          step(
+            "refresh", "refresh the package lists on \(node.host)", on: node.host,
+            [.launch(refresh)])
+        ]))
+  }
+
+  package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
+}

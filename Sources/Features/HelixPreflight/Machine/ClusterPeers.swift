@@ -1,0 +1,35 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+
+/// The machine IDs and the median clock offset of the cluster's hosts.
+///
+/// It reads the observation directly: if every host recorded a dependency on every other host's facts, a plan would
+/// grow quadratically with the number of hosts.
+struct ClusterPeers: Sendable {
+  var byMachineID: [String: [HostName]] = [:]
+  var medianClockOffset: Int?
+
+  static func read(
+    _ cluster: K3sCluster, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ClusterPeers {
+    try facts.shared(ClusterPeers.self) { (facts) throws(Diagnostic) in
+      ClusterPeers(cluster, facts.observation)
+    }
+  }
+
+  private init(_ cluster: K3sCluster, _ observation: Observation) {
+    var clocks: [ClockReading] = []
+    for host in cluster.members.map(\.host) {
+      if let machine = observation.value(of: MachineFacts.fact, on: host),
+        !machine.machineID.isEmpty
+      {
+        byMachineID[machine.machineID, default: []].append(host)
+      }
+      if let clock = observation.value(of: ClockReading.fact, on: host) {
+        clocks.append(clock)
+      }
+    }
+    medianClockOffset = ClockReading.medianOffset(of: clocks)
+  }
+}

@@ -1,0 +1,34 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+
+/// Nodes that are in the cluster but in no inventory; a plan reports them and never removes them.
+struct UndeclaredNodes: Resource {
+  let cluster: K3sCluster
+
+  var address: ResourceAddress { ResourceAddress(.cluster, kind: "undeclared-nodes") }
+  var requiredFacts: [FactQuery] { cluster.facts.clusterState }
+
+  func names(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let declared = cluster.lost.names.union(cluster.members.map(\.nodeName))
+      .union(clusterState.misnamedNodes.keys)
+    return clusterState.nodes
+      .filter { !declared.contains($0.key) && $0.value.pool == nil }.keys.sorted()
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    let names = try names(&facts)
+    let list = shortList(names)
+    let verb = names.count == 1 ? "is" : "are"
+    return .unchanged(
+      reason: "not managed: \(list)",
+      warning: Diagnostic(
+        "\(list) \(verb) in cluster \(cluster.name) but not in the inventory",
+        reason: "helix-infra does not compare or change nodes that are not in the inventory",
+        remedy:
+          "add the host to the inventory, or remove the node: helix-infra node remove \(shellQuoted(names[0]))",
+        severity: .warning))
+  }
+}

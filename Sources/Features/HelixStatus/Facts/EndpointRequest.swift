@@ -1,0 +1,39 @@
+import HelixCluster
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+
+/// The result of an authenticated read that a server sends through the cluster's endpoint.
+enum EndpointRequest: Sendable, Hashable {
+  case served, failed
+  /// The endpoint did not accept the certificate, as with a load balancer that terminates TLS.
+  case rejected
+  /// The server has no usable admin certificate.
+  case notSent
+
+  /// Returns whether the results show that the endpoint serves no requests.
+  ///
+  /// A single response rules out an outage, because some load balancers do not route a client to itself.
+  static func indicatesOutage(_ results: [EndpointRequest]) -> Bool {
+    results.contains(.failed) && !results.contains(.served) && !results.contains(.rejected)
+  }
+
+  /// Returns nil if the cluster has no endpoint.
+  static func fact(of cluster: K3sCluster, on server: HostName) -> Fact<EndpointRequest>? {
+    cluster.endpointURL.map { fact(url: $0, tls: cluster.dataDirectory(of: server, .server).tls) }
+  }
+
+  static func fact(url: String, tls: String) -> Fact<EndpointRequest> {
+    Fact<EndpointRequest>(
+      "k3s-endpoint-request",
+      command: renderScript(
+        PackageResources.endpoint_request_sh, ["helix_url": url, "helix_tls": tls],
+        using: [.kubectl]),
+      parse: { (answer) throws(Diagnostic) in
+        let lines = FactLines(answer.output)
+        if lines.has("served") { return .served }
+        return lines.has("rejected") ? .rejected : lines.has("failed") ? .failed : .notSent
+      },
+      summary: { "\($0)" })
+  }
+}

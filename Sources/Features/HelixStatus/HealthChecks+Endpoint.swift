@@ -1,0 +1,20 @@
+import HelixCluster
+import HelixModel
+
+extension HealthChecks {
+  /// Returns the problem of an endpoint that leads to the cluster but fails API requests.
+  ///
+  /// It is nil if no server is ready: the endpoint is then not the cause, and other checks report the servers.
+  func endpointWithoutAPI(_ address: String) -> Diagnostic? {
+    let ready = reading.cluster.servers.map(\.host).filter { host in
+      reading.hosts[host]?.state.map { $0.unit(.server).isActive && $0.apiIsReady } == true
+    }
+    guard !ready.isEmpty else { return nil }
+    return Diagnostic(
+      "API requests through the cluster endpoint \(address) fail",
+      reason: "the endpoint accepts connections but does not serve an authenticated read, although"
+        + " the API is ready on \(shortList(ready.map(\.rawValue)))",
+      remedy: "make a load balancer use only ready servers; if the servers hold the virtual IP,"
+        + " update its health check: helix-infra apply")
+  }
+}

@@ -1,0 +1,148 @@
+import HelixCluster
+import HelixModel
+import HelixSpec
+
+// MARK: - Node checks
+
+extension HealthChecks {
+  /// Returns whether the node remains from a paused pool, whose machines were deleted.
+  func isInPausedPool(_ node: StatusReport.Node) -> Bool {
+    reading.query.activeTarget != nil && node.pool != nil && node.ready != true
+  }
+
+  func nodeProblems(_ node: StatusReport.Node) -> [Diagnostic] {
+    guard !isInPausedPool(node) else { return [] }
+    if let failure = node.unreachable {
+      // An agent that is ready in the cluster is healthy, and only unreachable over SSH. If the cluster itself is not
+      // running, that is the error to report.
+      let isReady = node.ready ?? (report.status != .running)
+      return [node.role == .agent && isReady ? failure.asWarning : failure]
+    }
+    return ([address(node), membership(node)] + machine(node)).compactMap(\.self).map { problem in
+      var placed = problem
+      placed.place = problem.place ?? place(node)
+      return placed
+    }
+  }
+
+  /// Returns the first reason that the node is not a working member; any others would be its effects.
+  private func membership(_ node: StatusReport.Node) -> Diagnostic? {
+    // The first server of a new cluster may exit before it has any data.
+    if let crashLoop = crashLoop(node) { return crashLoop }
+    guard report.status != .new else { return nil }
+    // The mismatch is reported for the host, and not again for its node.
+    if let mismatch = reading.clusterState?.nameMismatch(node.name) {
+      return node.declared ? mismatch : nil
+    }
+    if let service = node.service, service.state != "active" { return stopped(node, service) }
+    if report.status == .running, node.ready == nil {
+      return Diagnostic(
+        "\(node.name) has not joined the cluster", reason: "the API does not list it as a node",
+        remedy: "run helix-infra plan to see the changes that the host needs")
+    }
+    if let problem = etcdMemberProblem(node) ?? api(node) { return problem }
+    guard node.ready == false else { return nil }
+    return Diagnostic(
+      "node \(node.name) is not ready", reason: node.reason,
+      remedy: node.declared
+        ? logsOrFirewall(node)
+        : "delete the node if it is permanently lost; to inspect it, run: "
+          + kubectl("describe node \(node.name)"))
+  }
+
+  private func address(_ node: StatusReport.Node) -> Diagnostic? {
+    guard let member = member(node), let host = reading.hosts[member.host],
+      let machine = host.machine
+    else { return nil }
+    return host.state?.missingNodeIP(of: member, node.role == .server ? .server : .agent, machine)
+  }
+
+  private func crashLoop(_ node: StatusReport.Node) -> Diagnostic? {
+    guard let member = member(node) else { return nil }
+    let role: K3sNodeRole = node.role == .server ? .server : .agent
+    return reading.hosts[member.host]?.state?.unit(role).crashLoop?
+      .diagnostic(on: member, role, in: reading.cluster)
+  }
+
+  private func stopped(
+    _ node: StatusReport.Node, _ service: StatusReport.Service
+  ) -> Diagnostic {
+    if service.state == "activating" {
+      return Diagnostic(
+        "k3s is starting on \(node.name)",
+        reason:
+          "the service becomes active after the node joins the cluster, which a firewall can prevent",
+        remedy: "wait a minute; if k3s is still starting, \(logsOrFirewall(node))")
+    }
+    if node.installed == nil {
+      return Diagnostic(
+        "k3s is not installed on \(node.name)",
+        reason: "the inventory lists it as a host of the cluster",
+        remedy: "run helix-infra plan, then helix-infra apply")
+    }
+    return Diagnostic(
+      "k3s is not running on \(node.name)",
+      reason: "systemd reports that \(service.unit) is \(service.state)",
+      remedy: service.state == "inactive" ? "start it: helix-infra apply" : logs(node))
+  }
+
+  private func etcdMemberProblem(_ node: StatusReport.Node) -> Diagnostic? {
+    if let etcd = node.etcd, etcd.part == .learner {
+      return Diagnostic(
+        "\(node.name) is not a voting etcd member yet",
+        reason: "it is a learner until it catches up with the leader",
+        remedy: "wait for it to catch up; if it does not, \(logs(node))")
+    }
+    if let etcd = node.etcd, !etcd.healthy {
+      return Diagnostic(
+        "etcd on \(node.name) is unhealthy",
+        reason: etcd.part == nil
+          ? "etcd does not respond on local port 2381"
+          : "the member cannot complete a read through the etcd leader",
+        remedy: etcd.part == nil
+          ? logs(node)
+          : "check that a quorum of servers is running and that they can reach each other on"
+            + " 2379-2380/tcp; to check their firewall rules, run: helix-infra plan")
+    }
+    guard node.role == .server, report.etcd != nil, let live = reading.liveNodes[node.name],
+      live.isVoter != true
+    else { return nil }
+    return Diagnostic(
+      "\(node.name) is not a voting etcd member",
+      reason: "the API does not list the node as a voting member",
+      remedy: logs(node))
+  }
+
+  private func api(_ node: StatusReport.Node) -> Diagnostic? {
+    guard node.declared, node.role == .server,
+      let server = reading.cluster.servers.first(where: { $0.nodeName == node.name }),
+      let state = reading.hosts[server.host]?.state, !state.apiIsReady
+    else { return nil }
+    let remedy = logs(node)
+    guard state.failingChecks.isEmpty else {
+      return Diagnostic(
+        "the API on \(node.name) is not ready",
+        reason: "failing checks: \(state.failingChecks.joined(separator: ", "))", remedy: remedy)
+    }
+    return Diagnostic(
+      "the API on \(node.name) is not responding",
+      reason: "k3s is running, but /readyz does not return ok", remedy: remedy)
+  }
+
+  private func member(_ node: StatusReport.Node) -> K3sCluster.Member? {
+    reading.cluster.members.first { $0.nodeName == node.name }
+  }
+
+  private func place(_ node: StatusReport.Node) -> Diagnostic.Place? { member(node)?.place }
+
+  /// Returns the name that selects the node's host in a command.
+  func host(of node: StatusReport.Node) -> HostName { member(node)?.host ?? HostName(node.name) }
+
+  func logs(_ node: StatusReport.Node) -> String {
+    "check the logs: \(FixCommand.logs(of: host(of: node)))"
+  }
+
+  private func logsOrFirewall(_ node: StatusReport.Node) -> String {
+    "look for firewall warnings in the plan, and \(logs(node))"
+  }
+}

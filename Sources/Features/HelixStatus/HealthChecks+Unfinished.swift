@@ -1,0 +1,53 @@
+import HelixCluster
+import HelixModel
+
+// MARK: - Interrupted runs
+
+extension HealthChecks {
+  /// Warnings for unfinished work; empty while a run holds the lock, because that run may still finish it.
+  var unfinished: [Diagnostic] {
+    guard report.lock?.state != .live, let clusterState = reading.clusterState else { return [] }
+    return [
+      clusterState.unfinishedCARotation ?? agentsWithFormerCA(clusterState),
+      clusterState.unfinishedSecretsKeyRotation,
+      pendingAfterHooks, pendingAfterAllHook,
+    ].compactMap { $0?.asWarning }
+  }
+
+  /// Returns a warning for agents that keep using the replaced CA until they restart.
+  private func agentsWithFormerCA(_ clusterState: ClusterState) -> Diagnostic? {
+    let agents = reading.cluster.agents.map(\.host).filter {
+      clusterState.isFormerCA(reading.hosts[$0]?.state?.agentCA)
+    }
+    guard !agents.isEmpty else { return nil }
+    return Diagnostic(
+      "the old CA is still in use on \(agents.map(\.rawValue).joined(separator: ", "))",
+      reason: "k3s would fail to restart there, because its token contains the hash of the old CA",
+      remedy: "run helix-infra apply to switch to the new CA")
+  }
+
+  private var pendingAfterHooks: Diagnostic? {
+    let nodes = reading.liveNodes.filter { $0.value.pendingHooks != nil }.keys.sorted()
+    guard !nodes.isEmpty else { return nil }
+    return Diagnostic(
+      "rollout.hooks.after has not run yet for \(nodes.joined(separator: ", "))",
+      reason: "a run was interrupted or failed while the node was out of service",
+      remedy: remedy(.node, on: nodes))
+  }
+
+  private var pendingAfterAllHook: Diagnostic? {
+    let nodes = reading.liveNodes.filter(\.value.hasPendingAfterAll).keys.sorted()
+    guard !nodes.isEmpty else { return nil }
+    return Diagnostic(
+      "rollout.hooks.after-all has not run yet",
+      reason: "a run ended before the hook, or a node has not become ready again",
+      remedy: remedy(.all, on: nodes))
+  }
+
+  private func remedy(_ mark: HookAnnotation, on nodes: [String]) -> String {
+    reading.cluster.rollout.hasCommands
+      ? "run helix-infra apply with the same playbooks; the hook runs when all nodes are ready"
+      : "cluster.yaml no longer defines the hook; run its commands manually, then run: "
+        + kubectl("annotate node \(nodes.joined(separator: " ")) \(mark.rawValue)-")
+  }
+}

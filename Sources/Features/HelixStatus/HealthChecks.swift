@@ -1,0 +1,265 @@
+import HelixCluster
+package import HelixModel
+import HelixPlan
+
+/// Finds the problems of a cluster and their fixes; errors make it unhealthy, and warnings do not.
+struct HealthChecks {
+  /// The number of restarts by systemd that causes a warning; fewer may result from a slow start.
+  static let restartWarningThreshold = 3
+
+  let reading: StatusFacts
+  let report: StatusReport
+  /// The current time, in seconds since 1970.
+  let now: Int
+
+  /// All problems, with errors before warnings and causes before their effects.
+  var problems: [Diagnostic] {
+    var all = [status].compactMap(\.self) + report.nodes.flatMap(nodeProblems) + orphans
+    all +=
+      [quorumProblem].compactMap(\.self) + unfinished + clusterProblems + components + listFailures
+    all += backups + parseErrors
+    return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
+  }
+
+  /// Warnings for responses that could not be parsed, except those that already mark a host as unreachable.
+  private var parseErrors: [Diagnostic] {
+    let reported = Set(reading.unreachable.values)
+    return reading.parseErrors.filter { !reported.contains($0) }.map(\.asWarning)
+  }
+}
+
+// MARK: - Cluster checks
+
+extension HealthChecks {
+  private var status: Diagnostic? {
+    switch reading.clusterState?.status {
+    case .running: nil
+    case .new:
+      Diagnostic(
+        "the cluster does not exist yet",
+        reason: "no server has cluster data or is running the API",
+        remedy: "run helix-infra plan, then helix-infra apply")
+    case .stopped:
+      reading.clusterState?.quorumLoss
+        ?? Diagnostic(
+          "the cluster is not running",
+          reason: reading.clusterState?.usesSQLite == true
+            ? "the server has cluster data, but its API is not responding"
+            : "the servers have cluster data, but none has a responding API with etcd quorum",
+          remedy:
+            "fix the errors of the servers, if any, and start k3s where it is stopped: helix-infra apply"
+        )
+    case .undetermined
+    where reading.cluster.servers.allSatisfy { reading.unreachable[$0.host] != nil }:
+      nil
+    case .undetermined:
+      Diagnostic(
+        "no cluster was found on the reachable servers",
+        reason: "its data may be on unreachable servers: \(unreachableServers)",
+        remedy: "restore access to \(unreachableServers)")
+    case .inconsistent(let diagnostic): diagnostic
+    case nil:
+      Diagnostic(
+        "the servers report conflicting cluster states",
+        reason: reading.parseErrors.first?.summary)
+    }
+  }
+
+  private var unreachableServers: String {
+    reading.cluster.servers.map(\.host).filter { reading.unreachable[$0] != nil }
+      .map(\.rawValue).joined(separator: ", ")
+  }
+
+  private var orphans: [Diagnostic] {
+    (reading.clusterState?.orphanedMembers ?? []).map { name in
+      let isDeclared = reading.cluster.servers.contains { $0.nodeName == name }
+      return Diagnostic(
+        "etcd member \(name) has no matching node in the cluster",
+        reason: "etcd counts it as an unreachable voting member",
+        remedy: isDeclared
+          ? "run helix-infra apply to rejoin the server"
+          : "remove the member: helix-infra node remove \(name)")
+    }
+  }
+
+  private var quorumProblem: Diagnostic? {
+    guard let etcd = report.etcd else { return nil }
+    if let quorum = reading.clusterState?.tracker, quorum.votes.isCorrupt {
+      return Diagnostic(
+        "the etcd members have inconsistent data",
+        reason:
+          "etcd raised the CORRUPT alarm, so helix-infra will not restart or upgrade any server",
+        remedy: quorum.remedy)
+    }
+    let counted =
+      "\(etcd.well) of \(etcd.voters) voting members \(etcd.well == 1 ? "is" : "are") healthy"
+    // A server that denies access is running, so it is not a candidate for --lost.
+    let unreachable = reading.cluster.servers
+      .filter { reading.unreachable[$0.host]?.isAccessDenied == false }
+      .map(\.nodeName)
+    if etcd.spare < 0 {
+      // The cluster status check already reports the quorum loss and how to recover.
+      guard reading.clusterState?.quorumLoss == nil else { return nil }
+      // While a server serves the cluster, the others may only be unreachable over SSH.
+      let isMajorityUnreachable = report.status != .running && unreachable.count * 2 >= etcd.voters
+      return Diagnostic(
+        "etcd has lost quorum: \(counted)", reason: "etcd rejects all writes without quorum",
+        remedy: "start the servers that are down"
+          + (isMajorityUnreachable ? "; \(LostServers.recovery(from: unreachable))" : ""))
+    }
+    if etcd.voters >= 3, etcd.spare == 0 {
+      return Diagnostic(
+        "no etcd member can restart without losing quorum: \(counted)",
+        reason: "one more failure would stop etcd",
+        remedy: "recover the unhealthy members before you change any other server"
+          + (unreachable.isEmpty ? "" : "; \(LostServers.removal(of: unreachable))"))
+    }
+    if etcd.well < etcd.voters, !unreachable.isEmpty {
+      return Diagnostic(
+        "etcd is degraded: \(counted)",
+        reason: "an unreachable server still counts toward quorum, and blocks changes to servers",
+        remedy: "start the servers that are down; \(LostServers.removal(of: unreachable))",
+        severity: .warning)
+    }
+    guard etcd.voters == 2, reading.cluster.servers.count == 2 else { return nil }
+    return Diagnostic(
+      "an etcd cluster with two members cannot tolerate a failure",
+      reason: "quorum requires both members",
+      remedy: "use one server or three", severity: .warning)
+  }
+
+  private var clusterProblems: [Diagnostic] {
+    [endpoint, pods].compactMap(\.self) + plans + [versions, localClockWarning].compactMap(\.self)
+      + recoveryPoint + siteChecks
+  }
+
+  /// Warnings for servers that would start the cluster at this site after a failover.
+  private var siteChecks: [Diagnostic] {
+    reading.cluster.servers.compactMap { server in
+      guard let check = reading.hosts[server.host]?.siteCheck else { return nil }
+      let (reason, remedy): (String, String)
+      if !check.canSign {
+        (reason, remedy) = (
+          "its curl is older than 7.87 and cannot sign S3 requests", "upgrade curl on the host"
+        )
+      } else if check.fingerprint == nil {
+        reason = "the location of the record is not configured on the host"
+        remedy =
+          "set etcd-s3-access-key and etcd-s3-secret-key in cluster.yaml, then apply a playbook"
+          + " with the role helix.infra.k3s"
+      } else if check.isOutdated {
+        reason =
+          "its active-site check is an old version that does not detect a missing or outdated record"
+        remedy =
+          "apply a playbook with the role helix.infra.k3s to update the check without a restart"
+      } else if let failure = check.failure {
+        (reason, remedy) = (
+          failure, "check that the host can reach S3 and that its clock is correct"
+        )
+      } else {
+        return nil
+      }
+      return Diagnostic(
+        "\(server.host) cannot read the active site from the cluster record",
+        reason: "\(reason); k3s could start on this host even after a failover", remedy: remedy,
+        at: .host(server.host, address: server.address), severity: .warning)
+    }
+  }
+
+  /// Warnings about the data that a failover would lose.
+  private var recoveryPoint: [Diagnostic] {
+    guard report.status == .running, reading.hasListedSnapshots else { return [] }
+    return failedUploads
+      + reading.query.targets.compactMap { target in
+        let name = target.name.value
+        let remedy = "check that k3s uploads snapshots to S3: helix-infra etcd list"
+        guard let age = report.snapshot?.age else {
+          // If k3s is not configured to upload snapshots, the target is not enabled yet.
+          guard reading.cluster.serverSettings["etcd-s3"] != nil else { return nil }
+          return Diagnostic(
+            "no snapshot found in S3 for target \(name)",
+            reason: "a failover needs a snapshot to restore",
+            remedy: remedy, at: .source(target.name.location), severity: .warning)
+        }
+        guard let limit = target.recoveryPoint, age > limit else { return nil }
+        return Diagnostic(
+          "the latest snapshot in S3 is older than the rpo of target \(name)",
+          reason: "it is \(age / 60) minutes old, and the limit is \(limit / 60) minutes",
+          remedy: remedy,
+          at: .source(target.name.location), severity: .warning)
+      }
+  }
+
+  private var endpoint: Diagnostic? {
+    guard let endpoint = report.endpoint, endpoint.answers == false else { return nil }
+    if reading.clusterState?.isEndpointServing == true {
+      return endpointWithoutAPI(endpoint.address)
+    }
+    return Diagnostic(
+      "the cluster endpoint \(endpoint.address) is unreachable",
+      reason:
+        "the servers respond at their own addresses, but clients and new agents need the endpoint",
+      remedy:
+        "check the virtual IP, the DNS name or the load balancer, and that no firewall blocks the API port"
+    )
+  }
+
+  private var pods: Diagnostic? {
+    let bad = (report.pods?.first ?? []).filter { $0.namespace == "kube-system" && !$0.isRecent }
+    guard let first = bad.first else { return nil }
+    return Diagnostic(
+      "\(count(bad.count, "pod")) in kube-system \(bad.count == 1 ? "is" : "are") not ready",
+      reason: bad.prefix(3).map { "\($0.name) \($0.reason)" }.joined(separator: ", "),
+      remedy: "inspect the pod: \(kubectl("-n kube-system describe pod \(first.name)"))")
+  }
+
+  /// Returns the command that runs kubectl on a server, preferably a running one.
+  func kubectl(_ arguments: String) -> String {
+    let servers = (reading.clusterState?.runningServers ?? []) + reading.cluster.servers
+    return servers.first.map { FixCommand.kubectl(arguments, on: $0.host) }
+      ?? "kubectl \(arguments)"
+  }
+
+  private var plans: [Diagnostic] {
+    report.upgradePlans.compactMap { plan in
+      plan.complaint.map { complaint in
+        Diagnostic(
+          "UpgradePlan \(plan.namespace)/\(plan.name) cannot resolve its k3s version",
+          reason: complaint, remedy: "run helix-infra upgrade status", severity: .warning)
+      }
+    }
+  }
+
+  private var versions: Diagnostic? {
+    let others = report.nodes.filter {
+      $0.version != nil && $0.version != report.release && !isInPausedPool($0)
+    }
+    guard !others.isEmpty else { return nil }
+    let listed = others.prefix(5).map { "\($0.name) \($0.version ?? "")" }.joined(separator: ", ")
+    let rest = others.count > 5 ? " and \(others.count - 5) more" : ""
+    return Diagnostic(
+      "\(count(others.count, "node")) \(others.count == 1 ? "is" : "are") not running \(report.release)",
+      reason: listed + rest, remedy: "run helix-infra plan to preview the upgrade",
+      severity: .warning)
+  }
+
+  private var localClockWarning: Diagnostic? {
+    guard let common = report.clockReference else { return nil }
+    return Diagnostic(
+      "this machine's clock is \(abs(common)) s \(common > 0 ? "behind" : "ahead of") the hosts' clocks",
+      reason: "most hosts agree on the time", remedy: "synchronise this machine's clock",
+      severity: .warning)
+  }
+
+  private func count(_ number: Int, _ word: String) -> String {
+    "\(number) \(word)\(number == 1 ? "" : "s")"
+  }
+}
+
+extension Diagnostic {
+  package var asWarning: Diagnostic {
+    var warning = self
+    warning.severity = .warning
+    return warning
+  }
+}

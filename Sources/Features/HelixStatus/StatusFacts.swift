@@ -1,0 +1,227 @@
+import HelixCluster
+package import HelixModel
+package import HelixPlan
+package import HelixSpec
+
+/// The responses of the hosts and the API, each parsed once; a response that cannot be parsed counts as missing.
+struct StatusFacts: Sendable {
+  struct HostReading: Sendable {
+    var clock: ClockReading?
+    var state: K3sHostState?
+    var binary: InstalledBinary?
+    var vitals: HostVitals?
+    var certificates: CertificateExpiries?
+    var metrics: EtcdMetrics?
+    var apiFacts: ClusterAPIFacts?
+    var lock: ServerLock?
+    var copiedSnapshot: SnapshotUploadStatus?
+    var siteCheck: InstalledSiteCheck?
+    var endpoint: EndpointRequest?
+    var machine: MachineFacts?
+  }
+
+  let query: StatusQuery
+  private(set) var hosts: [HostName: HostReading] = [:]
+  /// The reason that each host is unreachable, or that its state could not be parsed.
+  private(set) var unreachable: [HostName: Diagnostic] = [:]
+  private(set) var parseErrors: [Diagnostic] = []
+  private(set) var clusterState: ClusterState?
+  /// The most complete response, from the first server that returned it.
+  private(set) var apiFacts: ClusterAPIFacts?
+
+  var cluster: K3sCluster { query.cluster }
+
+  init(_ query: StatusQuery, _ observation: Observation) {
+    self.query = query
+    var known = observation
+    let requested = query.requiredFacts
+    for member in cluster.servers + cluster.agents where requested[member.host] != nil {
+      if let failure = observation.unreachableReason(of: member.host) {
+        unreachable[member.host] = failure.placed(at: member)
+        continue
+      }
+      let isServer = cluster.servers.contains(member)
+      let reading = read(member, observation, isServer: isServer)
+      hosts[member.host] = reading
+      if reading.state == nil, let problem = parseErrors.last {
+        unreachable[member.host] = problem
+        known.hosts[member.host] = .unreachable(problem)
+      } else if isServer, case .answered(var answers) = known.hosts[member.host],
+        answers[NodeList.fact.request.id] == nil
+      {
+        // `ClusterState` needs a response from every server, and this one was not queried.
+        answers[NodeList.fact.request.id] = FactAnswer(status: 0, output: "silent\n")
+        known.hosts[member.host] = .answered(answers)
+      }
+    }
+    clusterState = readClusterState(known)
+    let answering =
+      clusterState?.runningServers.compactMap { hosts[$0.host]?.apiFacts } ?? []
+    let others = cluster.servers.compactMap { hosts[$0.host]?.apiFacts }
+    let usable = (answering + others).filter { $0.conditions != nil }
+    apiFacts =
+      usable.first { $0.hasNodesAndPods && $0.listError == nil }
+      ?? usable.first(where: \.hasNodesAndPods) ?? usable.first
+  }
+
+  private mutating func read(
+    _ member: K3sCluster.Member, _ observation: Observation, isServer: Bool
+  ) -> HostReading {
+    func parseFact<Value>(_ fact: Fact<Value>) -> Value? {
+      do throws(Diagnostic) {
+        return try fact.value(in: observation, of: member.host)
+      } catch {
+        parseErrors.append(error.placed(at: member))
+        return nil
+      }
+    }
+    func parseIfRequested<Value>(_ fact: Fact<Value>) -> Value? {
+      observation.answer(fact.request.id, on: member.host) == nil ? nil : parseFact(fact)
+    }
+    return HostReading(
+      clock: parseFact(ClockReading.fact), state: parseFact(K3sHostState.fact),
+      binary: parseFact(InstalledBinary.fact) ?? nil, vitals: parseFact(HostVitals.fact),
+      certificates: parseFact(CertificateExpiries.fact),
+      metrics: isServer ? parseFact(EtcdMetrics.fact) ?? nil : nil,
+      apiFacts: parseIfRequested(ClusterAPIFacts.fact),
+      lock: isServer ? parseFact(LockQuery.fact) : nil,
+      copiedSnapshot: parseIfRequested(SnapshotUploadStatus.fact),
+      siteCheck: isServer && query.readsActiveSite ? parseFact(InstalledSiteCheck.fact) : nil,
+      endpoint: EndpointRequest.fact(of: cluster, on: member.host).flatMap { parseIfRequested($0) },
+      machine: observation.value(of: MachineFacts.fact, on: member.host))
+  }
+
+  /// The time of the newest snapshot in S3 that any server knows of.
+  var copiedSnapshot: Int? { hosts.values.compactMap { $0.copiedSnapshot?.savedAt }.max() }
+
+  /// Whether a server could list the snapshots in S3.
+  var hasListedSnapshots: Bool { hosts.values.contains { $0.copiedSnapshot?.isListed == true } }
+
+  /// Returns the cluster's state; a server whose responses cannot be parsed is treated as unreachable.
+  private mutating func readClusterState(_ observation: Observation) -> ClusterState? {
+    var known = observation
+    for _ in 0...cluster.servers.count {
+      var facts = FactReader(observation: known, fingerprints: NoFingerprints())
+      do throws(Diagnostic) {
+        return try ClusterState.read(cluster, &facts)
+      } catch {
+        guard case .host(let host, _) = error.place else { return nil }
+        known.hosts[host] = .unreachable(error)
+        if !parseErrors.contains(where: { $0.summary == error.summary }) {
+          parseErrors.append(error)
+        }
+      }
+    }
+    return nil
+  }
+}
+
+extension Diagnostic {
+  fileprivate func placed(at member: K3sCluster.Member) -> Diagnostic {
+    var placed = self
+    placed.place = place ?? .host(member.host, address: member.address)
+    return placed
+  }
+}
+
+/// A fingerprinter that computes nothing, because a status compares no secrets.
+private struct NoFingerprints: Fingerprinter {
+  let key = SecretValue("")
+
+  func fingerprint(of text: TemplateText) throws(Diagnostic) -> String? { nil }
+
+  func fingerprint(of name: SecretName, after prefix: String) throws(Diagnostic) -> String? { nil }
+
+  func digest(of bytes: [UInt8]) -> String { "" }
+}
+
+/// The facts that the status of a cluster needs, and how they are read.
+package struct StatusQuery: Sendable {
+  let cluster: K3sCluster
+  /// The hosts to report; servers are always queried.
+  let selectedHosts: Set<HostName>
+  let pools: [LinodeSpec.Pool]
+  /// The failover target that the hosts belong to, at which pools are paused; nil at the primary site.
+  let activeTarget: String?
+  /// Failover targets that start from a snapshot in S3.
+  let targets: [AWSSpec.Target]
+  /// Whether servers must read the cluster record to find the active site.
+  let readsActiveSite: Bool
+
+  /// Creates the query, or throws all errors in the cluster's declaration.
+  package init(
+    _ spec: ClusterSpec, inventory: Inventory, shown: [HostName]
+  ) throws(Diagnostics) {
+    cluster = try K3sCluster(spec, inventory: inventory, managed: [])
+    self.selectedHosts = Set(shown)
+    pools = inventory.linode?.pools ?? []
+    activeTarget = inventory.target
+    targets = (inventory.aws?.targets ?? []).filter { $0.platform == .ec2 }
+    readsActiveSite =
+      !targets.isEmpty && inventory.aws?.version ?? 1 >= 2 && inventory.target == nil
+  }
+
+  /// Whether servers are asked for their uploads to S3.
+  var readsUploads: Bool {
+    !targets.isEmpty || cluster.servers.contains { cluster.uploadsSnapshotsToS3(on: $0.host) }
+  }
+
+  /// The first requests to each host; `followUp(to:)` returns the later ones.
+  package var requiredFacts: [HostName: [FactRequest]] {
+    var requiredFacts: [HostName: [FactRequest]] = [:]
+    for agent in cluster.agents where selectedHosts.contains(agent.host) {
+      requiredFacts[agent.host] = Self.commonRequests
+    }
+    for server in cluster.servers {
+      requiredFacts[server.host] = Self.commonRequests + serverRequests
+    }
+    for server in cluster.servers {
+      guard let fact = EndpointRequest.fact(of: cluster, on: server.host) else { continue }
+      requiredFacts[server.host]?.append(fact.request)
+    }
+    for query in cluster.facts.directories { requiredFacts[query.host]?.append(query.request) }
+    return requiredFacts
+  }
+
+  private static let commonRequests = [
+    ClockReading.fact.request, K3sHostState.requestWithoutUpgrades, InstalledBinary.fact.request,
+    HostVitals.fact.request, CertificateExpiries.fact.request, MachineFacts.fact.request,
+  ]
+
+  private var serverRequests: [FactRequest] {
+    [EtcdMetrics.fact.request, cluster.facts.endpointProbes.request, LockQuery.fact.request]
+      + (readsActiveSite ? [InstalledSiteCheck.fact.request] : [])
+  }
+
+  /// Returns the cluster's status from the hosts' responses; `now` is in seconds since 1970.
+  ///
+  /// `hasEnded` returns whether a run's process is known to have exited, which only its own machine can detect.
+  package func report(
+    _ observation: Observation, now: Int,
+    hasEnded: (LockHolder) -> Bool = { _ in false }
+  ) -> StatusReport {
+    let reading = StatusFacts(self, observation)
+    var report = reading.report(now: now)
+    report.lock = reading.lock(hasEnded)
+    report.hasNoData =
+      reading.clusterState.map { $0.unreachableServers.isEmpty && $0.serversWithData.isEmpty }
+      ?? false
+    report.pools = pools.map { pool in
+      let nodes = reading.liveNodes.values.filter { $0.pool == pool.name.value }
+      return StatusReport.Pool(
+        name: pool.name.value, nodes: nodes.count, ready: nodes.count(where: \.isReady),
+        minimum: pool.minimum, maximum: pool.maximum, pausedBy: activeTarget)
+    }
+    report.components = ComponentCauses(reading.apiFacts?.components ?? []).report
+    if !targets.isEmpty {
+      report.snapshot = reading.copiedSnapshot.map { .init(saved: $0, age: max(0, now - $0)) }
+    }
+    for member in cluster.members where member.nodeName != member.host.rawValue {
+      report.nodeNames[member.host] = member.nodeName
+    }
+    report.problems = HealthChecks(reading: reading, report: report, now: now).problems
+    let hidden = Set(cluster.servers.filter { !selectedHosts.contains($0.host) }.map(\.nodeName))
+    report.nodes.removeAll { hidden.contains($0.name) }
+    return report
+  }
+}

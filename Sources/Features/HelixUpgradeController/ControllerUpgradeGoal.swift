@@ -1,0 +1,40 @@
+import HelixCluster
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+extension RemainingControllerUpgrades {
+  /// The goal of an upgrade, or of one hop of an upgrade through intermediate versions.
+  func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
+    guard case .available(let host) = try api.availability(&facts),
+      let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts)
+    else { return nil }
+    let roles = K3sNodeRole.allCases
+    let resources = roles.map(UpgradePlanResource.address)
+    let version = rollout.wantedVersion?.description ?? "the channel's version"
+    var goal = Goal(
+      resources: resources, reached: "Upgraded to \(version).",
+      incomplete: "The upgrade to \(version) is incomplete.")
+    switch rollout.next {
+    case .refused: return nil
+    case .hop(let hop): goal = hop.goal(resources: resources)
+    // Work may remain without a hop: a channel has no hops, and the last node may still need its health check.
+    case .upToDate: if !rollout.isPending, !hasUnverifiedNode(rollout, facts) { return nil }
+    }
+    // The UpgradePlans complete without the nodes that are excluded or unreachable.
+    if roles.contains(where: { rollout.outdatedNodes($0).count > rollout.pending($0).count }) {
+      goal.isAttainable = false
+    }
+    return goal
+  }
+
+  private func hasUnverifiedNode(_ rollout: UpgradeRollout, _ facts: FactReader) -> Bool {
+    api.cluster.members.contains { member in
+      let answer = facts.observation.value(of: UpgradeVerification.fact, on: member.host)
+      guard case let before?? = answer else { return false }
+      return before != rollout.wantedVersion?.description
+    }
+  }
+}

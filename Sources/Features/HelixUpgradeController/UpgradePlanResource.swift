@@ -1,0 +1,246 @@
+import HelixCluster
+import HelixKubernetes
+import HelixManifests
+import HelixModel
+import HelixPlan
+import HelixPreflight
+import HelixRollout
+import HelixSpec
+
+/// An UpgradePlan in the cluster, together with the upgrade of its nodes to the target version.
+///
+/// Progress is read from the kubelets' versions, because the status is also `Complete` if no node was selected.
+struct UpgradePlanResource: Resource {
+  static let kind = "upgrade-plan"
+  let api: ClusterAPI
+  let spec: UpgradeSpec
+  let role: K3sNodeRole
+  /// The controller's version; nil if the user's own manifests do not reveal it.
+  let release: ControllerRelease?
+  let after: [ResourceAddress]
+
+  var address: ResourceAddress { Self.address(role) }
+  var location: SourceLocation? { plan.location }
+  var dependencies: [Dependency] {
+    Dependency.on(after) + Dependency.on(api.serverServices, .selected)
+  }
+
+  func quorum(_ facts: inout FactReader) throws(Diagnostic) -> Quorum? {
+    role == .server ? try ClusterState.read(api.cluster, &facts).quorum : nil
+  }
+
+  private var plan: UpgradeSpec.PlanSpec { spec.plan(for: role) }
+
+  static func address(_ role: K3sNodeRole) -> ResourceAddress {
+    ResourceAddress(.cluster, kind: kind, name: role == .server ? "servers" : "agents")
+  }
+
+  var requiredFacts: [FactQuery] {
+    Self.requiredFacts(api, spec)
+      + (role == .server ? DeprecatedAPIs.requiredFacts(api.cluster) : [])
+      + members.flatMap {
+        [
+          FactQuery(K3sProcesses.fact, on: $0.host), FactQuery(MachineFacts.fact, on: $0.host),
+          FactQuery(UpgradeVerification.fact, on: $0.host),
+        ]
+      }
+  }
+
+  private var members: [K3sCluster.Member] { api.cluster.members(role) }
+
+  static func requiredFacts(_ api: ClusterAPI, _ spec: UpgradeSpec) -> [FactQuery] {
+    let servers = api.cluster.servers
+    return api.requiredFacts + servers.map { FactQuery(UpgradeObjects.fact, on: $0.host) }
+      + (spec.drainRespectsBudgets
+        ? servers.map { FactQuery(DisruptionBudgets.fact, on: $0.host) } : [])
+  }
+
+  func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+    switch try api.availability(&facts) {
+    case .unavailable(let diagnostic): return .deferred(diagnostic)
+    case .starting(let host): return try creation(on: host, &facts)
+    case .available(let host):
+      guard let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts) else {
+        return .deferred(Self.apiUnavailable)
+      }
+      let clusterState = try ClusterState.read(api.cluster, &facts)
+      if case .refused(let diagnostic) = rollout.next { return .refused(diagnostic) }
+      let lints = UpgradeLints(
+        rollout, voters: clusterState.tracker.votes.voters.count,
+        processes: processes(rollout, &facts))
+      if let error = lints.errors(role).first { return .refused(error) }
+      if let obstacle = blocker(rollout, clusterState) { return obstacle }
+      if let obstacle = try checkDiskSpace(rollout, &facts) { return obstacle }
+      return outcome(
+        UpgradePlanSteps(
+          resource: self, rollout: rollout, clusterState: clusterState, apiServer: host,
+          hosts: try hosts(&facts)),
+        warnings: lints.warnings + (try versionWarnings(rollout, &facts)))
+    }
+  }
+
+  private func hosts(
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> [String: UpgradePlanSteps.Host] {
+    var hosts: [String: UpgradePlanSteps.Host] = [:]
+    for member in members where facts.isReachable(member.host) {
+      hosts[member.nodeName] = UpgradePlanSteps.Host(
+        node: api.cluster.node(member, role, at: plan.location),
+        versionBeforeUpgrade: try facts.read(UpgradeVerification.fact, on: member.host))
+    }
+    return hosts
+  }
+
+  /// Returns the k3s processes on the pending nodes, skipping unreachable hosts.
+  private func processes(
+    _ rollout: UpgradeRollout, _ facts: inout FactReader
+  ) -> [String: K3sProcesses] {
+    let pending = Set(rollout.pending(role).map(\.name))
+    var processes: [String: K3sProcesses] = [:]
+    for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
+    {
+      processes[member.nodeName] = try? facts.read(K3sProcesses.fact, on: member.host)
+    }
+    return processes
+  }
+
+  /// Reports nodes without enough disk space for another version, which the controller would drain regardless.
+  private func checkDiskSpace(
+    _ rollout: UpgradeRollout, _ facts: inout FactReader
+  ) throws(Diagnostic) -> ComparisonOutcome? {
+    let pending = Set(rollout.pending(role).map(\.name))
+    var full: [(name: String, diagnostic: Diagnostic)] = []
+    for member in members where pending.contains(member.nodeName) && facts.isReachable(member.host)
+    {
+      let node = api.cluster.node(member, role, at: plan.location)
+      let machine = try facts.read(MachineFacts.fact, on: member.host)
+      if let diagnostic = node.diskError(to: .upgrade, on: machine) {
+        full.append((node.name, diagnostic))
+      }
+    }
+    guard var diagnostic = full.first?.diagnostic else { return nil }
+    guard role == .agent else { return .refused(diagnostic) }
+    let names = full.map(\.name).joined(separator: " ")
+    if full.count > 1 {
+      diagnostic.summary += "; other agents with the same problem: \(full.count - 1)"
+    }
+    let label = NodeLabels.plan(UpgradePlanObject.name(role))
+    let exclusion = rollout.kubectl("label node \(names) \(label)=\(NodeLabels.disabled)")
+    diagnostic.remedy =
+      "provide writable disk space, or exclude the affected nodes from the upgrade: \(exclusion)"
+    return .deferred(diagnostic)
+  }
+
+  /// Warns about the changes of the new version, except with a channel, whose version is not known yet.
+  private func versionWarnings(
+    _ rollout: UpgradeRollout, _ facts: inout FactReader
+  ) throws(Diagnostic) -> [Diagnostic] {
+    guard role == .server, spec.channel == nil,
+      let from = rollout.pending(.server).compactMap(\.version).min()
+    else { return [] }
+    return try UpgradeWarnings.read(api.cluster, from: from, to: rollout.hop, &facts)
+  }
+
+  static let apiUnavailable = Diagnostic(
+    "cannot read the cluster's nodes and UpgradePlans",
+    reason: "the API server did not respond in time",
+    remedy: "run apply again when the API server is available")
+
+  private func outcome(_ steps: UpgradePlanSteps, warnings: [Diagnostic]) -> ComparisonOutcome {
+    let fields = steps.fields
+    guard !fields.isEmpty else {
+      let rollout = steps.rollout
+      let excluded = rollout.excludedByUser(role)
+      return excluded.isEmpty
+        ? .unchanged(reason: unchanged(rollout)) : .deferred(Self.excluded(excluded, role, rollout))
+    }
+    return .change(
+      ResourceChange(
+        steps.live == nil ? .create : .update, fields: fields, reason: steps.reason,
+        disruption: steps.disruption, dependencies: api.writeDependencies,
+        warnings: warnings + NodeUpgrades(steps).warnings,
+        steps: ControllerUpgrade.steps(steps)))
+  }
+
+  private func unchanged(_ rollout: UpgradeRollout) -> String {
+    let count = rollout.nodes(role).count - (role == .agent ? rollout.unreachableAgents.count : 0)
+    let noun = role == .server ? "server" : "agent"
+    return
+      "\(count) \(noun)\(count == 1 ? " runs" : "s run") \(rollout.wantedTag ?? "the target version")"
+  }
+
+  /// Plans the UpgradePlan before any server runs; the nodes of a new cluster start with the target version.
+  private func creation(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
+    -> ComparisonOutcome
+  {
+    guard try ClusterState.read(api.cluster, &facts).isNew else {
+      return .deferred(
+        Diagnostic(
+          "cannot read the k3s versions of the nodes while the cluster is stopped",
+          remedy: "apply this plan, then run apply again"))
+    }
+    let wanted = UpgradeRollout.desiredPlan(
+      role, api.cluster, spec, release,
+      spec.channel.map { .channel($0.value) } ?? .release(api.cluster.version.value))
+    return .change(
+      ResourceChange(
+        .create,
+        fields: ObjectDifference.between(
+          nil, ObjectDifference.withoutIdentity(in: wanted.object.body)),
+        reason: "UpgradePlan \(wanted.name) does not exist", dependencies: api.writeDependencies,
+        steps: UpgradePlanSteps.creation(address, wanted, on: host)))
+  }
+}
+
+// MARK: - Blockers
+
+extension UpgradePlanResource {
+  private func blocker(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
+    -> ComparisonOutcome?
+  {
+    switch role {
+    case .server: serverBlocker(rollout, clusterState)
+    case .agent: agentBlocker(rollout)
+    }
+  }
+
+  private func serverBlocker(_ rollout: UpgradeRollout, _ clusterState: ClusterState)
+    -> ComparisonOutcome?
+  {
+    let pending = rollout.pending(.server)
+    guard !pending.isEmpty else { return nil }
+    if let unknown = pending.first(where: { rollout.member($0) == nil }) {
+      return .refused(
+        Diagnostic(
+          "server \(unknown.name) is in the cluster but not in the inventory",
+          reason: "the controller would upgrade it too, but helix-infra could not check its health",
+          remedy: "add it to k3s.servers, or delete its node if the host is permanently lost",
+          at: .resource(address))
+      )
+    }
+    return clusterState.changeRefusal(to: .server).map { .refused($0) }
+  }
+
+  /// Defers the agents if a server is excluded, because their `prepare` would wait for it forever.
+  private func agentBlocker(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
+    let excluded = rollout.excludedByUser(.server)
+    guard !rollout.pending(.agent).isEmpty, !excluded.isEmpty else { return nil }
+    var diagnostic = Self.excluded(excluded, .server, rollout)
+    diagnostic.reason =
+      "agents must not be newer than the servers, so their upgrade Jobs would wait forever"
+    return .deferred(diagnostic)
+  }
+
+  static func excluded(
+    _ nodes: [UpgradeNode], _ role: K3sNodeRole, _ rollout: UpgradeRollout
+  ) -> Diagnostic {
+    let names = nodes.map(\.name).joined(separator: " ")
+    let label = NodeLabels.plan(UpgradePlanObject.name(role))
+    return Diagnostic(
+      "\(nodes.map(\.name).joined(separator: ", ")): excluded from the upgrade by a label",
+      reason: "the label \(label)=\(NodeLabels.disabled) was set outside helix-infra",
+      remedy: "remove the label to allow the upgrade: "
+        + rollout.kubectl("label node \(names) \(label)-"),
+      at: .resource(address(role)))
+  }
+}

@@ -1,0 +1,329 @@
+import HelixCluster
+import HelixKubernetes
+import HelixManifests
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// The steps that upgrade the nodes of one role, and what they change; `ControllerUpgrade` orders them.
+struct UpgradePlanSteps {
+  let resource: UpgradePlanResource
+  let rollout: UpgradeRollout
+  let clusterState: ClusterState
+  /// The server that runs kubectl.
+  let apiServer: HostName
+  /// The reachable inventory hosts of the role, by node name.
+  let hosts: [String: Host]
+
+  struct Host {
+    let node: K3sNode
+    /// The node's previous version, if an earlier run started its upgrade but did not verify it.
+    let versionBeforeUpgrade: String?
+  }
+
+  var role: K3sNodeRole { resource.role }
+  private var address: ResourceAddress { resource.address }
+  private var wanted: UpgradePlanObject { rollout.desiredPlan(role) }
+  var scripts: UpgradeScripts {
+    UpgradeScripts(plan: wanted, blocked: rollout.blocked(role).map(\.name))
+  }
+  private var pending: [UpgradeNode] { rollout.pending(role) }
+  /// The pending nodes: first those whose upgrade has begun, then unhealthy servers, or agents that can be the canary.
+  ///
+  /// Nodes that may be deferred are last.
+  var rolloutOrder: [UpgradeNode] {
+    let blocked = Set(rollout.blocked(role).map(\.name))
+    let positions = clusterState.inRolloutOrder(rollout.cluster.servers).enumerated().map {
+      ($1.nodeName, $0)
+    }
+    let order = Dictionary(positions, uniquingKeysWith: { first, _ in first })
+    func rank(_ node: UpgradeNode) -> Int {
+      if blocked.contains(node.name) { return Int.max }
+      if rollout.isInProgress(node) { return -2 }
+      if let position = order[node.name] { return position }
+      if hosts[node.name]?.versionBeforeUpgrade != nil { return -1 }
+      return canBeCanary(node) ? 0 : Int.max - 1
+    }
+    return pending.enumerated().sorted { left, right in
+      (rank(left.element), left.offset) < (rank(right.element), right.offset)
+    }.map(\.element)
+  }
+
+  /// Returns whether a node was healthy before its upgrade, and its host can run the checks.
+  func canBeCanary(_ node: UpgradeNode) -> Bool {
+    hosts[node.name] != nil && (node.isReady || rollout.isInProgress(node) || isUnverified(node))
+  }
+
+  /// Returns whether an earlier run has upgraded a node that has not passed its health check since.
+  func isUnverified(_ node: UpgradeNode) -> Bool {
+    guard let before = hosts[node.name]?.versionBeforeUpgrade else { return false }
+    // A k3s that fails to start never reports its new version.
+    return before != node.version?.description || (node.isUnreachable && rollout.isOutdated(node))
+  }
+
+  func hasPendingComponentCheck(_ node: UpgradeNode) -> Bool {
+    guard let host = hosts[node.name]?.node.host else { return false }
+    return clusterState.states[host]?.hasPendingComponentCheck == true
+  }
+
+  private var failed: [UpgradeJob] { rollout.failedJobs(role) }
+  /// Failed Jobs that are retried immediately.
+  ///
+  /// The Job of a pending server is retried in that server's step, after the quorum check.
+  private var retried: [UpgradeJob] {
+    guard role == .server else { return failed }
+    let pending = Set(pending.map(\.name))
+    return failed.filter { !pending.contains($0.node) }
+  }
+  private var cordoned: [UpgradeNode] { rollout.cordonedByOthers(role) }
+
+  var live: LiveUpgradePlan? { rollout.view.plan(wanted.name) }
+
+  private var timeoutRepair: DrainTimeoutRepair? {
+    role == .server ? DrainTimeoutRepair(rollout) : nil
+  }
+
+  private var isSpecCurrent: Bool { live.map { specFields($0).isEmpty } ?? false }
+
+  private func specFields(_ live: LiveUpgradePlan) -> [FieldChange] {
+    let wantedSpec = Self.withoutLocations(wanted.object.body["spec"]?.mapping ?? Mapping())
+    return ObjectDifference.between(
+      Self.wrappingSpec(Self.withoutLocations(live.spec)), Self.wrappingSpec(wantedSpec))
+  }
+
+  /// Discards source locations, which must not affect the comparison.
+  private static func withoutLocations(_ spec: Mapping) -> Mapping {
+    (try? JSONReader.read(JSONText.write(.mapping(spec))).mapping) ?? spec
+  }
+
+  private static func wrappingSpec(_ spec: Mapping) -> Mapping {
+    let location = SourceLocation(file: "json", line: 1, column: 1)
+    return Mapping([
+      .init(key: "spec", keyLocation: location, value: YAMLNode(.mapping(spec), at: location))
+    ])
+  }
+
+  /// The changes to the UpgradePlan's fields, followed by those of each node.
+  var fields: [FieldChange] {
+    let spec =
+      live.map(specFields)
+      ?? ObjectDifference.between(nil, ObjectDifference.withoutIdentity(in: wanted.object.body))
+    let nodes = pending.map { node in
+      FieldChange(node.name, before: node.version?.description, after: scripts.description)
+    }
+    let jobs = failed.map { job in
+      FieldChange("Job on \(job.node)", before: "failed: \(job.reason)", after: "retried")
+    }
+    let held = rollout.withStaleHold(role).map { node in
+      FieldChange("upgrade hold on \(node.name)", before: NodeLabels.disabled, after: "removed")
+    }
+    let obsolete = rollout.withObsoleteJob(role)
+    let cancelled = obsolete.map { node in
+      FieldChange("Job on \(node.name)", before: "targets a different version", after: "cancelled")
+    }
+    let noted = rollout.withStaleCordonState(role).filter { !obsolete.contains($0) }.map { node in
+      FieldChange(
+        "saved cordon state of \(node.name)",
+        before: "\(node.priorCordonState == .open ? "schedulable" : "cordoned") before the upgrade",
+        after: node.priorCordonState == .cordoned
+          ? "cordoned again"
+          : rollout.isCordonedByFailedJob(node) ? "schedulable again" : "removed")
+    }
+    let repair: [FieldChange] = [timeoutRepair?.field].compactMap(\.self)
+    return [spec, repair, nodes, NodeUpgrades(self).fields, jobs, held, cancelled, noted]
+      .flatMap(\.self)
+  }
+
+  var reason: String {
+    var parts: [String] = []
+    if live == nil {
+      parts.append("UpgradePlan \(wanted.name) does not exist")
+    } else if !isSpecCurrent {
+      parts.append("\(wanted.name) differs from cluster.yaml")
+    }
+    if timeoutRepair != nil {
+      parts.append("the controller cannot parse \(UpgradePlanObject.agentsName)")
+    }
+    if !pending.isEmpty {
+      parts.append(
+        "\(pending.count) of \(rollout.nodes(role).count) nodes do not run "
+          + scripts.description)
+    }
+    let unchecked = NodeUpgrades(self).unchecked
+    if !unchecked.isEmpty {
+      parts.append("the health check has not passed since the upgrade of \(names(unchecked))")
+    }
+    if case .hop(let hop) = rollout.next, !hop.isLast {
+      parts.append("\(hop.description), then run apply again")
+    }
+    let obsolete = rollout.withObsoleteJob(role)
+    if !obsolete.isEmpty {
+      parts.append("the Job for a different k3s version will be cancelled on \(names(obsolete))")
+    }
+    if !failed.isEmpty { parts.append("a failed Job blocks the upgrade until it is retried") }
+    if !cordoned.isEmpty {
+      parts.append(
+        "already cordoned, and will be cordoned again after the upgrade: \(names(cordoned))")
+    }
+    let blocked = rollout.blocked(role)
+    if !blocked.isEmpty {
+      parts.append("deferred if a budget still blocks the drain after a cordon: \(names(blocked))")
+    }
+    let excluded = rollout.excludedByUser(role)
+    if !excluded.isEmpty {
+      parts.append("excluded by a label that helix-infra did not set: \(names(excluded))")
+    }
+    let left = rollout.withStaleHold(role).isEmpty ? "a saved cordon state" : "an upgrade hold"
+    return parts.isEmpty ? "\(left) remains from an earlier run" : parts.joined(separator: "; ")
+  }
+
+  private func names(_ nodes: [UpgradeNode]) -> String {
+    nodes.map(\.name).joined(separator: ", ")
+  }
+
+  var disruption: String? {
+    guard !pending.isEmpty else { return nil }
+    let drains = wanted.spec.drain == nil ? "" : "drains and "
+    let pace = role == .server ? "one at a time" : "\(wanted.spec.concurrency) at a time"
+    let order = rolloutOrder
+    let restart =
+      "\(drains)restarts k3s\(restartsContainers ? " and every container" : "") on \(names(order))"
+      + "\(order.count > 1 ? ", \(pace)" : ""); this strategy does not roll back a node that fails"
+    guard role == .server, let outage = clusterState.sqliteServer?.outage else { return restart }
+    return "\(outage); then \(restart)"
+  }
+
+  private var restartsContainers: Bool {
+    guard let target = rollout.wantedVersion else { return false }
+    return pending.contains { $0.version?.restartsContainers(upgradingTo: target) == true }
+  }
+}
+
+// MARK: - Steps
+
+extension UpgradePlanSteps {
+  /// Saves a snapshot, because only a restore rolls back an upgrade of servers.
+  var saveSnapshot: Step? {
+    guard !pending.isEmpty else { return nil }
+    let to: K3sVersion? = if case .release(let release) = wanted.target { release } else { nil }
+    let name = ClusterSnapshot.name(
+      for: to, hasBegun: !rollout.nodes(role).allSatisfy(rollout.isOutdated))
+    let id = StepID(address, "snapshot")
+    if let server = clusterState.sqliteServer { return server.save(id, as: name) }
+    guard
+      let host = clusterState.runningServers.first(where: {
+        clusterState.states[$0.host]?.datastore == .etcd
+      })?.host
+    else { return nil }
+    return SnapshotList.save(
+      id, as: name, of: rollout.cluster, on: host, keepsResult: true)
+  }
+
+  var markNodes: Step {
+    let title =
+      role == .server
+      ? "hold the servers so that they upgrade one at a time"
+      : "label upgraded agents as done and hold the others"
+    // Each node takes several kubectl calls.
+    return resource.step(
+      "mark", title, on: apiServer, [scripts.mark], timeout: 120 + 5 * rollout.nodes(role).count)
+  }
+
+  /// Applies the UpgradePlan; a channel's version is checked before any node is released, even if nothing else changes.
+  var applyPlan: Step? {
+    let applies = !isSpecCurrent || !retried.isEmpty || timeoutRepair != nil
+    guard applies || (wanted.followsChannel && !pending.isEmpty) else { return nil }
+    var instructions = isSpecCurrent ? [] : Self.applying(wanted, over: live)
+    if let timeoutRepair { instructions.append(timeoutRepair.instruction) }
+    if !retried.isEmpty { instructions.append(scripts.retry(retried.map(\.name))) }
+    if wanted.followsChannel, live != nil { instructions.append(scripts.pollChannel) }
+    instructions += Self.awaitController(scripts)
+    return applies
+      ? resource.step("apply", "apply UpgradePlan \(wanted.name)", on: apiServer, instructions)
+      : resource.step(
+        "check", "check that the channel does not skip a minor version", on: apiServer, instructions
+      )
+  }
+
+  /// Waits for the controller, then releases the servers that already run the channel's version.
+  private static func awaitController(_ scripts: UpgradeScripts) -> [Instruction] {
+    guard scripts.plan.followsChannel else { return [.wait(scripts.untilProcessed)] }
+    let again = scripts.plan.role == .server ? [scripts.mark] : []
+    return [.wait(scripts.untilProcessed), scripts.checkChannel] + again
+  }
+
+  /// Deletes obsolete Jobs after `applyPlan`; earlier, the controller would recreate them from the old UpgradePlan.
+  var cancelObsoleteJobs: Step? {
+    let nodes = rollout.withObsoleteJob(role).map(\.name)
+    guard !nodes.isEmpty else { return nil }
+    return resource.step(
+      "give-up", "cancel the Jobs for a different k3s version on \(nodes.joined(separator: ", "))",
+      on: apiServer,
+      [scripts.cancelJobs(on: nodes)])
+  }
+}
+
+// MARK: - Applying
+
+extension UpgradePlanSteps {
+  /// Returns the instructions that make the live spec exactly match the desired one.
+  private static func applying(
+    _ wanted: UpgradePlanObject, over live: LiveUpgradePlan?
+  ) -> [Instruction] {
+    let object = wanted.annotatedObject(
+      requestingPoll: live.map { wanted.needsPoll(over: $0) } ?? false)
+    let flags = "--server-side --field-manager=\(LiveObject.manager) --force-conflicts"
+    var instructions: [Instruction] = [
+      .feed(
+        StdinScript(
+          "apply UpgradePlan \(wanted.name)",
+          script: "\(ScriptLibrary.kubectl)\nhelix_kubectl apply \(flags) -f -",
+          input: TemplateText(JSONText.write(.mapping(object.body)) + "\n")))
+    ]
+    let spec = object.body["spec"]?.mapping ?? Mapping()
+    guard let live, let surplus = removalPatch(live.spec, spec) else { return instructions }
+    // Server-side apply keeps the fields of other managers, and the controller would still use them.
+    let patch = JSONText.write(
+      ManifestValue.fields([("spec", .node(surplus))]).node(at: wanted.spec.location))
+    instructions.append(
+      .run(
+        script: """
+          \(ScriptLibrary.kubectl)
+          helix_kubectl -n \(ControllerObjects.namespace) patch \(UpgradePlanCRD.name) \(wanted.name) \\
+            --type=merge -p \(shellQuoted(patch)) >/dev/null
+          """))
+    return instructions
+  }
+
+  /// Returns a merge patch that removes the live fields that are not desired; nil if there are none.
+  private static func removalPatch(_ live: Mapping, _ wanted: Mapping) -> YAMLNode? {
+    let location = SourceLocation(file: "object", line: 1, column: 1)
+    var patch = Mapping()
+    for entry in live.entries {
+      let value: YAMLNode?
+      if let other = wanted[entry.key] {
+        value =
+          if let inner = entry.value.mapping, let outer = other.mapping {
+            removalPatch(inner, outer)
+          } else { nil }
+      } else {
+        value = YAMLNode(.null, at: location)
+      }
+      if let value { patch.set(.init(key: entry.key, keyLocation: location, value: value)) }
+    }
+    return patch.isEmpty ? nil : YAMLNode(.mapping(patch), at: location)
+  }
+
+  /// Returns the steps for a cluster that the same plan creates.
+  static func creation(
+    _ address: ResourceAddress, _ wanted: UpgradePlanObject, on host: HostName
+  ) -> [Step] {
+    let scripts = UpgradeScripts(plan: wanted)
+    return [
+      Step(
+        StepID(address, "apply"), title: "apply UpgradePlan \(wanted.name)", on: host,
+        [scripts.mark] + applying(wanted, over: nil) + awaitController(scripts))
+    ]
+  }
+}

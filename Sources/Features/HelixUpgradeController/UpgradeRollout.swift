@@ -1,0 +1,259 @@
+import HelixCluster
+import HelixK3s
+import HelixKubernetes
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+
+/// The changes that a run makes to nodes and UpgradePlans, computed from what a running server reports.
+struct UpgradeRollout: Sendable {
+  let cluster: K3sCluster
+  let spec: UpgradeSpec
+  let release: ControllerRelease?
+  let view: UpgradeObjects
+  /// The server that reported `view`.
+  let server: HostName
+  let next: UpgradePath.Next
+  private let budgets: DisruptionBudgets?
+
+  /// Reads the rollout from a server; returns nil if its API is unavailable.
+  static func read(
+    _ api: ClusterAPI, _ spec: UpgradeSpec, _ release: ControllerRelease?, on host: HostName,
+    _ facts: inout FactReader
+  ) throws(Diagnostic) -> UpgradeRollout? {
+    guard let view = try facts.read(UpgradeObjects.fact, on: host) else { return nil }
+    let evictions =
+      spec.drainRespectsBudgets ? try facts.read(DisruptionBudgets.fact, on: host) : nil
+    let usesSQLite = try ClusterState.read(api.cluster, &facts).usesSQLite
+    return UpgradeRollout(
+      api.cluster, spec, release, view, evictions, from: host, usesSQLite: usesSQLite)
+  }
+
+  init(
+    _ cluster: K3sCluster, _ spec: UpgradeSpec, _ release: ControllerRelease?,
+    _ view: UpgradeObjects,
+    _ evictions: DisruptionBudgets? = nil, from server: HostName, usesSQLite: Bool
+  ) {
+    budgets = evictions
+    self.cluster = cluster
+    self.spec = spec
+    self.release = release
+    self.view = view
+    self.server = server
+    next = Self.next(cluster, spec, view, usesSQLite: usesSQLite)
+  }
+
+  /// Returns a kubectl command for a remedy.
+  func kubectl(_ arguments: String) -> String { FixCommand.kubectl(arguments, on: server) }
+
+  private static func next(
+    _ cluster: K3sCluster, _ spec: UpgradeSpec, _ view: UpgradeObjects, usesSQLite: Bool
+  ) -> UpgradePath.Next {
+    let versions = { (nodes: [UpgradeNode]) in
+      nodes.compactMap { node in node.version.map { UpgradePath.NodeVersion(node.name, $0) } }
+    }
+    let servers = versions(view.nodes.filter(\.isServer))
+    let agents = versions(view.nodes.filter { !$0.isServer })
+    guard let channel = spec.channel else {
+      return UpgradePath.next(
+        servers: servers, agents: agents, wanted: cluster.version,
+        by: .inventory(through: cluster.upgrade?.through), usesSQLite: usesSQLite)
+    }
+    // A channel's version is known only after the controller has polled it.
+    guard let release = release(of: channel.value, view).flatMap(K3sVersion.init(imageTag:)),
+      case .refused(let diagnostic) = UpgradePath.next(
+        servers: servers, agents: agents, wanted: Located(release, at: channel.location),
+        by: .channel, usesSQLite: usesSQLite)
+    else { return .upToDate }
+    return .refused(diagnostic)
+  }
+
+  /// The version that this run upgrades nodes to.
+  var hop: K3sVersion { if case .hop(let hop) = next { hop.to } else { cluster.version.value } }
+
+  var target: UpgradePlanObject.Target {
+    spec.channel.map { .channel($0.value) } ?? .release(hop)
+  }
+
+  /// The version that kubelets should report, as an image tag; nil until a channel is resolved.
+  var wantedTag: String? {
+    guard let channel = spec.channel else { return hop.imageTag }
+    return Self.release(of: channel.value, view)
+  }
+
+  /// The version that kubelets should report; nil until a channel is resolved.
+  var wantedVersion: K3sVersion? { wantedTag.flatMap(K3sVersion.init(imageTag:)) }
+
+  /// Returns a channel's version as an image tag; nil until the controller has polled it.
+  private static func release(of channel: String, _ view: UpgradeObjects) -> String? {
+    guard let live = view.plan(UpgradePlanObject.serversName), live.hasResolved(channel)
+    else { return nil }
+    return live.latestVersion
+  }
+
+  /// Returns the desired UpgradePlan of a role.
+  func desiredPlan(_ role: K3sNodeRole) -> UpgradePlanObject {
+    Self.desiredPlan(role, cluster, spec, release, target, nodes(role).flatMap(\.taints))
+  }
+
+  /// Returns the desired UpgradePlan without reading the cluster, which may not exist yet.
+  static func desiredPlan(
+    _ role: K3sNodeRole, _ cluster: K3sCluster, _ spec: UpgradeSpec,
+    _ release: ControllerRelease?,
+    _ target: UpgradePlanObject.Target, _ taints: [NodeTaint] = []
+  ) -> UpgradePlanObject {
+    let settings = role == .server ? cluster.serverSettings : cluster.agentSettings
+    let configured = (settings["node-taint"]?.items ?? []).compactMap { NodeTaint(flag: $0) }
+    return UpgradePlanObject(
+      role: role, target: target, spec: spec.plan(for: role),
+      registry: spec.controller.registry?.value, release: release,
+      taints: Array(Set(taints + configured)).sorted())
+  }
+}
+
+// MARK: - Nodes
+
+extension UpgradeRollout {
+  /// Returns the nodes of a role in inventory order, followed by those outside the inventory by name.
+  func nodes(_ role: K3sNodeRole) -> [UpgradeNode] {
+    let order = cluster.members(role).map(\.nodeName)
+    let positions = Dictionary(
+      order.enumerated().map { ($1, $0) }, uniquingKeysWith: { first, _ in first })
+    return view.nodes.filter { $0.isServer == (role == .server) }
+      .sorted { (positions[$0.name] ?? .max, $0.name) < (positions[$1.name] ?? .max, $1.name) }
+  }
+
+  /// Returns the nodes that do not run the target version, including excluded and blocked ones.
+  func outdatedNodes(_ role: K3sNodeRole) -> [UpgradeNode] {
+    nodes(role).filter(isOutdated)
+  }
+
+  func isOutdated(_ node: UpgradeNode) -> Bool {
+    wantedTag == nil || node.version?.imageTag != wantedTag
+  }
+
+  /// Returns the nodes that this run upgrades, starting with those whose upgrade is in progress.
+  func pending(_ role: K3sNodeRole) -> [UpgradeNode] {
+    let eligible = outdatedNodes(role).filter {
+      !isExcludedByUser($0) && !($0.isUnreachable && role == .agent)
+    }
+    return eligible.filter(isInProgress) + eligible.filter { !isInProgress($0) }
+  }
+
+  var isPending: Bool { K3sNodeRole.allCases.contains { !pending($0).isEmpty } }
+
+  /// Returns whether the controller is upgrading a node or is about to.
+  func isInProgress(_ node: UpgradeNode) -> Bool {
+    let applying = view.plan(node.planName)?.applying ?? []
+    return applying.contains(node.labels[NodeLabels.hostname] ?? node.name)
+      && node.label(of: node.planName) != NodeLabels.disabled
+  }
+
+  /// Returns whether a user has set the label that excludes a node.
+  func isExcludedByUser(_ node: UpgradeNode) -> Bool {
+    node.label(of: node.planName) == NodeLabels.disabled && node.heldPlan != node.planName
+  }
+
+  /// Returns the outdated nodes that a user has excluded.
+  func excludedByUser(_ role: K3sNodeRole) -> [UpgradeNode] {
+    outdatedNodes(role).filter(isExcludedByUser)
+  }
+
+  /// Returns the nodes whose drain a disruption budget blocks; a node with an active Job is already being drained.
+  func blocked(_ role: K3sNodeRole) -> [UpgradeNode] {
+    guard budgets != nil else { return [] }
+    let active = Set(
+      view.jobs(of: UpgradePlanObject.name(role)).filter(\.isUnfinished).map(\.node))
+    return outdatedNodes(role).filter { node in
+      drain(of: node).isBlocked && !active.contains(node.name) && !isExcludedByUser(node)
+        && !node.isUnreachable
+    }
+  }
+
+  /// Returns the drain that a node's Job performs; helix-infra uses it only to wait for blocking budgets.
+  func drain(of node: UpgradeNode) -> NodeDrain {
+    let plan = spec.plan(for: node.role)
+    let member =
+      cluster.members(node.role).first { $0.nodeName == node.name }
+      ?? K3sCluster.Member(host: HostName(node.name), address: node.name, nodeName: node.name)
+    return NodeDrain(
+      node: cluster.node(member, node.role, at: plan.location), purpose: "upgrade",
+      drain: plan.drain
+    ).awaiting(budgets)
+  }
+
+  /// The outdated agents that are unreachable.
+  var unreachableAgents: [UpgradeNode] {
+    outdatedNodes(.agent).filter { $0.isUnreachable && !isExcludedByUser($0) }
+  }
+
+  /// Returns the nodes that helix-infra still holds although they run the target version.
+  func withStaleHold(_ role: K3sNodeRole) -> [UpgradeNode] {
+    nodes(role).filter { $0.heldPlan == $0.planName && !isOutdated($0) }
+  }
+
+  /// Returns the pending nodes that a user has cordoned and that the controller would uncordon.
+  func cordonedByOthers(_ role: K3sNodeRole) -> [UpgradeNode] {
+    desiredPlan(role).uncordons ? pending(role).filter(isCordonedByOthers) : []
+  }
+
+  /// Returns whether a user has cordoned a node, according to the annotations.
+  ///
+  /// The Jobs alone do not show this, because a cordon can outlive the Job that set it.
+  func isCordonedByOthers(_ node: UpgradeNode) -> Bool {
+    switch node.priorCordonState {
+    case .cordoned: return true
+    case .open: return false
+    case nil: break
+    }
+    let name = node.planName
+    let isTouched =
+      isInProgress(node)
+      || view.jobs(of: name).contains { $0.node == node.name && $0.state != .complete }
+    let isRecorded =
+      !node.isServer && node.heldPlan != name
+      && view.plan(name)?.cordonsRecordedFor == target.description
+    return node.isCordoned && node.cordonedFor == nil && !isTouched && !isRecorded
+  }
+
+  /// Returns the upgraded nodes that still have the annotation with their earlier scheduling state.
+  func withStaleCordonState(_ role: K3sNodeRole) -> [UpgradeNode] {
+    nodes(role).filter { $0.priorCordonState != nil && !isOutdated($0) }
+  }
+
+  /// Returns the nodes that run the target version but have an incomplete Job for another version.
+  func withObsoleteJob(_ role: K3sNodeRole) -> [UpgradeNode] {
+    guard let tag = wantedTag, spec.channel == nil else { return [] }
+    let obsolete = Set(
+      view.jobs(of: UpgradePlanObject.name(role))
+        .filter { $0.state != .complete && $0.version != tag }.map(\.node))
+    return nodes(role).filter {
+      obsolete.contains($0.name) && !isOutdated($0) && !isExcludedByUser($0)
+    }
+  }
+
+  /// Returns whether a Job has cordoned a node and did not complete.
+  func isCordonedByFailedJob(_ node: UpgradeNode) -> Bool {
+    let name = node.planName
+    let plan = view.plan(name)
+    return node.priorCordonState == .open && node.isCordoned && node.cordonedFor == nil
+      && (node.label(of: name) != plan?.latestHash || plan?.latestVersion != wantedTag)
+  }
+
+  func failedJobs(_ role: K3sNodeRole) -> [UpgradeJob] {
+    view.jobs(of: UpgradePlanObject.name(role)).filter { $0.state == .failed }
+  }
+
+  /// Returns the inventory member for a server's node.
+  func member(_ node: UpgradeNode) -> K3sCluster.Member? {
+    cluster.servers.first { $0.nodeName == node.name }
+  }
+}
+
+extension UpgradeSpec {
+  /// Whether disruption budgets can block the Jobs of a managed UpgradePlan.
+  var drainRespectsBudgets: Bool {
+    [servers, agents].contains { $0.drain?.respectsBudgets == true }
+  }
+}

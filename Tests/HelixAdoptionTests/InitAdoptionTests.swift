@@ -1,0 +1,125 @@
+import Foundation
+import HelixModel
+import TestSupport
+import Testing
+
+/// Runs `init` in private namespaces without a network, in which localhost has the files of a k3s server.
+@Suite("init for a running cluster", .needsRootOrUserNamespace)
+struct InitAdoptionTests {
+  private static let hosts = "[server]\nlocalhost ansible_connection=local\n"
+  private static let setup = #"""
+    set -eu
+    cd "$0"
+    for name in passwd group alternatives; do [ ! -e /etc/$name ] || cp -RP /etc/$name etc/; done
+    mount --bind etc /etc; mount --bind lib /var/lib; mount --bind bin /usr/local/bin
+    mount -t tmpfs none /run; mkdir -p /run/systemd/system
+    cd project
+    exec env -i HOME="$0" PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@"
+    """#
+  private let scratch: ScratchFolder
+
+  init() throws {
+    scratch = try ScratchFolder()
+    try scratch.write(Self.hosts, to: "project/inventory/hosts")
+    try scratch.write("K10aa::server:canary\n", to: "lib/rancher/k3s/server/token")
+    try scratch.folder("lib/rancher/k3s/server/db/etcd/member")
+    try scratch.write(
+      "[Service]\nExecStart=/usr/local/bin/k3s server\n", to: "etc/systemd/system/k3s.service")
+    try scratch.program(
+      "#!/bin/sh\n[ \"$1\" = --version ] && echo 'k3s version v1.34.3+k3s1 (0)'\n", "bin/k3s")
+    try scratch.program(
+      #"""
+      #!/bin/sh
+      case "$*" in
+      is-enabled*) echo enabled ;;
+      show*" k3s.service"*) printf '%s\n' Id=k3s.service ActiveState=active UnitFileState=enabled \
+        'ExecStart={ path=/usr/local/bin/k3s ; argv[]=/usr/local/bin/k3s server ; ignore_errors=no }' ;;
+      esac
+      """#, "bin/systemctl")
+  }
+
+  private func helix(_ arguments: String..., config: String = "") throws -> ProcessResult {
+    try scratch.write("node-name: cp-1\n\(config)\n", to: "etc/rancher/k3s/config.yaml")
+    return try unshare(
+      ["--mount", "--net", "sh", "-c", Self.setup, scratch.path, helixInfra] + arguments)
+  }
+
+  @Test("writes nothing if the project would be invalid")
+  func invalid() throws {
+    try scratch.write("a: 1", to: "project/inventory/host_vars/localhost.yml")
+    let before = scratch.files(below: "project")
+    let result = try helix("init", "home", config: "cluster-cidr: none")
+    #expect(result.status == 64 && result.errors.contains("init wrote nothing"), "\(result.all)")
+    #expect(scratch.files(below: "project") == before)
+    #expect(scratch.text(of: "project/inventory/host_vars/localhost.yml") == "a: 1")
+  }
+
+  @Test("validates the new files wherever the inventory is", arguments: ["hosts", "./a/b/hosts"])
+  func location(path: String) throws {
+    try scratch.write(Self.hosts, to: "project/\(path)")
+    let result = try helix("init", "home", "-i", path)
+    #expect(result.status == 0, "\(result.all)")
+    #expect(try helix("validate", "-i", path).status == 0)
+  }
+
+  @Test("skips another host whose SSH options are not supported")
+  func router() throws {
+    try scratch.write(
+      Self.hosts + "[network]\nrouter ansible_ssh_common_args='-o Port=none'\n",
+      to: "project/inventory/hosts")
+    let result = try helix("init", "home")
+    #expect(result.status == 0 && result.errors.contains("skipped router"), "\(result.all)")
+  }
+
+  @Test("reports an unsupported lookup in the SSH key path instead of a missing server")
+  func lookup() throws {
+    try scratch.write(
+      #"ansible_ssh_private_key_file: "{{ lookup('env', 'HOME') }}/.ssh/id""#,
+      to: "project/inventory/group_vars/all.yaml")
+    let result = try helix("init", "home")
+    #expect(result.status == 64 && result.errors.contains("use ~/"), "\(result.all)")
+    #expect(!result.errors.contains("no k3s server found"))
+  }
+
+  @Test("warns if Ansible will read cluster.yaml", arguments: ["./inventory/", "inventory/hosts"])
+  func ansibleDirectory(source: String) throws {
+    try scratch.write("[defaults]\ninventory = \(source)\n", to: "project/ansible.cfg")
+    let result = try helix("init", "home")
+    #expect(result.status == 0, "\(result.all)")
+    #expect(result.errors.contains("Ansible will read cluster.yaml") == source.hasSuffix("/"))
+  }
+
+  @Test("stores credentials unchanged, and only as secrets")
+  func credentials() throws {
+    let password = #"a 'b' "c" @$d/ canary"#
+    let values = [
+      "--oidc-client-secret=\(password)", "x-password+=\(password)", "x-api-key=\(password)",
+      "x-url=https://me:\(password)@example.org", "x-url=https://example.org/?token=canary",
+    ]
+    let quoted = { (text: String) in "'\(text.replacing("'", with: "''"))'" }
+    let result = try helix(
+      "init", "home",
+      config: "etcd-s3-proxy: \(quoted("me:\(password)@proxy:3128"))\nunknown: canary\n"
+        + "kube-apiserver-arg:\n" + values.map { "- \(quoted($0))\n" }.joined())
+    #expect(result.status == 0 && !result.all.contains("canary"), "\(result.all)")
+    for path in scratch.files(below: "project") {
+      #expect(!scratch.text(of: "project/\(path)").contains("canary"), "\(path)")
+    }
+    for (index, value) in values.enumerated() {
+      let key = #"["kube-apiserver-arg-\#(index + 1)"]"#
+      #expect(
+        try helix("secrets", "decrypt", "--extract", key, "secrets/cluster.sops.yaml").output
+          == value)
+    }
+    #expect(result.output.contains("Back it up"))
+    #expect(scratch.text(of: "project/.sops.yaml").contains("path_regex: ^manifests/"))
+  }
+
+  @Test("stores the token in a private file if the user's age key is unusable")
+  func unusableKey() throws {
+    try scratch.write("not a key\n", to: ".config/sops/age/keys.txt")
+    let result = try helix("init", "home")
+    #expect(result.status == 0 && result.errors.contains("stored in plaintext"), "\(result.all)")
+    #expect(try scratch.mode(of: "project/secrets/k3s-token") == 0o600)
+  }
+}

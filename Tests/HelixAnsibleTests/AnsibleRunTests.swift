@@ -1,0 +1,72 @@
+import Foundation
+@testable import HelixAnsible
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("Ansible steps with a stub ansible-playbook")
+struct AnsibleRunTests {
+  private let directory: ScratchFolder
+  private let command = AnsibleCommand(
+    plays: [],
+    options: AnsibleOptions(
+      inventory: ["my hosts.yaml"], playbooks: [], limit: nil, tags: [], skipTags: [],
+      extraVariables: [], builtInRoles: [.k3s]), servers: ["s1"])
+
+  init() throws { directory = try ScratchFolder() }
+
+  private func stub(_ script: String) throws {
+    try directory.program("#!/bin/sh\n\(script)\n", "bin/ansible-playbook")
+  }
+
+  private func perform(_ instruction: Instruction) throws -> ProcessResult {
+    let script = """
+      export PATH=\(directory.path)/bin:/usr/bin:/bin TMPDIR=\(directory.path) HELIX_PID=\(getpid())
+      set -eu
+      \(try #require(instruction.script))
+      """
+    return try run(script: script, in: "sh")
+  }
+
+  @Test("pauses at a gate, and returns Ansible's exit status after the gate is opened")
+  func gate() throws {
+    try stub(
+      """
+      printf '[%s]' "$@"; echo
+      echo helix-gate one
+      timeout 60 sh -c 'until [ -e "$HELIX_GATES/one" ]; do sleep 0.05; done'
+      printf 'helix-failed what\\037why\\n'
+      exit 2
+      """)
+    let started = try perform(command.start(without: ["a1"], isLast: false))
+    #expect(started.status == 0)
+    #expect(started.output == "[--inventory][my hosts.yaml][--limit][all,localhost,!a1]\n")
+    #expect(try perform(AnsibleCommand.open("other", isLast: false)).status == 0)
+    #expect(try perform(AnsibleCommand.open("other", isLast: true)).status == 1)
+    let finished = try perform(AnsibleCommand.open("one", isLast: true))
+    #expect(finished.status == 2 && finished.all.contains("what\nwhy\n"), "\(finished.all)")
+    #expect(try perform(AnsibleCommand.open("one", isLast: true)).status == 0)
+  }
+
+  @Test("refuses a gate that is not in the plan")
+  func unplannedGate() throws {
+    try stub("echo helix-gate one")
+    let result = try perform(command.start(without: [], isLast: true))
+    #expect(result.status == 1 && result.all.contains("plan again"), "\(result.all)")
+  }
+
+  @Test("the syntax check gets the plugins unchanged, and the built-in roles")
+  func setup() throws {
+    let source = repository.appending(path: "Sources/Features/HelixAnsible/Scripts/report.py").path
+    try stub(
+      """
+      cd "${PYTHONPATH%%:*}/ansible_collections/helix/infra" && [ -d roles/k3s/tasks ] &&
+        [ "$(cat plugins/callback/report.py)" = "$(cat \(shellQuoted(source)))" ] && echo "$1 $HELIX_SERVERS"
+      """)
+    #expect(
+      try perform(.run(script: command.syntaxCheck)).output.hasSuffix("\n--syntax-check s1\n"))
+  }
+}

@@ -1,0 +1,151 @@
+@testable import HelixApp
+import HelixK3s
+import HelixModel
+import HelixPlan
+@testable import HelixRun
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("the origin of drift")
+struct DriftOriginTests {
+  private typealias Records = [HostName: [String: String]]
+  private static let host: HostName = "master-1"
+
+  private func fixture(_ name: String) throws -> Plan {
+    let fixture = try K3sCase(
+      folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/\(name)"))
+    return try planCluster(fixture.cluster, fixture.observation())
+  }
+
+  private func drift(_ plan: Plan) -> [String] {
+    plan.pending.map(\.address).filter { !plan.notes.consequences.contains($0) }.map { "\($0)" }
+  }
+
+  @Test("hooks, restarts, drains and snapshots caused by changed files are not counted as drift")
+  func consequences() throws {
+    #expect(
+      drift(try fixture("turns-around-agents")) == (1...3).map { "worker-\($0)/k3s-config" })
+    let upgrade = drift(try fixture("turns-around-an-upgrade"))
+    #expect(!upgrade.isEmpty && upgrade.allSatisfy { $0.hasSuffix("/k3s-artifact") }, "\(upgrade)")
+  }
+
+  @Test("pending hooks and a restart without a changed file count as drift")
+  func pendingHooksAndRestarts() throws {
+    #expect(drift(try fixture("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
+    #expect(drift(try fixture("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
+  }
+
+  @Test("the plan records an unreachable host")
+  func unreachableHost() throws {
+    let notes = try fixture("server-unreachable").notes
+    #expect(Array(notes.unreachable.keys) == ["master-2"])
+  }
+
+  // MARK: - Records
+
+  /// Reads records in the format of the file on the host.
+  private func state(_ records: Records) -> AppliedState {
+    let text = (records[Self.host] ?? [:]).map { "\($0.value)\t\($0.key)\n" }.joined()
+    return AppliedState(
+      Observation(hosts: [
+        Self.host: .answered([AppliedState.request.id: FactAnswer(status: 0, output: text)])
+      ]))
+  }
+
+  /// Returns a plan that writes a file and shows the change as a digest or as a diff.
+  private func filePlan(_ text: String, over current: String, asDiff: Bool) throws -> Plan {
+    let field =
+      asDiff
+      ? FieldChange("/file", diff: unifiedDiff(from: current, to: text))
+      : FieldChange("/file", before: current, after: text)
+    return try filePlan(TemplateText(text), shownAs: field)
+  }
+
+  private func filePlan(_ content: TemplateText, shownAs field: FieldChange) throws -> Plan {
+    let address = ResourceAddress(host: Self.host, kind: "file")
+    let step = Step(
+      StepID(address, "write"), title: "write", on: Self.host,
+      [.write(FileWrite(path: "/file", content: content))])
+    return Plan(
+      changes: [
+        Change(address: address, action: .update, fields: [field], reason: "", steps: [step.id])
+      ], graph: try StepGraph([step]))
+  }
+
+  private func applying(_ plan: Plan, to records: Records = [:], sources: String?) -> Records {
+    state(records).records(
+      after: plan, done: Set(plan.graph.steps.map(\.id)), sources: sources,
+      settledBy: K3sService.kind)
+  }
+
+  private func origin(_ plan: Plan, _ records: Records, sources: String) -> String {
+    var plan = plan
+    state(records).attribute(&plan, sources: sources, except: [])
+    return plan.changes[0].origin?.rawValue ?? "unknown"
+  }
+
+  @Test(
+    "does not attribute drift to the host if a changed secret could explain it",
+    arguments: [
+      (FieldChange("password", before: "‹different value›", after: "‹secret a›"), "unknown"),
+      (FieldChange("HTTP_PROXY", after: "‹secret a›"), "unknown"),
+      (FieldChange("fingerprint", before: "12", after: "34"), "unknown"),
+      (FieldChange("/file", diff: "-a: ‹another value›\n+a: ‹secret a›"), "unknown"),
+      (FieldChange("/file", diff: " a: ‹secret a›\n-debug: true"), "host"),
+      (FieldChange("/file", diff: "-‹current content›\n+b: c\n+a: ‹secret a›"), "unknown"),
+      (FieldChange("/file", diff: "-b: d\n-a: ‹redacted›\n+b: c\n+a: ‹secret a›"), "host"),
+      (FieldChange("/file", diff: "+a: ‹secret a›"), "host"),
+      (FieldChange("mode", before: "644 root", after: "600 root"), "host"),
+    ])
+  func rotatedSecret(field: FieldChange, expected: String) throws {
+    let plan = try filePlan("a: \(secret: SecretName("a"))", shownAs: field)
+    let records = applying(plan, sources: "files")
+    #expect(origin(plan, records, sources: "files") == expected)
+    #expect(origin(plan, records, sources: "edited") == expected)
+  }
+
+  @Test(
+    "after an apply by another build, attributes drift to the host only if the applied content was edited",
+    arguments: [true, false], ["1234", nil] as [String?])
+  func newerVersion(asDiff: Bool, recordedBuild: String?) throws {
+    var records = applying(try filePlan("one", over: "", asDiff: asDiff), sources: "files")
+    records[Self.host]?[AppliedState.buildKey] = recordedBuild
+    let newer = try filePlan("two", over: "one", asDiff: asDiff)
+    #expect(origin(newer, records, sources: "files") == "unknown")
+    #expect(origin(newer, records, sources: "edited files") == "files")
+    for sources in ["files", "edited files"] {
+      let edited = try filePlan("one", over: "edited", asDiff: asDiff)
+      #expect(origin(edited, records, sources: sources) == "host")
+    }
+  }
+
+  @Test("attributes an unrecorded resource to the host only after an apply by this build")
+  func noRecord() throws {
+    let added = try filePlan("one", over: "", asDiff: true)
+    let earlier: Records = [Self.host: ["sources": "files"]]
+    #expect(origin(added, earlier, sources: "files") == "unknown")
+    let records = applying(try fixture("nothing-to-do"), to: earlier, sources: "files")
+    #expect(records[Self.host]?[AppliedState.buildKey].flatMap { Int($0) } != nil)
+    #expect(origin(added, records, sources: "files") == "host")
+  }
+
+  @Test("a missing local kubeconfig is not a change on the host")
+  func kubeconfig() throws {
+    var plan = try fixture("fresh-three-servers-four-agents")
+    let records = applying(plan, sources: "files")
+    state(records).attribute(&plan, sources: "files", except: Catalogue.selfDriftingTypes)
+    let change = try #require(plan.pending.first { $0.address == .kubeconfig })
+    #expect(change.origin == nil)
+  }
+
+  @Test("after a restore, the origin of drift is unknown until the next run")
+  func afterRestore() throws {
+    let created = try filePlan("one", over: "", asDiff: true)
+    let edited = try filePlan("one", over: "edited", asDiff: true)
+    let restored = state(applying(created, sources: "files")).unsettledRecords
+    #expect(origin(edited, restored, sources: "files") == "unknown")
+    // A rotation, or an apply of one playbook, does not record the digest of all files.
+    let repaired = applying(try fixture("nothing-to-do"), to: restored, sources: nil)
+    #expect(origin(edited, repaired, sources: "edited files") == "host")
+  }
+}

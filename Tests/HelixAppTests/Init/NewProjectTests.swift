@@ -1,0 +1,311 @@
+import Foundation
+import HelixModel
+import TestSupport
+import Testing
+
+/// Runs `init` with `--server`, which contacts no host.
+@Suite("init for a new cluster")
+struct NewProjectTests {
+  private static let keyFile = "home/.config/sops/age/keys.txt"
+  private static let secretsFile = "secrets/cluster.sops.yaml"
+  private static let hosts = ["--server", "192.0.2.11", "--agent", "192.0.2.21"]
+  private let scratch: ScratchFolder
+
+  init() throws {
+    scratch = try ScratchFolder()
+    try scratch.folder("project")
+    try scratch.folder("home")
+  }
+
+  private func execute(
+    _ program: String, _ arguments: [String], _ variables: [String: String] = [:]
+  ) throws -> ProcessResult {
+    let environment = [
+      "PATH": ProcessInfo.processInfo.environment["PATH"] ?? "/usr/bin:/bin",
+      "HOME": scratch.file("home"),
+    ]
+    return try run(
+      program, arguments, in: URL(filePath: scratch.file("project")),
+      environment: environment.merging(variables) { $1 })
+  }
+
+  @discardableResult
+  private func succeed(
+    _ program: String, _ arguments: [String], _ variables: [String: String] = [:]
+  ) throws -> ProcessResult {
+    let result = try execute(program, arguments, variables)
+    try #require(result.status == 0, "\(result.all)")
+    return result
+  }
+
+  @discardableResult
+  private func initialize(_ variables: [String: String] = [:]) throws -> ProcessResult {
+    try succeed(helixInfra, ["init", "home"] + Self.hosts, variables)
+  }
+
+  private func token(_ variables: [String: String] = [:]) throws -> String {
+    let arguments = ["decrypt", "--extract", #"["k3s-token"]"#, Self.secretsFile]
+    let token = try succeed("sops", arguments, variables).output
+    try #require(token.count == 52)
+    return token
+  }
+
+  /// Stages every file, and returns the staged content.
+  private func staged(_ variables: [String: String] = [:]) throws -> String {
+    try succeed("git", ["init", "-q"], variables)
+    try succeed("git", ["add", "-A"], variables)
+    return try succeed("git", ["diff", "--cached"], variables).output
+  }
+
+  private func generateKey(_ path: String) throws -> String {
+    try scratch.folder((path as NSString).deletingLastPathComponent)
+    return try succeed(helixInfra, ["secrets", "keygen", "-o", scratch.file(path)]).output
+      .trimmingCharacters(in: .newlines)
+  }
+
+  @Test("writes a valid project and prints the next command")
+  func project() throws {
+    let result = try initialize()
+    #expect(result.errors == "")
+    #expect(result.output.contains("Next: helix-infra apply\n"))
+    #expect(
+      scratch.files(below: "project") == [
+        ".gitignore", ".schemas/cluster.json", ".sops.yaml", "Taskfile.yml",
+        "inventory/cluster.yaml", "inventory/hosts.yaml", "playbooks/site.yaml",
+        "playbooks/upgrade.yaml", Self.secretsFile,
+      ])
+    #expect(try !succeed(helixInfra, ["validate"]).errors.contains("warning"))
+    #expect(scratch.text(of: "project/inventory/cluster.yaml").contains("secrets-encryption: true"))
+    let tasks = try succeed("task", []).output
+    for name in ["plan", "apply", "status", "upgrade", "upgrade:controller"] {
+      #expect(tasks.contains("* \(name): "), "\(tasks)")
+    }
+  }
+
+  @Test("sets the version and the virtual IP, and writes a valid upgrade playbook")
+  func options() throws {
+    try succeed(
+      helixInfra,
+      ["init", "home", "--k3s-version", "v1.33.1+k3s1", "--vip", "192.0.2.10"] + Self.hosts)
+    let text = scratch.text(of: "project/inventory/cluster.yaml")
+    #expect(
+      text.contains("version: v1.33.1+k3s1\n") && text.contains(/endpoint: . address: '?192.0.2.10/)
+    )
+    try scratch.write(
+      text + "upgrade: { strategy: controller }\n", to: "project/inventory/cluster.yaml")
+    try succeed(helixInfra, ["validate", "playbooks/site.yaml", "playbooks/upgrade.yaml"])
+  }
+
+  @Test("validate warns about a misspelled secret, without a key")
+  func misspelledSecret() throws {
+    try initialize()
+    try succeed("sed", ["-i", "s/k3s-token/k3s-tokn/", "inventory/cluster.yaml"])
+    let errors = try succeed(helixInfra, ["validate"], ["HOME": scratch.path]).errors
+    #expect(
+      errors.contains(#"cluster.yaml:8:20: warning: no secret named "k3s-tokn""#), "\(errors)")
+    #expect(errors.contains(#"did you mean "k3s-token"?"#), "\(errors)")
+  }
+
+  @Test("suggests and completes the names of hosts and groups")
+  func names() throws {
+    try initialize()
+    for (given, meant) in [("worker", "agent"), ("worker-1", "agent-1"), ("master", "server")] {
+      let errors = try execute(helixInfra, ["validate", "--limit", given]).errors
+      #expect(errors.contains("did you mean \"\(meant)\"?"), "\(errors)")
+    }
+    let request = [
+      "---completion", "logs", "--", "positional@0", "2", "2", "helix-infra", "logs", "ag",
+    ]
+    let words = try succeed(helixInfra, request, ["SAP_SHELL": "bash"]).output
+    #expect(words == "agent\nagent-1\n")
+  }
+
+  @Test("the schema line resolves to the schema of cluster.yaml")
+  func schema() throws {
+    try initialize()
+    let line = scratch.text(of: "project/inventory/cluster.yaml").prefix { $0 != "\n" }
+    let path = line.trimmingPrefix("# yaml-language-server: $schema=")
+    let schema = try succeed(helixInfra, ["schema", "cluster"]).output
+    #expect(scratch.text(of: "project/inventory/\(path)") == schema)
+  }
+
+  @Test("generates a private key outside the project, and git stages no plaintext secret")
+  func secrets() throws {
+    let result = try initialize()
+    #expect(result.output.contains(scratch.file(Self.keyFile)))
+    #expect(result.output.contains("Back it up"))
+    #expect(try scratch.mode(of: Self.keyFile) == 0o600)
+    try scratch.write("a-later-secret\n", to: "project/secrets/password")
+    let (token, staged) = (try token(), try staged())
+    #expect(staged.contains(Self.secretsFile))
+    for secret in [token, "AGE-SECRET-KEY-", "a-later-secret"] {
+      #expect(!staged.contains(secret) && !result.all.contains(secret))
+    }
+    try succeed(helixInfra, ["secrets", "check"])
+  }
+
+  @Test("git stages neither the key nor the kubeconfig if the project is the home directory")
+  func projectIsHome() throws {
+    let variables = ["HOME": scratch.file("project")]
+    _ = try generateKey("project/.config/sops/age/keys.txt")
+    try initialize(variables)
+    try scratch.write("client-key-data: a2V5\n", to: "project/.kube/config")
+    let staged = try staged(variables)
+    #expect(!staged.contains("AGE-SECRET-KEY-") && !staged.contains("client-key-data"))
+  }
+
+  @Test("reuses the user's age key", arguments: [keyFile, "project/keys/age.txt"])
+  func existingKey(path: String) throws {
+    let recipient = try generateKey(path)
+    let key = scratch.text(of: path)
+    let variables = path == Self.keyFile ? [:] : ["SOPS_AGE_KEY_FILE": scratch.file(path)]
+    #expect(try !initialize(variables).output.contains("Back it up"))
+    #expect(scratch.text(of: path) == key)
+    #expect(scratch.text(of: "project/.sops.yaml").contains(recipient))
+    _ = try token(variables)
+    #expect(try !staged().contains("AGE-SECRET-KEY-"))
+  }
+
+  @Test("refuses a key file that contains no key, and keeps it")
+  func unusableKey() throws {
+    try scratch.write("not a key\n", to: Self.keyFile)
+    let result = try execute(helixInfra, ["init", "home"] + Self.hosts)
+    #expect(result.status == 1 && result.errors.contains("provides no age key"), "\(result.all)")
+    #expect(scratch.text(of: Self.keyFile) == "not a key\n")
+    #expect(scratch.files(below: "project") == [])
+  }
+
+  @Test(
+    "encrypts for the keys of an existing .sops.yaml",
+    arguments: ["path_regex: ^secrets/", "path_regex: ^apps/\n    encrypted_regex: ^data$"])
+  func existingRules(rule: String) throws {
+    let rules = "creation_rules:\n  - age: \(try generateKey(Self.keyFile))\n    \(rule)\n"
+    try scratch.write(rules, to: "project/.sops.yaml")
+    try initialize()
+    #expect(scratch.text(of: "project/.sops.yaml") == rules)
+    let token = try token()
+    #expect(try !staged().contains(token))
+  }
+
+  @Test("stores a private, ignored file if the existing rule would not encrypt the token")
+  func unsuitableRules() throws {
+    try scratch.write(
+      "creation_rules:\n  - age: \(try generateKey(Self.keyFile))\n    encrypted_regex: ^data$\n",
+      to: "project/.sops.yaml")
+    #expect(try initialize().errors.contains("stored in plaintext"))
+    #expect(try scratch.mode(of: "project/secrets/k3s-token") == 0o600)
+    #expect(try !staged().contains(scratch.text(of: "project/secrets/k3s-token")))
+    try succeed(helixInfra, ["validate"])
+  }
+
+  @Test("keeps the lines of an existing .gitignore")
+  func gitignore() throws {
+    try scratch.write("*.kubeconfig\nbuild", to: "project/.gitignore")
+    try initialize()
+    #expect(
+      scratch.text(of: "project/.gitignore")
+        == "*.kubeconfig\nbuild\n/.helix-infra/\n/secrets/**\n!/secrets/**/\n!/secrets/**/*.sops.yaml\n"
+    )
+  }
+
+  @Test(
+    "writes nothing if a file or the token exists",
+    arguments: [
+      "inventory/cluster.yaml", "inventory/hosts.ini", "playbooks/site.yaml", "Taskfile.yml",
+      "Taskfile.yaml", "secrets/k3s-token",
+    ])
+  func neverOverwrites(path: String) throws {
+    try scratch.write("mine\n", to: "project/\(path)")
+    let result = try execute(helixInfra, ["init", "home"] + Self.hosts)
+    #expect(result.status == 1 && result.errors.contains("\(path) already"), "\(result.all)")
+    #expect(scratch.files(below: "project") == [path])
+    #expect(scratch.text(of: "project/\(path)") == "mine\n")
+  }
+
+  @Test("keeps the encrypted token when the other files are written again")
+  func keepsToken() throws {
+    try initialize()
+    let before = try token()
+    try succeed("rm", ["-r", "inventory", "playbooks", "Taskfile.yml", ".schemas"])
+    let result = try execute(helixInfra, ["init", "home"] + Self.hosts)
+    #expect(result.status == 1 && result.errors.contains("with another value"), "\(result.all)")
+    #expect(try token() == before)
+  }
+
+  @Test("Ansible reads IPv4, IPv6 and DNS addresses and the user as strings")
+  func addresses() throws {
+    let servers = ["192.0.2.11", "2001:db8::12", "Node3.example.org"]
+    try succeed(
+      helixInfra,
+      ["init", "123", "--server"] + servers + ["--agent", "no", "--agent", "1:2:3:4:5:6:7:8"]
+        + ["--user", "0750"])
+    try succeed(helixInfra, ["validate"])
+    let listed = try succeed(
+      "ansible-inventory", ["-i", "inventory/hosts.yaml", "--list"], ["LC_ALL": "C.UTF-8"]
+    ).output
+    for address in servers + ["no", "1:2:3:4:5:6:7:8"] {
+      #expect(listed.contains(#""ansible_host": "\#(address)""#), "\(listed)")
+    }
+    #expect(listed.contains(#""ansible_user": "0750""#), "\(listed)")
+  }
+
+  @Test("warns about an even number of servers, and needs no agent")
+  func evenServers() throws {
+    let result = try succeed(helixInfra, ["init", "home", "--server", "192.0.2.11", "192.0.2.12"])
+    #expect(result.errors.contains("use an odd number of servers: 1 or 3"), "\(result.all)")
+    try succeed(helixInfra, ["validate"])
+  }
+
+  @Test(
+    "rejects invalid arguments before it writes anything",
+    arguments: [
+      ("home --server 192.0.2.300", #"invalid address "192.0.2.300""#),
+      ("home --server root@192.0.2.11:22", "use 192.0.2.11;"),
+      ("home --server [2001:db8::11]", "use 2001:db8::11;"),
+      ("home --server 192.0.2.11,192.0.2.12", "separate addresses with spaces"),
+      ("home --server {{x}}", #"invalid address "{{x}}""#),
+      ("home --server a.example --agent A.example", "specified more than once"),
+      ("home --server 2001:db8::1 2001:db8:0::1", "specified more than once"),
+      ("My.Home --server 192.0.2.11", "use a name such as my-home"),
+      ("--server 192.0.2.11 home", "not as the cluster name"),
+      ("--server 192.0.2.11 --agent a.example home --user ops", "not as the cluster name"),
+      ("home --server 192.0.2.11 --version v1.33.1+k3s1", "Did you mean '--k3s-version'?"),
+      ("home --server 192.0.2.11 --k3s-version 1.33", "is not a k3s version"),
+      ("home --server 192.0.2.11 --vip 192.0.2.300", "192.0.2.300"),
+      ("home --server 192.0.2.11 --vip 192.0.2.11", "is the address of a host"),
+      ("home --vip 192.0.2.10", "require --server"),
+      ("home --agent 192.0.2.21", "require --server"),
+      ("home --server 192.0.2.11 --user {{x}}", "invalid user name"),
+      ("home --server 192.0.2.11 -i staging", "cannot use --inventory"),
+    ])
+  func invalid(arguments: String, message: String) throws {
+    let result = try execute(helixInfra, ["init"] + arguments.components(separatedBy: " "))
+    #expect(result.status == 64 && result.errors.contains(message), "\(result.all)")
+    #expect(scratch.files(below: "") == [])
+  }
+
+  @Test(
+    "accepts short host names, and warns if the last may be the cluster name",
+    arguments: [
+      ("--server a b c", true), ("k3s --server 192.0.2.11 nas", false),
+      ("--server 192.0.2.11 --agent nas", false),
+    ])
+  func shortNames(arguments: String, warns: Bool) throws {
+    let result = try succeed(helixInfra, ["init"] + arguments.components(separatedBy: " "))
+    #expect(result.errors.contains("not as the cluster name") == warns, "\(result.all)")
+  }
+
+  @Test("selects other networks if a host is in the default ones")
+  func hostInPodNetwork() throws {
+    let result = try succeed(helixInfra, ["init", "home", "--server", "10.42.0.11"])
+    #expect(result.errors.contains("uses 10.52.0.0/16 for pods"), "\(result.all)")
+    try succeed(helixInfra, ["validate"])
+  }
+
+  @Test("writes neither files nor a key if the project would be invalid")
+  func invalidProject() throws {
+    try scratch.write("ansible_port: none\n", to: "project/group_vars/all.yaml")
+    #expect(try execute(helixInfra, ["init", "home"] + Self.hosts).status == 64)
+    #expect(scratch.files(below: "") == ["project/group_vars/all.yaml"])
+  }
+}

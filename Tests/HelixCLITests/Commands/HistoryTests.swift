@@ -1,0 +1,66 @@
+import Foundation
+import HelixModel
+import HelixPlan
+@testable import HelixRun
+import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the history of runs")
+struct HistoryTests {
+  private let folder: ScratchFolder
+  private let record: String
+
+  init() throws {
+    folder = try ScratchFolder()
+    record = try ExampleRollout.record(ExampleRollout(nodes: 7).events())
+  }
+
+  private func store(_ record: String, second: Int = 0) throws {
+    try folder.write(record, to: ".helix-infra/runs/20261121T05450\(second)Z-1.jsonl")
+  }
+
+  private func output(_ program: String, _ arguments: String...) throws -> String {
+    let ran = try run(program, arguments, in: URL(filePath: folder.path))
+    try #require(ran.status == 0, "\(ran.all)")
+    return ran.output
+  }
+
+  @Test("history last shows the newest run, and clamps an overflowing duration")
+  func last() throws {
+    try store(record)
+    try store(record.replacing(/"seconds":\d+/, with: #""seconds":1e300"#), second: 1)
+    #expect(try output(helixInfra, "history", "last").contains("done after 1000000000 s"))
+    #expect(try output(helixInfra, "history").contains(/221 s .*\n.* 1000000000 s\b/))
+  }
+
+  @Test("a row wraps between words in a terminal")
+  func wrapping() throws {
+    try store(record)
+    let command = "stty cols 60 rows 20; \(shellQuoted(helixInfra)) history"
+    let lines = try output("script", "-qec", command, "/dev/null").split(separator: "\r\n")
+    #expect(lines.count > 1 && lines.allSatisfy { $0.count <= 60 }, "\(lines)")
+    #expect(
+      try lines.flatMap { $0.split(separator: " ") }
+        == output(helixInfra, "history").split(whereSeparator: \.isWhitespace))
+  }
+
+  @Test("the critical path leads through a step that failed while it waited for quorum")
+  func failedWait() throws {
+    let (first, second) = (restart(of: "a"), restart(of: "b"))
+    let wait = Event.stepWaiting(.init(step: second, title: "", words: "", after: [first]))
+    try store(
+      ExampleRollout.record([
+        (0, .stepStarted(.init(step: first, title: "", host: "a", after: []))),
+        (5, .stepEnded(.init(step: first, outcome: .done, seconds: 5))), (5, wait), (9, wait),
+        (60, .stepEnded(.init(step: second, outcome: .failed(Diagnostic("no")), seconds: 0))),
+      ]))
+    let entry = try RunHistory.find("last", in: folder.file(".helix-infra"))
+    let path = RunTimeline(try RunHistory.read(entry.path).lines).spans.filter(\.isCritical)
+    #expect(path.map { [$0.start, $0.end] } == [[0, 5], [5, 60]])
+  }
+
+  private func restart(of host: HostName) -> StepID {
+    StepID(ResourceAddress(host: host, kind: "k3s-service"), "restart")
+  }
+}

@@ -1,0 +1,118 @@
+import Foundation
+@testable import HelixApp
+@testable import HelixCLI
+import HelixModel
+import HelixPlan
+@testable import HelixRun
+import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the summary of a run")
+struct RunOverviewTests {
+  /// The events of a rollback on the first of three servers, before any step on the others.
+  private func rollback() throws -> [(time: Double, event: Event)] {
+    let plan = try ExampleRollout(nodes: 3).plan
+    let overview = RunOverview(
+      plan, arguments: ["site.yaml"], git: .init(commit: "0123456789abcdef", isDirty: true))
+    let start = Event.RunStarted(
+      changes: [:], steps: 2, parallelism: 1, command: "apply", user: "alice",
+      hosts: plan.changedScopes, overview: overview)
+    let step = StepID(ResourceAddress(host: "master-1", kind: "k3s-service"), "restart")
+    let marker = StepID(ResourceAddress(.cluster, kind: "play"), "start")
+    let why = Diagnostic(
+      "unhealthy", reason: "bad flag", remedy: "correct it",
+      evidence: .init(command: "restart", status: 81, lastLines: ["level=fatal no", "exited"]))
+    return [
+      (0, .runStarted(start)), (0, .stepStarted(.init(step: marker, title: ""))),
+      (0, .stepEnded(.init(step: marker, outcome: .done, seconds: 0))),
+      (0, .stepStarted(.init(step: step, title: "restart", host: "master-1"))),
+      (30, .note(.init(step: step, text: try rollbackNote()))),
+      (40, .stepEnded(.init(step: step, outcome: .failed(why), seconds: 40))),
+      (40, .runEnded(.init(verdict: .partlyDone, steps: [:], seconds: 40))),
+    ]
+  }
+
+  private func rollbackNote() throws -> String {
+    let path = repository.appending(path: "Sources/Features/HelixK3s/Scripts/restart-k3s.sh")
+    let script = try String(contentsOf: path, encoding: .utf8)
+    return String(try #require(script.firstMatch(of: /echo '(.*rolling back.*)'/)).1)
+  }
+
+  @Test("lists the user, the commit, the change and the cause of a rollback")
+  func list() throws {
+    let run = HistoryText(run: RunExcerpt(started: "T", events: try rollback().map(\.event)))
+    #expect(
+      HistoryText.list([run], width: 120) == """
+        T  partly-done  40 s  apply  alice  master-1 … master-3
+            from: commit 0123456789 with uncommitted changes, site.yaml
+            planned: update k3s-config (added max-pods=200, removed max-pods=110) on master-1 … master-3
+            planned: update k3s-service on master-1 … master-3
+            error on master-1: unhealthy
+            output: level=fatal no
+            why: bad flag
+
+        """)
+    #expect(HistoryText.list([run], width: nil).split(separator: "\n").count == 1)
+  }
+
+  @Test("shows the whole error of one run")
+  func oneRun() throws {
+    let folder = try ScratchFolder()
+    try folder.write(ExampleRollout.record(rollback()), to: "run.jsonl")
+    let ran = try run(helixInfra, ["history", folder.file("run.jsonl")])
+    #expect(ran.output.contains("commit 0123456789"), "\(ran.all)")
+    #expect(ran.output.hasSuffix(" exited\nwhy: bad flag\nfix: correct it\n"), "\(ran.all)")
+  }
+
+  @Test("a report shows the result, the untouched nodes, the cause and the rollback in this order")
+  func report() throws {
+    let lines = try rollback().map { time, event in
+      RunRecord.Line(version: 1, time: UTCTime(milliseconds: Int64(time * 1000)).text, event: event)
+    }
+    var rest = RunReport(timeline: RunTimeline(lines), isRunning: false).page.html[...]
+    for part in [
+      #"class="rolled-back"><strong>The change failed on master-1 and was rolled back."#,
+      "added max-pods=200", "No step ran on master-2, master-3.", "1 done, 1 rolled back",
+      "bad flag", #"class="cause">level=fatal no"#, #"left:75.0%;width:25.0%" title="rollback"#,
+      #"title="master-3""#,
+    ] {
+      rest = rest[try #require(rest.firstRange(of: part), "\(part)").upperBound...]
+    }
+  }
+
+  @Test("lists deletions and version changes first, and omits file and object contents")
+  func changes() throws {
+    func change(_ kind: String, _ action: Action, _ fields: FieldChange...) -> Change {
+      Change(
+        address: ResourceAddress(.cluster, kind: kind), action: action, fields: fields, reason: "")
+    }
+    let changes = [
+      change("a", .update, .init("content", diff: "+hunter2"), .init("env", after: "hunter2")),
+      change("b", .update, .init("node", before: "v1.29.4+k3s1", after: "v1.30.3+k3s1")),
+      change("c", .delete), change("d", .none), change("e", .create),
+    ]
+    let plan = Plan(changes: changes, graph: try StepGraph([]))
+    #expect(
+      RunOverview(plan, arguments: [], git: nil).changeLines(most: 3) == [
+        "delete c", "update b (v1.29.4+k3s1 -> v1.30.3+k3s1)", "update a (content, env)",
+        "1 more change",
+      ])
+  }
+
+  @Test("escapes text and tolerates extreme numbers in a summary from a server")
+  func untrusted() {
+    let text = "\u{1B}[31m\r\n\u{202E}"
+    var overview = RunOverview(
+      arguments: text, git: .init(commit: text, isDirty: false),
+      changes: [.init(.update, text, detail: text, hosts: [text])])
+    overview.changeCount = .min
+    let start = Event.RunStarted(
+      changes: [:], steps: 0, parallelism: 0, command: text, user: text,
+      hosts: ["a\(Int.max)", "a1"], overview: overview)
+    let run = HistoryText(run: RunExcerpt(started: text, events: [.runStarted(start)]))
+    for shown in [run.details, HistoryText.list([run], width: 999)] {
+      #expect(String(shown.unicodeScalars.filter { $0 < " " || $0 == "\u{202E}" }) == "\n\n\n")
+    }
+  }
+}

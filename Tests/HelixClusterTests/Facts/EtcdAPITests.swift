@@ -1,0 +1,240 @@
+import Foundation
+import HelixCluster
+@testable import HelixK3sOps
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+/// Runs the scripts that call etcd against a curl that replays recorded responses.
+///
+/// Fixtures/etcd was recorded on master-1, the leader of a three-member etcd 3.4.23 cluster.
+@Suite("calls to etcd")
+struct EtcdAPITests {
+  /// A variation in etcd's JSON format or listen address.
+  enum Variant: CaseIterable {
+    case compact
+    /// From etcd 3.6, a build may add a space after each comma (protobuf-go internal/encoding/json/encode.go).
+    /// The spaces are added to the recordings.
+    case spaced
+    case ipv6
+  }
+
+  private static let master2 = "15450536391773405949"
+  private static let master3 = "9940077604900466876"
+  private static let list = "cluster-member-list"
+  private static let leaderMarker = "run/helix-infra-etcd-leader"
+
+  /// A server with a fake etcd that responds with the file `etcd/CALL` and then copies `after/CALL/*` to `etcd`.
+  private struct Server {
+    let host: ShellHost
+    let variant: Variant
+
+    init(_ variant: Variant = .compact) throws {
+      host = try ShellHost()
+      self.variant = variant
+      try host.program(
+        "curl",
+        """
+        for url; do :; done
+        case $url in *'//\(variant == .ipv6 ? "[::1]" : "127.0.0.1"):'238[12]/*) ;; *) exit 7 ;; esac
+        call=$(echo "${url#*:238?/}" | sed 's|^v3/||; s|/|-|g')
+        case $* in *DEACTIVATE*) call=disarm ;; esac
+        cat "$ROOT/etcd/$call" || exit 22
+        [ ! -d "$ROOT/after/$call" ] || cp "$ROOT/after/$call"/* "$ROOT/etcd"
+        """)
+      try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
+      try replay("members", as: EtcdAPITests.list)
+      try replay("members-after-removal", as: "cluster-member-remove")
+      try replay("status", as: "maintenance-status")
+      try replay("range", as: "kv-range")
+      try replay("alarms", as: "maintenance-alarm")
+      try replay("alarms", as: "disarm")
+      try host.write("{}", to: "etcd/maintenance-defragment")
+      try host.write("{}", to: "etcd/maintenance-transfer-leadership")
+      try metrics()
+    }
+
+    func replay(_ recording: String, as call: String, after earlier: String? = nil) throws {
+      let file = fixtureDirectory(of: "HelixClusterTests").appending(path: "etcd/\(recording).json")
+      let text = try String(contentsOf: file, encoding: .utf8)
+      try host.write(
+        variant == .spaced ? text.replacing(",", with: ", ") : text, to: path(call, after: earlier))
+    }
+
+    func metrics(leader: Int = 1, size: String = "1.2e+09", after earlier: String? = nil) throws {
+      try host.write(
+        """
+        etcd_debugging_mvcc_current_revision 2.500000001e+09
+        etcd_mvcc_db_total_size_in_bytes \(size)
+        etcd_mvcc_db_total_size_in_use_in_bytes 1.1e+09
+        etcd_network_active_peers{Local="df6d956a48e68b2e",Remote="89f23feab7e870bc"} 0
+        etcd_network_active_peers{Local="df6d956a48e68b2e",Remote="d66b54fce4e642fd"} 1
+        etcd_server_is_leader \(leader)
+
+        """, to: path("metrics", after: earlier))
+    }
+
+    private func path(_ call: String, after earlier: String?) -> String {
+      earlier.map { "after/\($0)/\(call)" } ?? "etcd/\(call)"
+    }
+
+    func run(_ script: String) throws -> ProcessResult { try host.apply([.run(script: script)]) }
+
+    func calls(with text: String) throws -> Int { try host.calls.count { $0.contains(text) } }
+
+    func has(_ path: String) -> Bool { FileManager.default.fileExists(atPath: host.path(path)) }
+  }
+
+  @Test("removing a dead member is idempotent", arguments: Variant.allCases)
+  func removal(_ variant: Variant) throws {
+    let server = try Server(variant)
+    try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
+    for _ in 1...2 {
+      let result = try server.run(EtcdAPI.removalScript(ofMember: "master-3"))
+      #expect(result.status == 0, "\(result.all)")
+      #expect(try server.host.read("etcd/\(Self.list)").contains(Self.master3) == false)
+    }
+    #expect(try server.calls(with: #"{"ID":"\#(Self.master3)"}"#) == (variant == .ipv6 ? 2 : 1))
+  }
+
+  @Test("refuses to remove a member that is running", arguments: Variant.allCases)
+  func runningMember(_ variant: Variant) throws {
+    let server = try Server(variant)
+    for name in ["master-1", "master-2"] {
+      let result = try server.run(EtcdAPI.removalScript(ofMember: name))
+      #expect(
+        result.status == 1 && result.errors.contains("k3s is running on its host"), "\(result.all)")
+    }
+    #expect(try server.calls(with: "member/remove") == 0)
+  }
+
+  @Test("a removal fails if the member is still listed afterwards")
+  func ineffectiveRemoval() throws {
+    let result = try Server().run(EtcdAPI.removalScript(ofMember: "master-3"))
+    #expect(result.status == 1 && result.errors.contains("still an etcd member"), "\(result.all)")
+  }
+
+  @Test("retries a removal that etcd has rejected")
+  func repeatedRemoval() throws {
+    let server = try Server()
+    try server.replay("members-after-removal", as: Self.list, after: "cluster-member-remove")
+    try FileManager.default.removeItem(atPath: server.host.path("etcd/cluster-member-remove"))
+    try server.host.program("sleep", #"echo '{}' >"$ROOT/etcd/cluster-member-remove""#)
+    let result = try server.run(EtcdAPI.removalScript(ofMember: "master-3"))
+    #expect(result.status == 0, "\(result.all)")
+  }
+
+  @Test("a removal fails if the response lists no member")
+  func unreadableMembers() throws {
+    let server = try Server()
+    try server.host.write("{}", to: "etcd/\(Self.list)")
+    #expect(try server.run(EtcdAPI.removalScript(ofMember: "master-3")).status == 1)
+  }
+
+  @Test("transfers leadership to another member", arguments: Variant.allCases)
+  func leadership(_ variant: Variant) throws {
+    let server = try Server(variant)
+    try server.metrics(leader: 0, after: "maintenance-transfer-leadership")
+    #expect(try server.run(EtcdLeadership.transferScript).status == 0)
+    #expect(try server.host.read("etcd/metrics").contains("is_leader 0"))
+    #expect(try server.calls(with: Self.master2) == 0 && !server.has(Self.leaderMarker))
+  }
+
+  @Test("if every leadership transfer fails, the member records that it is still the leader")
+  func ineffectiveTransfer() throws {
+    let server = try Server()
+    #expect(try server.run(EtcdLeadership.transferScript).status == 0)
+    #expect(try server.calls(with: "transfer-leadership") == 2 && server.has(Self.leaderMarker))
+  }
+
+  @Test("a leader that cannot list the members records that it is still the leader")
+  func leaderWithoutAPI() throws {
+    let server = try Server()
+    try server.host.remove("etcd/\(Self.list)")
+    #expect(try server.run(EtcdLeadership.transferScript).status == 0)
+    #expect(server.has(Self.leaderMarker))
+  }
+
+  private func defragmentation() throws -> [Step] {
+    let fixture = try #require(K3sCase.all.first { $0.name == "defragment" })
+    return try planCluster(fixture.cluster, fixture.observation()).graph.steps
+  }
+
+  private func defragment(_ server: Server) throws -> ProcessResult {
+    try server.host.apply(Array(try #require(try defragmentation().last).instructions.prefix(1)))
+  }
+
+  @Test("defragmentation clears the NOSPACE alarm", arguments: Variant.allCases)
+  func alarm(_ variant: Variant) throws {
+    let server = try Server(variant)
+    try server.replay("no-alarms", as: "maintenance-alarm", after: "disarm")
+    let result = try defragment(server)
+    #expect(result.status == 0, "\(result.all)")
+    #expect(try server.host.read("etcd/maintenance-alarm") == "{}\n")
+  }
+
+  @Test("defragmentation fails if the alarm remains, or cannot be read", arguments: [true, false])
+  func remainingAlarm(isReadable: Bool) throws {
+    let server = try Server()
+    if !isReadable { try server.host.remove("etcd/maintenance-alarm") }
+    let result = try defragment(server)
+    #expect(result.status == 1 && result.errors.contains("alarm"), "\(result.all)")
+  }
+
+  @Test("defragmentation fails if a fragmented database does not shrink", arguments: [true, false])
+  func size(shrinks: Bool) throws {
+    let server = try Server()
+    try server.replay("no-alarms", as: "maintenance-alarm")
+    try server.metrics(size: "4.4e+09")
+    if shrinks { try server.metrics(size: "3.3e+09", after: "maintenance-defragment") }
+    let result = try defragment(server)
+    #expect((result.status == 0) == shrinks, "\(result.all)")
+  }
+
+  @Test("the alarm of a member that is defragmented later does not fail an earlier step")
+  func alarmOfAnotherMember() throws {
+    let server = try Server()
+    try server.host.write(
+      #"{"alarms":[{"memberID":"\#(Self.master2)","alarm":"NOSPACE"}]}"#,
+      to: "etcd/maintenance-alarm")
+    let steps = try defragmentation()
+    let first = try server.host.apply(try #require(steps.first).instructions)
+    #expect(first.status == 0, "\(first.all)")
+    #expect(try server.host.apply(try #require(steps.last).instructions).status == 1)
+  }
+
+  @Test("reads the bootstrap key of the cluster token", arguments: Variant.allCases)
+  func tokenKey(_ variant: Variant) throws {
+    let result = try Server(variant).run(
+      "\(ScriptLibrary.etcdAPI)\n\(ScriptLibrary.tokenKey)\nhelix_token_in_etcd")
+    #expect(result.output == "0123456789ab", "\(result.all)")
+  }
+
+  @Test("reads a revision above 2^31 exactly, even with mawk")
+  func revision() throws {
+    let inventory = try K3sCaseCluster("server master-1 server").inventory
+    let cluster = try K3sCluster(
+      try #require(inventory.cluster), inventory: inventory, managed: [])
+    let recovery = QuorumRecovery(cluster: cluster, lost: [], location: cluster.version.location)
+    let query = try #require(recovery.requiredFacts.first { $0.request.id == "k3s-etcd-revision" })
+    #expect(try Server().run(query.request.command).output == "revision 2500000001\n")
+  }
+
+  @Test("wget does not send requests for this host to a proxy")
+  func wgetWithoutProxy() throws {
+    let host = try ShellHost()
+    try host.program("wget", #"case " $* " in *" --no-proxy "*) echo direct ;; *) exit 4 ;; esac"#)
+    let result = try host.apply([
+      .run(
+        script: """
+          command() { [ "$2" = wget ]; }
+          \(ScriptLibrary.http)
+          helix_http 127.0.0.1 2381 /health
+          """)
+    ])
+    #expect(result.output == "direct\n", "\(result.all)")
+  }
+}

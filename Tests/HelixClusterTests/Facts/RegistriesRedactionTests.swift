@@ -1,0 +1,55 @@
+import HelixCluster
+import HelixModel
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("secrets in the registries.yaml of a host")
+struct RegistriesRedactionTests {
+  private let host: ShellHost
+
+  init() throws { host = try ShellHost() }
+
+  @Test("redacts possible secrets in registries.yaml on the host")
+  func redactsRegistries() throws {
+    let canary = "canary-c0ffee"
+    try host.write(
+      """
+      # password: \(canary)
+      mirrors:
+        docker.io:
+          endpoint:
+            - "https://puller:\(canary)@mirror.example.org"
+            - https://plain.example.org   # fine
+        "ghcr.io": { endpoint: ["https://\(canary)"] }
+        quay.io:
+          endpoint: ["https://x:\(canary)@quay.example.org"]
+      configs:
+        mirror.example.org:
+          auth: { username: puller, password: \(canary) }
+          tls:
+            insecure_skip_verify: true
+        other.example.org:
+          auth:
+            username: puller
+            password: >-
+              \(canary)
+              - \(canary)
+              endpoint \(canary)
+            'identity_token': \(canary)
+
+      """, to: "etc/rancher/k3s/registries.yaml")
+    let (installed, raw) = try host.askRaw(InstalledRegistries.fact)
+    #expect(!raw.contains(canary), "\(raw)")
+    let shown = try #require(installed?.redactedText.description)
+    #expect(shown.contains("    endpoint:\n      - \"https://…@mirror.example.org\"\n"))
+    #expect(shown.contains("      - https://plain.example.org"))
+    #expect(shown.contains("endpoint: [\"https://…@quay.example.org\"]"))
+    #expect(shown.contains("insecure_skip_verify: true\n"))
+    #expect(shown.contains("auth: \(RedactedText.placeholder)\n"))
+    let same = try #require(try host.askRaw(InstalledRegistries.fact).0)
+    #expect(same == installed)
+    try host.write("mirrors:\n", to: "etc/rancher/k3s/registries.yaml")
+    #expect(try host.askRaw(InstalledRegistries.fact).0?.fingerprint != installed?.fingerprint)
+  }
+}

@@ -1,0 +1,57 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the cache of k3s units shared by a host's facts")
+struct UnitCacheTests {
+  private static let requests = [
+    K3sHostState.fact.request, InstalledUnit.fact(.agent).request,
+    InstalledUnit.fact(.server).request, CertificateExpiries.sampleFact.request,
+  ]
+
+  private func output(of script: String, on host: ShellHost) throws -> [Substring] {
+    try host.run(.run(script: "\(FactPrelude.script)\n\(script)")).output
+      .split(separator: "\n").filter { !$0.hasPrefix("now ") }
+  }
+
+  @Test(
+    "facts have the same output with and without the cache",
+    arguments: [
+      K3sInstallation(command: "server"),
+      K3sInstallation(command: "agent", files: [K3sInstallation.config: "data-dir: /srv/k3s\n"]),
+      K3sInstallation(service: "k3s-node", command: "agent --data-dir /srv/node"),
+      K3sInstallation(service: "unrelated", command: "--version"),
+    ])
+  func sameAnswers(_ adopted: K3sInstallation) throws {
+    let host = try adopted.makeHost()
+    for request in Self.requests {
+      let uncached = try output(of: request.command, on: host)
+      #expect(try output(of: request.script, on: host) == uncached, "\(request.id)")
+    }
+  }
+
+  @Test("reads the settings of a unit that is known only through the alias k3s.service")
+  func alias() throws {
+    let host = try K3sInstallation(service: "k3s-server", command: "server --data-dir /srv/k3s")
+      .makeHost()
+    try host.remove("etc/systemd/system/k3s-server.service")
+    try host.write(host.read("units/k3s-server.service"), to: "units/k3s.service")
+    let lines = try output(of: K3sHostState.fact.request.script, on: host)
+    #expect(lines.contains { $0.hasPrefix("setting k3s\tdata-dir\t") }, "\(lines)")
+  }
+
+  @Test("facts do not query systemd again for the data directory or unit roles")
+  func noRepeatedQueries() throws {
+    let host = try K3sInstallation(command: "server --data-dir /srv/k3s").makeHost()
+    let setup = K3sHostState.fact.request.setup.joined(separator: "\n")
+    let commands = [K3sHostState.fact.request, CertificateExpiries.sampleFact.request].map(
+      \.command)
+    let script = "\(setup)\nrm \"$ROOT/calls\"\n\(commands.joined(separator: "\n"))"
+    #expect(try output(of: script, on: host).contains("data-dir /srv/k3s"))
+    #expect(try host.calls.filter { $0.contains("ExecStart ") } == [])
+  }
+}

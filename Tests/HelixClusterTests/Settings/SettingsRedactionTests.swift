@@ -1,0 +1,140 @@
+import Foundation
+@testable import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("secrets in the settings of a host")
+struct SettingsRedactionTests {
+  private static let config = K3sInstallation.config
+  private static let tokenFileLine = "token-file: /etc/rancher/k3s/token\n"
+
+  /// Returns the raw output of the host's settings facts for a cluster with the given declarations.
+  private func report(of adopted: K3sInstallation, declaring lines: String = "") throws -> String {
+    let facts = try SettingsFacts(K3sScenario("server master-1 server", lines).redaction)
+    let host = try adopted.makeHost()
+    return try (facts.requests(.server) + [facts.registries]).map {
+      try host.run(.run(script: "\(FactPrelude.script)\n\($0.script)")).output
+    }.joined()
+  }
+
+  @Test(
+    "redacts a secret written by a released helix-infra, even if a plain value replaces it",
+    arguments: [
+      "client-id=canary", "client-id=canary's, canary", "client-id=a,b $canary", "v=7341",
+      "--client-id=canary", "client-id=canary,b", "canary", "--audit-log-path=/canary",
+      "listen-metrics-urls=http://a,http://canary", "--service-account-issuer=https://canary",
+      "--encryption-provider-config=/canary", "feature-gates=canary,b", "--v=7341",
+    ])
+  func releasedSecret(value: String) throws {
+    let text = "kubelet-arg:\n  - '\(value)'\n  - removed=plain\n\(Self.tokenFileLine)"
+    let report = try report(
+      of: releasedHost(text, applied: text.replacing(value, with: "‹secret argument›")),
+      declaring: "config kubelet-arg [client-id=b,v=2]")
+    #expect(
+      !report.contains("canary") && !report.contains("v=7341") && !report.contains("unreadable"),
+      "\(report)")
+    #expect(report.contains("removed=plain"), "\(report)")
+  }
+
+  @Test(
+    "shows quoted arguments written by a released helix-infra if none was a secret",
+    arguments: [false, true])
+  func releasedPlain(isFirstServer: Bool) throws {
+    let arguments = "kubelet-arg:\n  - 'eviction-hard=a<5%'\n  - '--id=a,b'\n"
+    let (named, server) = (
+      "etcd-s3-secret-key: '‹secret s3›'\n\(arguments)", "server: https://a:6443\n"
+    )
+    let host = releasedHost(
+      "etcd-s3-secret-key: 'canary'\n\(arguments)\(server)\(Self.tokenFileLine)",
+      applied: (isFirstServer ? "cluster-init: true\n" + named : named + server)
+        + Self.tokenFileLine)
+    let report = try report(of: host, declaring: "server-config etcd-s3-secret-key {s3}")
+    #expect(
+      report.contains("eviction-hard=a<5%") && report.contains("--id=a,b")
+        && !report.contains("canary"), "\(report)")
+  }
+
+  private func releasedHost(_ config: String, applied: String) -> K3sInstallation {
+    let record = "\(shortDigest(applied))\tmaster-1/k3s-config\t\(K3sPaths.config)\n"
+    return K3sInstallation(
+      command: "server", files: [Self.config: config, "var/lib/helix-infra/applied": record])
+  }
+
+  @Test("redacts the arguments of an adopted node, except for quantities and tuning options")
+  func adopted() throws {
+    let host = K3sInstallation(
+      command:
+        "server --kubelet-arg id=canary canary --etcd-s3-proxy=u:canary@p --tokn canary --kubelet-arg=max-pods=110",
+      files: [Self.config: "kubelet-arg: [\"policy=static\", other=canary]\ntokn: canary\n"])
+    let report = try report(of: host, declaring: "config kubelet-arg [id=public,other=public]")
+    #expect(
+      !report.contains("canary") && report.contains("policy=static")
+        && report.contains("max-pods=110"), "\(report)")
+  }
+
+  @Test("redacts a value without a secret marker if its key is declared as a secret")
+  func declaredSecret() throws {
+    let host = K3sInstallation(
+      command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.tokenFileLine)"])
+    #expect(try !report(of: host, declaring: "config kubelet-arg {argument}").contains("canary"))
+  }
+
+  @Test(
+    "redacts a secret without a marker even if the same argument is also declared in plain text")
+  func repeatedArgument() throws {
+    let host = K3sInstallation(
+      command: "server",
+      files: [Self.config: "kubelet-arg: [id=canary, id=b]\n\(Self.tokenFileLine)"])
+    let lines = "config kubelet-arg [{argument},id=b]"
+    #expect(try !report(of: host, declaring: lines).contains("canary"))
+  }
+
+  @Test(
+    "compares the Node's redacted arguments by their fingerprints",
+    arguments: [("x<1", true), ("x<2", false)])
+  func annotation(running: String, isSame: Bool) throws {
+    let host = try K3sInstallation(
+      command: #"server --kubelet-arg --id=canary"\&x<1 --etcd-arg=id=canary"#
+    ).makeHost()
+    let value = #"canary\"\\\u0026"# + running.replacing("<", with: #"\u003c"#)
+    let row =
+      "node\ta" + String(repeating: "\t", count: 13)
+      + #"["server","--kubelet-arg","--id","\#(value)","--etcd-arg","id=canary"]"#
+    try host.program("k3s", "printf '%s\\n' '\(row)'")
+    let (list, raw) = try host.askRaw(NodeList.fact)
+    let settings = try EffectiveSettings(host.ask(InstalledUnit.fact(.server)), .server)
+    #expect(!raw.contains("canary"))
+    #expect(
+      try settings.differences(from: #require(list?.nodes["a"]).arguments)
+        == (isSame ? [] : ["kubelet-arg"]), "\(raw)")
+  }
+
+  @Test("adds the secret marker without a restart when a value becomes a secret")
+  func addsSecretMarker() throws {
+    var scenario = try K3sScenario("server master-1 server", "config kubelet-arg {argument}")
+    scenario.secrets["argument"] = "id=it's"
+    try scenario.setConfig(of: "master-1", adding: "kubelet-arg: id=it's")
+    #expect(try scenario.plan().changedAddresses == ["master-1/k3s-config"])
+    try scenario.setConfigFile(
+      of: "master-1", to: #require(try scenario.writtenContent(K3sPaths.config, on: "master-1")))
+    #expect(try scenario.plan().changedAddresses == [])
+  }
+
+  @Test(
+    "hides the whole password in a registry's endpoint",
+    arguments: [
+      "https://ops:P@canary@host", "https://ops:canary/canary@host", "ops:canary@host",
+      "'https://o:canary #@host'", "ops:canary//x@host",
+    ])
+  func endpoint(url: String) throws {
+    let files = [
+      "etc/rancher/k3s/registries.yaml": "mirrors:\n  a:\n    endpoint:\n      - \(url)\n"
+    ]
+    let report = try report(of: K3sInstallation(command: "server", files: files))
+    #expect(!report.contains("canary") && report.contains("…@host"), "\(report)")
+  }
+}

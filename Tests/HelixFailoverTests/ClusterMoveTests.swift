@@ -1,0 +1,185 @@
+import Foundation
+@testable import HelixFailover
+import HelixModel
+import HelixPlan
+import TestSupport
+import Testing
+
+@Suite("cluster moves between sites")
+struct ClusterMoveTests {
+  @Test(
+    "exactly one site serves with its volumes after random commands, crashes and outages",
+    arguments: 0..<tries(2000))
+  func randomSequence(_ seed: Int) async throws {
+    let simulation = MoveSimulation(
+      seed: UInt64(seed), enforcesConditions: seed % 4 != 0, restoresVolumes: seed % 3 != 0,
+      eks: seed % 3 == 2 ? "b" : nil)
+    for _ in 0..<6 { await simulation.runRandomCommand() }
+    // Once the faults stop, a move to any site must succeed from any state.
+    await simulation.disableFaults()
+    try await simulation.repairIfFaulty()
+    let home = SiteName.home
+    // If a repair has dropped a pending restore, the first run only records it again.
+    if await simulation.awaitsRestore(at: simulation.record?.place ?? home) {
+      try? await simulation.move(to: simulation.record?.place ?? home)
+    }
+    for destination in [await simulation.record?.place ?? home] + (seed % 3 == 2 ? [home] : []) + [
+      "a", home, "b", home,
+    ] {
+      let hasMoved = (try? await simulation.move(to: destination)) != nil
+      let (serving, run) = (await simulation.serving, await simulation.record?.run)
+      guard hasMoved, serving == [destination], run == nil else {
+        Issue.record("\(await simulation.trace.joined(separator: "\n"))")
+        return
+      }
+    }
+    let (problems, trace) = (await simulation.problems, await simulation.trace)
+    #expect(problems.isEmpty, "\(trace.joined(separator: "\n"))")
+  }
+
+  @Test(
+    "only one of two runs that read the same record acquires it", arguments: [true, false])
+  func oneWriter(enforcesConditions: Bool) async throws {
+    let simulation = MoveSimulation(seed: 1, enforcesConditions: enforcesConditions)
+    await simulation.disableFaults()
+    let seen = StoredRecord(ClusterRecord(cluster: "home"), version: nil)
+    let first = try await HeldRecord(
+      taking: seen, for: .named("1"), simulation, clock: InstantClock()
+    ) {
+      $0.destination = "a"
+    }
+    await #expect(throws: Diagnostic.self) {
+      _ = try await HeldRecord(taking: seen, for: .named("2"), simulation, clock: InstantClock()) {
+        _ in
+      }
+    }
+    #expect(await simulation.record == first.record)
+    #expect(await first.record.number == InstantClock().wallTime / 1000 + 1)
+  }
+
+  @Test(
+    "stops nothing unless the destination can take over",
+    arguments: ["prepare a", "install at a", "verify at a"])
+  func unreadyDestination(failing step: String) async throws {
+    let simulation = MoveSimulation(seed: 1)
+    await simulation.disableFaults(failing: step)
+    await #expect(throws: MoveSimulation.Refusal.self) { try await simulation.move(to: "a") }
+    #expect(await simulation.serving == [SiteName.home])
+    #expect(await simulation.record?.stage == .serving)
+  }
+
+  @Test(
+    "stops nothing if the final backup fails, and keeps the source's data after a failed restore",
+    arguments: ["ask home for a backup", "pause a", "replace claims at a", "restore volumes at a"])
+  func failedRestore(failing step: String) async throws {
+    let home = SiteName.home
+    let simulation = MoveSimulation(seed: 1, restoresVolumes: true)
+    await simulation.disableFaults(failing: step)
+    await #expect(throws: MoveSimulation.Refusal.self) { try await simulation.move(to: "a") }
+    let record = try #require(await simulation.record)
+    let isPending = !step.hasSuffix("backup")
+    #expect(record.isRestorePending == isPending && record.version == (isPending ? 2 : 1))
+    #expect(record.stage == .serving && record.place == (isPending ? "a" : home))
+    try await simulation.move(to: home)
+    #expect(await simulation.trace.allSatisfy { !$0.contains("replace claims at home") })
+    #expect(await simulation.sites[home]?.volumes.isServing == true)
+    #expect(await simulation.record?.version == 1)
+    #expect(await simulation.problems == [])
+  }
+
+  @Test("keeps the disks at the target until the volumes are restored at the primary site")
+  func failedFailback() async throws {
+    let simulation = MoveSimulation(seed: 1, restoresVolumes: true)
+    await simulation.disableFaults(failing: "restore volumes at home")
+    try await simulation.move(to: "a")
+    await #expect(throws: MoveSimulation.Refusal.self) { try await simulation.move(to: .home) }
+    #expect(await simulation.sites["a"]?.volumes.data != nil)
+    #expect(
+      await simulation.record?.restore?.backup
+        == simulation.backups.last { $0.name.hasPrefix("f") }?.name)
+    try await simulation.move(to: "a")
+    #expect(await simulation.trace.count { $0.contains("replace claims at a") } == 1)
+    #expect(await simulation.serving == ["a"])
+    #expect(await simulation.problems == [])
+  }
+
+  @Test(
+    "terminates only the machines of an unfinished drill before a move, and records the approved backup"
+  )
+  func leftoverDrill() async throws {
+    let simulation = MoveSimulation(seed: 1, restoresVolumes: true)
+    for step in [
+      "terminate all but home", "switch traffic to a", "restore volumes at home", "prepare b",
+    ] {
+      await simulation.disableFaults(failing: step)
+      await #expect(throws: MoveSimulation.Refusal.self) {
+        switch step {
+        case "terminate all but home":
+          await simulation.save(at: .home)
+          try await simulation.drill(at: "b")
+        case "prepare b": try await simulation.move(to: "b", backup: "b1")
+        default:
+          try await simulation.move(to: SiteName(String(step.split(separator: " ").last ?? "")))
+        }
+      }
+    }
+    #expect(await simulation.trace.contains { $0.hasSuffix(" terminate b") })
+    #expect(await simulation.sites["a"]?.volumes.data != nil)
+    #expect(await simulation.record?.restore == ClusterRecord.Restore(backup: "b1", source: "a"))
+    #expect(await simulation.problems == [])
+  }
+
+  @Test("encodes site names as plain strings, also as dictionary keys")
+  func recordEncoding() throws {
+    let stored =
+      #"{"cluster":"c","destination":"a","drill":"b","former":"home","number":1,"passedDrills":{"b":7},"#
+      + #""place":"a","restore":{"source":"home"},"stage":"serving","target":"a","version":2}"#
+    let record = try JSONDecoder().decode(ClusterRecord.self, from: Data(stored.utf8))
+    #expect(record.former == .home && record.passedDrills?["b"] == 7)
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = .sortedKeys
+    #expect(String(decoding: try encoder.encode(record), as: UTF8.self) == stored)
+  }
+
+  @Test("trusts a record only if its generation is current and it accounts for all machines")
+  func evidence() {
+    var record = ClusterRecord(cluster: "c")
+    record.number = 5
+    func fault(_ stored: ClusterRecord?, seen: Int?, machines: [SiteName] = []) -> RecordFault? {
+      let evidence = RecordEvidence(generations: [seen], targetsWithMachines: machines)
+      guard case .failure(let fault) = evidence.verify(stored, initial: .init(cluster: "c"))
+      else { return nil }
+      return fault
+    }
+    #expect(fault(nil, seen: nil) == nil)
+    #expect(fault(nil, seen: 0) == .missing)
+    #expect(fault(nil, seen: nil, machines: ["a"]) == .missing)
+    #expect(fault(record, seen: 5) == nil)
+    #expect(fault(record, seen: 6) == .outdated(generation: 5, seen: 6))
+    record.drill = "a"
+    #expect(fault(record, seen: nil, machines: ["a", "b"]) == .unexplainedMachines(["b"]))
+    record.destination = "b"
+    #expect(fault(record, seen: nil, machines: ["a", "b"]) == nil)
+  }
+
+  @Test("a run that has lost the lock cannot start a step or change the record")
+  func takenOver() async throws {
+    let simulation = MoveSimulation(seed: 1)
+    await simulation.disableFaults()
+    let clock = InstantClock()
+    let seen = StoredRecord(ClusterRecord(cluster: "home"), version: nil)
+    let first = try await HeldRecord(taking: seen, for: .named("1"), simulation, clock: clock) {
+      _ in
+    }
+    try await first.check()
+    let now = try #require(try await simulation.read())
+    let second = try await HeldRecord(taking: now, for: .named("2"), simulation, clock: clock) {
+      _ in
+    }
+    await #expect(throws: Diagnostic.self) { try await first.check() }
+    await #expect(throws: Diagnostic.self) { try await first.change { $0.place = "a" } }
+    await first.release()
+    try await second.check()
+    #expect(await simulation.record?.run?.id == "2")
+  }
+}

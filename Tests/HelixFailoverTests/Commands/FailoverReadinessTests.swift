@@ -1,0 +1,67 @@
+import Foundation
+import HelixModel
+import TestSupport
+import Testing
+
+/// Runs `failover policy` and `failover status` against moto, with the real aws CLI.
+@Suite("failover readiness", .needsMoto)
+struct FailoverReadinessTests {
+  private let project: FailoverProject
+
+  init() throws { project = try FailoverProject() }
+
+  private func editCluster(_ old: String, _ new: String) throws {
+    let text = project.folder.text(of: "inventory/cluster.yaml")
+    try #require(text.contains(old))
+    try project.folder.write(text.replacing(old, with: new), to: "inventory/cluster.yaml")
+  }
+
+  @Test("reports a request that the policy does not allow", .long)
+  func denied() throws {
+    let policy = project.folder.text(of: "policy.json")
+    try project.folder.write(
+      policy.replacing("autoscaling:Describe*", with: "autoscaling:DescribePolicies"),
+      to: "policy.json")
+    let result = try run(
+      helixInfra, ["failover", "status", "dublin"], in: URL(filePath: project.folder.path),
+      environment: project.environment)
+    #expect(
+      result.status == 1 && result.errors.contains("AWS denied DescribeTags"), "\(result.all)")
+    #expect(result.errors.contains("helix-infra failover policy"), "\(result.all)")
+  }
+
+  @Test("grants access to the snapshot bucket only if cluster.yaml names no S3 keys")
+  func bucketAccess() throws {
+    #expect(project.folder.text(of: "policy.json").contains("s3:::backups/helix-infra/home/*"))
+    try editCluster(
+      "etcd-s3: true",
+      "etcd-s3: true, etcd-s3-access-key: { secret: a }, etcd-s3-secret-key: { secret: b }")
+    try project.writePolicy()
+    #expect(!project.folder.text(of: "policy.json").contains("s3:"))
+  }
+
+  @Test(
+    "warns once about each service that appears to be at the primary site",
+    .long)
+  func onSiteServices() throws {
+    let url: String = try #require(project.environment["AWS_ENDPOINT_URL"])
+    let address = url.replacing("http://", with: "")
+    try editCluster(
+      "etcd-s3: true", "etcd-s3: true, etcd-s3-insecure: true, etcd-s3-endpoint: \"\(address)\"")
+    try editCluster(
+      "  artifacts: { folder: artifacts }",
+      """
+        artifacts: { mirror: "\(url)/backups" }
+        registries:
+          mirrors:
+            docker.io: { endpoint: ["https://registry.lan:5000"] }
+            quay.io: { endpoint: ["https://mirror.example.org"] }
+      """)
+    let result = try project.helix("failover", "status")
+    for service in ["the snapshot bucket", "the k3s mirror", "a mirror of registry docker.io"] {
+      let warning = "warning: \(service) appears to be at the primary site"
+      #expect(result.errors.components(separatedBy: warning).count == 2, "\(result.all)")
+    }
+    #expect(!result.errors.contains("registry quay.io"), "\(result.all)")
+  }
+}

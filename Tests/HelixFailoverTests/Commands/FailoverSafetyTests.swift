@@ -1,0 +1,187 @@
+import Foundation
+import HelixFailover
+import HelixModel
+import TestSupport
+import Testing
+
+/// Tests the checks that precede any change, with the real aws CLI against moto.
+@Suite("failover safety checks", .needsMoto)
+struct FailoverSafetyTests {
+  private let project: FailoverProject
+
+  init() throws { project = try FailoverProject() }
+
+  private func expect(
+    _ result: ProcessResult, _ status: Int32, _ texts: String...,
+    sourceLocation: SourceLocation = #_sourceLocation
+  ) {
+    #expect(
+      result.status == status && texts.allSatisfy(result.all.contains),
+      "\(result.status): \(result.all)",
+      sourceLocation: sourceLocation)
+  }
+
+  private func upload(record text: String) throws {
+    let file = try project.folder.write(text, to: "record.json")
+    try project.aws("s3", "cp", file, FailoverProject.recordAddress)
+  }
+
+  /// Repairs the record with the primary site as active; the failback is then refused, because that site is down.
+  private func repair() throws -> ProcessResult {
+    try project.helix("failover", "back", "dublin", "--place", "home", "--auto-approve")
+  }
+
+  @Test("refuses and repairs undecodable, outdated or missing records, and rejects a newer format")
+  func faultyRecords() throws {
+    try upload(record: #"{"cluster": "ho"#)
+    expect(try project.helix("plan"), 4, "cannot be decoded", "--place home", "--place dublin")
+    let before = project.now
+    expect(try repair(), 4, "The cluster record was repaired")
+    #expect(try project.record().number >= before)
+    #expect(try !project.helix("history").output.contains("aborted"))
+
+    try project.write { $0.number = 1000 }
+    expect(try project.helix("plan"), 4, "is outdated", "has generation 1000")
+    try project.aws("s3", "rm", FailoverProject.recordAddress)
+    expect(try project.helix("plan"), 4, "is missing")
+    expect(
+      try project.helix("failover", "drill", "dublin", "--auto-approve"), 4, "is missing",
+      "--place home", "--place dublin", "--place frankfurt")
+
+    try upload(record: #"{"version": 3, "stage": "unheard-of"}"#)
+    expect(try project.helix("plan"), 4, "has unsupported format version 3")
+    expect(try repair(), 1, "has unsupported format version 3")
+    // Without the CLI, the record is unreachable.
+    expect(
+      try project.helix("plan", path: project.folder.file("empty")), 4,
+      "warning: cannot access the cluster record of home")
+  }
+
+  /// Returns a PATH whose `aws` runs these lines of shell, and then drops the conditions of a write.
+  private func storeWithoutConditions(_ lines: String) throws -> String {
+    let path = project.environment["PATH"] ?? ""
+    try project.folder.program(
+      """
+      #!/bin/sh
+      PATH='\(path)'
+      \(lines)
+      skip=
+      for word; do
+        shift
+        case $word in
+        --if-match | --if-none-match) skip=yes ;;
+        *) [ -n "$skip" ] || set -- "$@" "$word"; skip= ;;
+        esac
+      done
+      exec aws "$@"
+      """, "bin/aws")
+    return "\(project.folder.file("bin")):\(path)"
+  }
+
+  private func approveInTerminal(_ words: [String], path: String) throws -> String {
+    try run(
+      "/usr/bin/python3",
+      ExpectScript.arguments(typing: "dublin\n", at: "is accepted", into: [helixInfra] + words),
+      in: URL(filePath: project.folder.path),
+      environment: project.environment.merging(["PATH": path]) { $1 }
+    ).output
+  }
+
+  @Test(
+    "requires a terminal if the store ignores write conditions, and rereads the record after approval"
+  )
+  func ignoredConditions() throws {
+    try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
+    let back = ["failover", "back", "dublin", "--auto-approve"]
+    expect(
+      try project.helix(back, path: try storeWithoutConditions("")), 4,
+      "does not enforce conditional writes")
+
+    // Another operator completes the failover after this one has read the record.
+    let moved = try project.folder.write(
+      #"{"cluster": "home", "number": 9, "place": "dublin", "stage": "serving", "version": 1}"#,
+      to: "moved.json")
+    let path = try storeWithoutConditions(
+      """
+      case "$*" in *probe*--if-match*)
+        \(FailoverProject.policyVariable)= aws s3 cp --quiet \(moved) \(FailoverProject.recordAddress) ;;
+      esac
+      """)
+    let shown = try approveInTerminal(back, path: path)
+    #expect(shown.contains("does not enforce conditional writes"), "\(shown)")
+    #expect(shown.contains("this run no longer holds the failover lock"), "\(shown)")
+    #expect(try project.record().place == "dublin")
+  }
+
+  @Test(
+    "refuses if a later record was rolled back during the approval",
+    .long)
+  func rollbackDuringApproval() throws {
+    try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
+    let marker = FailoverProject.recordAddress.replacing("record.json", with: "generations/1000")
+    let path = try storeWithoutConditions(
+      """
+      case "$*" in *probe*--if-match*)
+        \(FailoverProject.policyVariable)= aws s3 cp --quiet inventory/aws.yaml \(marker) ;;
+      esac
+      """)
+    let shown = try approveInTerminal(["failover", "back", "dublin"], path: path)
+    #expect(shown.contains("generation 1000 has already been seen"), "\(shown)")
+    #expect(try project.record().destination == "dublin")
+  }
+
+  @Test(
+    "writes the record without conditions to a store that rejects them",
+    .long)
+  func rejectedConditions() throws {
+    try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
+    let path = try storeWithoutConditions(
+      """
+      case "$*" in *--if-*)
+        echo 'An error occurred (NotImplemented) when calling the PutObject operation' >&2
+        exit 254
+      esac
+      """)
+    let shown = try approveInTerminal(["failover", "back", "dublin"], path: path)
+    #expect(shown.contains("does not enforce conditional writes"), "\(shown)")
+    #expect(try project.record().destination == "home")
+  }
+
+  @Test("status checks the token, the SSH key and the source of k3s, and writes nothing", .long)
+  func readiness() throws {
+    let key = project.folder.file("id")
+    _ = try run("/usr/bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", key])
+    try project.folder.write(
+      "ansible_ssh_private_key_file: \(key)", to: "inventory/group_vars/all.yaml")
+    let hashless = try project.save("home", hoursAgo: 2, tokenHash: nil)
+    let foreign = try project.save("home", hoursAgo: 1, tokenHash: "0123456789ab")
+    let problems = [
+      "cannot decrypt snapshot \(foreign)", "none of this machine's SSH keys",
+      "sha256sum-amd64.txt",
+    ]
+    let unready = try project.helix("failover", "status", "dublin")
+    expect(unready, 1, problems[0], problems[1], problems[2], "run a drill to verify")
+    #expect(!unready.all.contains("openssl rand"))
+    expect(try project.helix("failover", "plan", "dublin", "--snapshot", foreign), 4, problems[0])
+    if isLongRun {
+      expect(
+        try project.helix("failover", "plan", "dublin"), 4,
+        "cannot verify the token of snapshot \(hashless)")
+    }
+
+    let own = try project.save("home", hoursAgo: 0)
+    try project.folder.write(
+      project.folder.text(of: "inventory/aws.yaml").replacing(
+        "authorized-keys: [",
+        with: "authorized-keys: [\(project.folder.text(of: "id.pub").dropLast()), "),
+      to: "inventory/aws.yaml")
+    let release = "artifacts/v1.29.1+k3s2"
+    try project.folder.write("k3s", to: "\(release)/k3s")
+    _ = try run(script: "cd \(project.folder.file(release)) && sha256sum k3s >sha256sum-amd64.txt")
+    let ready = try project.helix("failover", "status", "dublin")
+    #expect(
+      ready.output.contains(own) && !problems.contains(where: ready.all.contains), "\(ready.all)")
+    let written = try project.aws("s3api", "list-objects-v2", "--bucket", "backups")
+    #expect(!written.contains("helix-infra/"))
+  }
+}

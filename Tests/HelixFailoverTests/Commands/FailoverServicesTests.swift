@@ -1,0 +1,111 @@
+import Foundation
+import HelixModel
+import TestSupport
+import Testing
+
+/// The primary site's host refuses connections, so any attempt to stop it would fail.
+@Suite("failover to ECS", .needsMoto)
+struct FailoverServicesTests {
+  private let project: FailoverProject
+  private let zone: String
+
+  init() throws {
+    project = try FailoverProject()
+    zone = try project.aws(
+      "route53", "create-hosted-zone", "--name", "example.org", "--caller-reference", "one",
+      "--query",
+      "HostedZone.Id", "--output", "text"
+    ).trimmingCharacters(in: .newlines)
+    _ = try project.folder.write(
+      "- { hosts: localhost, roles: [helix.infra.aws_failover] }", to: "playbooks/site.yaml")
+    try declare(image: "nginx:1.27")
+  }
+
+  private func declare(image: String, check: String = #"echo "$HELIX_ADDRESSES" >checked"#) throws {
+    _ = try project.folder.write(
+      """
+      region: eu-central-1
+      targets:
+        front:
+          platform: ecs
+          services:
+            page: { image: "\(image)", port: 8080, public-port: 80, count: 2, environment: { NOTE: "it's: down" } }
+          checks: ['\(check)']
+          dns: { zone: \(zone), name: app.example.org, home: [203.0.113.7] }
+      """, to: "inventory/aws.yaml")
+    try project.writePolicy()
+  }
+
+  private func words(_ output: String) -> [String] {
+    output.split(whereSeparator: \.isWhitespace).map(String.init).sorted()
+  }
+
+  private func state() throws -> (tasks: [String], record: [String]) {
+    (
+      words(
+        try project.aws(
+          "ecs", "describe-services", "--cluster", "helix-home-front", "--services", "page",
+          "--query",
+          "services[0].desiredCount")),
+      words(
+        try project.aws(
+          "route53", "list-resource-record-sets", "--hosted-zone-id", zone, "--query",
+          "ResourceRecordSets[?Type=='A'].ResourceRecords[].Value", "--output", "text"))
+    )
+  }
+
+  @discardableResult
+  private func helix(_ arguments: String..., status: Int32 = 0) throws -> ProcessResult {
+    let result = try project.helix(arguments + ["--auto-approve"])
+    try #require(result.status == status, "\(result.all)")
+    return result
+  }
+
+  @Test("drills, fails over and back, and no changed template or drill stops serving tasks", .long)
+  func failover() throws {
+    if isLongRun {
+      try helix("failover", "drill", "front")
+      #expect(try state() == (["0"], []))
+      #expect(try helix("failover", "status").output.contains("drill     last passed"))
+    }
+    try helix("failover", "apply", "front")
+    let addresses = words(project.folder.text(of: "checked"))
+    #expect(try addresses.count == 2 && state() == (["2"], addresses))
+    let group = try project.aws(
+      "ecs", "describe-services", "--cluster", "helix-home-front", "--services", "page", "--query",
+      "services[0].loadBalancers[0].targetGroupArn", "--output", "text")
+    let health = try project.aws(
+      "elbv2", "describe-target-health", "--target-group-arn", words(group).joined())
+    #expect(health.contains("healthy"), "DNS was switched before the tasks received traffic")
+
+    #expect(
+      try helix("failover", "drill", "front", status: 4).errors.contains("may be receiving traffic")
+    )
+    try declare(image: "nginx:1.28")
+    let applied = try project.helix("apply", "--auto-approve")
+    #expect(applied.all.contains("would scale PageService to 0"), "\(applied.all)")
+    #expect(try state() == (["2"], addresses))
+    if isLongRun {
+      #expect(
+        try helix("failover", "apply", "front").errors.contains("keep their earlier settings"))
+    }
+
+    try helix("failover", "back", "front")
+    #expect(try state() == (["0"], ["203.0.113.7"]))
+    #expect(try project.aws("s3", "ls", "s3://backups") == "", "the cluster record was written")
+  }
+
+  @Test(
+    "a signal stops a drill in a later phase, and the drill stops its tasks",
+    .long)
+  func interruptedDrill() throws {
+    try declare(
+      image: "nginx:1.27", check: "kill -INT $(cat pid); false")
+    let result = try run(
+      "/bin/sh",
+      ["-c", #"echo $$ >pid; exec "$0" failover drill front --auto-approve"#, helixInfra],
+      in: URL(filePath: project.folder.path), environment: project.environment)
+    #expect(result.status == 130, "\(result.all)")
+    #expect(try state() == (["0"], []))
+  }
+}

@@ -1,0 +1,160 @@
+import Foundation
+import HelixCluster
+@testable import HelixFailover
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+/// Tests the script that servers run before k3s starts and every minute, with a stub curl that returns S3 responses.
+@Suite("the site check")
+struct SiteCheckTests {
+  private let folder: ScratchFolder
+
+  init() throws { folder = try ScratchFolder() }
+
+  /// Runs the script against a cluster record with the given fields.
+  private func check(
+    _ place: String, stage: String = "serving", generation: Int = 5, status: String = "200",
+    _ argument: String = ""
+  ) throws -> ProcessResult {
+    let record = """
+      {
+        "cluster" : "home",
+        "destination" : "frankfurt",
+        "number" : \(generation),
+        "place" : "\(place)",
+        "run" : {
+          "command" : "failover",
+          "place" : "home"
+        },
+        "stage" : "\(stage)"
+      }
+      """
+    _ = try folder.program("#!/bin/sh\ncat <<'END'\n\(record)\nstatus \(status)\nEND\n", "curl")
+    _ = try folder.program("#!/bin/sh\necho \"$*\" >>\(folder.path)/calls\n", "systemctl")
+    _ = try folder.program(
+      "#!/bin/sh\necho \"$*\" >>\(folder.path)/calls\n[ \"$2\" != get ] || echo master-1\n", "k3s")
+    _ = try folder.program("#!/bin/sh\n", "sleep")
+    return try run("set -- \(argument)\n\(SiteCheckFiles.text(at: "home"))")
+  }
+
+  private func run(_ original: String) throws -> ProcessResult {
+    var script = original
+    for (path, name) in [
+      (SiteCheckFiles.generation, "generation"), (SiteCheckFiles.resultFile, "answer"),
+      (HostPaths.state, "state"), (K3sPaths.movedMarker, "moved"), (K3sPaths.binary, "k3s"),
+      (K3sPaths.killScript, "none"),
+    ] {
+      script = script.replacing(path, with: folder.file(name))
+    }
+    return try TestSupport.run(
+      script: script,
+      environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
+  }
+
+  private func text(_ name: String) -> String? {
+    try? String(contentsOfFile: folder.file(name), encoding: .utf8)
+  }
+
+  @Test("allows k3s to start if this site is active or the active site is unknown")
+  func starts() throws {
+    #expect(try check("", status: "404").status == 0)
+    #expect(text("answer") == "here\n")
+    #expect(try check("home").status == 0)
+    #expect(text("answer") == "here\n")
+    for status in ["000", "403", "500"] {
+      #expect(try check("frankfurt", status: status).status == 0)
+      #expect(text("answer")?.hasPrefix("unknown ") == true)
+    }
+    #expect(text("moved") == nil && text("calls") == nil)
+  }
+
+  @Test(
+    "detects that curl 7.87 and later can sign S3 requests",
+    arguments: [("7.81.0", false), ("7.87.0", true), ("8.5.0", true), ("", false)])
+  func curlSigns(release: String, signs: Bool) throws {
+    _ = try folder.program("#!/bin/sh\necho 'curl \(release) (x86_64-pc-linux-gnu)'\n", "curl")
+    let result = try TestSupport.run(
+      script: InstalledSiteCheck.fact.request.command,
+      environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
+    #expect(result.output == (signs ? "signs\n" : ""))
+  }
+
+  @Test("prevents k3s from starting during and after a move to another site")
+  func staysOff() throws {
+    let moved = try check("frankfurt")
+    #expect(moved.status == 1 && moved.errors.contains("the cluster has moved to frankfurt"))
+    #expect(text("moved") == "frankfurt\n")
+    // The last known result applies while S3 is unreachable.
+    #expect(try check("", status: "000").status == 1)
+    #expect(try check("home", stage: "moving").status == 1)
+    #expect(text("calls") == nil)
+    #expect(try check("home").status == 0)
+    #expect(text("moved") == nil)
+  }
+
+  @Test("a missing, older or incomplete record does not start a fenced server")
+  func neverStarts() throws {
+    #expect(try check("frankfurt", generation: 1_798_000_000).status == 1)
+    #expect(try check("", status: "404").status == 1)
+    #expect(try check("home", generation: 1000).status == 1)
+    #expect(try check("home", stage: "", generation: 1_798_000_001).status == 1)
+    #expect(text("moved") == "frankfurt\n")
+    #expect(try check("home", generation: 1_798_000_001).status == 0)
+    #expect(text("moved") == nil)
+  }
+
+  @Test("a missing, older or incomplete record does not stop a running server, and is reported")
+  func neverStops() throws {
+    #expect(try check("home", generation: 8, "leave").status == 0)
+    #expect(try check("frankfurt", generation: 7, "leave").status == 0)
+    #expect(text("answer")?.contains("has generation 7, and this server has seen 8") == true)
+    #expect(try check("", status: "404", "leave").status == 0)
+    #expect(text("answer")?.hasPrefix("unknown the cluster record is missing") == true)
+    #expect(try check("home", stage: "", generation: 9, "leave").status == 0)
+    #expect(text("answer")?.hasPrefix("unknown the cluster record cannot be decoded") == true)
+    #expect(text("moved") == nil && text("calls") == nil)
+    let fact = InstalledSiteCheck.fact
+    let answer = FactAnswer(status: 0, output: try run(fact.request.command).output)
+    #expect(try fact.parse(answer).generation == 8)
+  }
+
+  @Test("reports a script that does not compare generations")
+  func outdatedScript() throws {
+    let command = InstalledSiteCheck.fact.request.command
+      .replacing(SiteCheckFiles.timer, with: try folder.write("", to: "timer"))
+      .replacing(SiteCheckFiles.script, with: folder.file("script"))
+    for (script, isOutdated) in [
+      ("404) place=$here", true), (SiteCheckFiles.text(at: "home"), false),
+    ] {
+      try folder.write(script, to: "script")
+      let output = try TestSupport.run(script: command).output
+      let check = try InstalledSiteCheck.fact.parse(FactAnswer(status: 0, output: output))
+      #expect(check.isOutdated == isOutdated)
+    }
+  }
+
+  @Test("keeps a server fenced if it was stopped before it read any record")
+  func stoppedOverSSH() throws {
+    try folder.write("frankfurt\n", to: "moved")
+    #expect(try check("", status: "404").status == 1)
+    _ = try run("\(ScriptLibrary.siteGeneration)\nremember 6\nremember 2")
+    #expect(try check("home", generation: 5).status == 1)
+    #expect(text("moved") == "frankfurt\n")
+  }
+
+  @Test("taints all nodes before it stops k3s, and removes the taint after a failback")
+  func taintsBeforeStopping() throws {
+    #expect(try check("frankfurt", "leave").status == 0)
+    let calls = try #require(text("calls"))
+    let taint = try #require(
+      calls.range(of: "kubectl taint nodes master-1 helix.infra/moved=:NoExecute"))
+    let stop = try #require(calls.range(of: "stop k3s.service"))
+    #expect(taint.lowerBound < stop.lowerBound)
+    #expect(try check("home", "leave").status == 0)
+    #expect(text("calls")?.contains("taint nodes master-1 helix.infra/moved-") == true)
+    #expect(text("answer") == "here\n")
+  }
+}

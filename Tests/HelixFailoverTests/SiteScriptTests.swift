@@ -1,0 +1,95 @@
+@testable import HelixFailover
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@Suite("scripts that fence a site, isolate a drill and wait for machines")
+struct SiteScriptTests {
+  private let folder: ScratchFolder
+
+  init() throws { folder = try ScratchFolder() }
+
+  /// Installs a stub that logs its arguments.
+  private func stub(_ name: String, _ body: String) throws {
+    _ = try folder.program("#!/bin/sh\necho \"$*\" >>\(folder.file("log"))\n\(body)\n", name)
+  }
+
+  private func run(_ script: String) throws -> ProcessResult {
+    let local = script.replacing("/usr/local/bin", with: folder.path)
+      .replacing("/etc/rancher", with: folder.file("rancher"))
+    return try TestSupport.run(
+      script: "set -eu\n\(local)", environment: ["PATH": "\(folder.path):/usr/bin:/bin"])
+  }
+
+  private func run(_ instruction: Instruction) throws -> ProcessResult {
+    guard case .run(let script) = instruction else { throw Diagnostic("not a script") }
+    return try run(script)
+  }
+
+  @Test("marks a host and disables k3s, and fails if k3s does not stop", arguments: [0, 1])
+  func fence(stopStatus: Int) throws {
+    try stub(
+      "systemctl", "case $* in 'cat k3s-agent.service') exit 1 ;; stop*) exit \(stopStatus) ;; esac"
+    )
+    let stop = K3sStop(host: "master-1", movedTo: "frankfurt").stop(activeSite: "frankfurt")
+    #expect(try Int(run(stop).status) == stopStatus)
+    #expect(folder.text(of: "rancher/helix-moved") == "frankfurt\n")
+    #expect(
+      folder.text(of: "log").replacing(/show .*\n/, with: "")
+        == "cat k3s.service\nstop k3s.service\ndisable --quiet k3s.service\ncat k3s-agent.service\n"
+    )
+  }
+
+  @Test("stops only workloads with external side effects, and suspends jobs")
+  func isolate() throws {
+    try stub(
+      "k3s",
+      """
+      case $* in
+      *'get deployments'*) printf '%s\\n' 'flux source ghcr.io/fluxcd/source' 'app web nginx' 'app mail postfix' ;;
+      *'get daemonsets'*) echo 'net tunnel busybox cloudflared' ;;
+      *'get cronjobs'*) echo 'app backup' ;;
+      esac
+      """)
+    #expect(
+      try run(DrillIsolation(host: "master-1", others: ["app/mail", "a/b"]).stop).status == 0)
+    let patched = folder.text(of: "log").split(separator: "\n").filter { $0.contains(" patch ") }
+      .map { $0.split(separator: " ")[3...6].joined(separator: " ") }
+    #expect(
+      patched == [
+        "flux patch deployments source", "app patch deployments mail",
+        "net patch daemonsets tunnel", "app patch cronjobs backup",
+      ])
+  }
+
+  @Test("waits until a new machine has printed its host keys", arguments: [true, false])
+  func hostKeys(arePrinted: Bool) throws {
+    try stub(
+      "aws",
+      """
+      case $* in
+      *describe-instances*) echo i-0a ;;
+      *--latest*) exit 254 ;;
+      *) echo '\(arePrinted ? "END" : "BEGIN") SSH HOST KEY KEYS' ;;
+      esac
+      """)
+    let location = SourceLocation(file: "aws.yaml", line: 1, column: 1)
+    let target = AWSSpec.Target(
+      name: Located("pilot", at: location), region: Located("eu-central-1", at: location),
+      instanceType: Located("t3.large", at: location), servers: 1, agents: 0)
+    let template = TargetTemplate(target: target, spec: AWSSpec(targets: [target]), cluster: "home")
+    #expect(try run(TargetMachines.haveKeys(template)).status == (arePrinted ? 0 : 1))
+    #expect(folder.text(of: "log").contains("helix-home-pilot-servers,helix-home-pilot-agents"))
+  }
+
+  @Test("lists no former stack if the credentials have no access to ECS")
+  func formerStacks() throws {
+    try stub("aws", "case $1 in ecs) echo AccessDenied >&2; exit 254 ;; *) echo '[]' ;; esac")
+    let stacks = FormerStacks(region: "eu-central-1", account: nil, cluster: "home", declared: [])
+    let listed = try run(try #require(stacks.requiredFacts.last).request.command)
+    #expect(listed.status == 0 && listed.output == "[]\n[]\n[]\n")
+    #expect(folder.text(of: "log").contains("contains(@, '/helix-home-')"))
+  }
+}

@@ -1,0 +1,182 @@
+import Foundation
+import HelixModel
+import HelixPlan
+import HelixSpec
+import TestSupport
+import Testing
+
+@testable import HelixFailover
+
+/// Runs a target's scripts with the real aws CLI, the operator's IAM policy and the delays of Tests/Doubles/AWS/strict.py.
+@Suite(
+  "instances and DNS records of a failover target",
+  .enabled(if: isLongRun && ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil))
+struct TargetMachinesTests: AWSShell {
+  private static let region = "eu-central-1"
+  private let folder: ScratchFolder
+  private let moto: Moto
+
+  init() throws {
+    folder = try ScratchFolder()
+    moto = try Moto()
+    try writePolicy()
+  }
+
+  private func writePolicy(dns: AWSSpec.DNSRecord? = nil) throws {
+    var spec = template().spec
+    spec.targets[0].dns = dns
+    let policy = OperatorPolicy(spec: spec, cluster: "home", snapshotBucket: nil)
+    try folder.write(policy.text, to: "policy.json")
+  }
+
+  private func template(servers: Int = 2) -> TargetTemplate {
+    let location = SourceLocation(file: "aws.yaml", line: 1, column: 1)
+    let target = AWSSpec.Target(
+      name: Located("pilot", at: location), region: Located(Self.region, at: location),
+      instanceType: Located("t3.large", at: location), servers: servers, agents: 0)
+    return TargetTemplate(target: target, spec: AWSSpec(targets: [target]), cluster: "home")
+  }
+
+  private func stack(servers: Int = 2) -> CloudStack {
+    let target = template(servers: servers)
+    return CloudStack(
+      template: target.template, machines: target, region: Self.region, account: nil,
+      cluster: "home", location: nil)
+  }
+
+  private func group(_ purpose: MachineGroup.Purpose) -> MachineGroup {
+    MachineGroup(
+      name: template().group("servers"), region: Self.region, account: nil, purpose: purpose,
+      after: [], location: nil)
+  }
+
+  func shell(_ script: String) throws -> ProcessResult { try shell(script, input: "") }
+
+  private func shell(_ script: String, input: String) throws -> ProcessResult {
+    var environment = Moto.environment(home: folder.path, moto)
+    environment["STRICT_AWS_POLICY"] = folder.file("policy.json")
+    let result = try run("/bin/sh", ["-c", script], input: input, environment: environment)
+    let denied = folder.text(of: "policy.json.denied")
+    try #require(denied.isEmpty, "the policy does not allow: \(denied)")
+    return result
+  }
+
+  @discardableResult
+  private func succeed(_ script: String, input: String = "") throws -> String {
+    let result = try shell("set -eu\n\(script)", input: input)
+    try #require(result.status == 0, "\(result.all)")
+    return result.output.trimmingCharacters(in: .newlines)
+  }
+
+  private func poll(_ script: String) throws {
+    let isMet = try (1...20).contains { _ in try shell(script).status == 0 }
+    try #require(isMet, "\(script)")
+  }
+
+  /// Plans a resource and runs its steps; without `waits`, the run is interrupted at the first wait.
+  private func apply(_ resource: some Resource, waits: Bool = true) throws {
+    guard case .change(let change) = try compare(resource) else {
+      throw Diagnostic("\(resource.address) has no change")
+    }
+    for instruction in change.steps.flatMap(\.instructions) {
+      switch instruction {
+      case .run(let script): try succeed(script)
+      case .feed(let feed): try succeed(feed.script, input: feed.input.displayText)
+      case .wait(let wait) where waits: try poll(wait.script)
+      default: return
+      }
+    }
+  }
+
+  private func machines() throws -> TargetMachines {
+    let fact = TargetMachines.fact(template())
+    return try fact.parse(try answer(fact.request))
+  }
+
+  /// Starts two servers and names their nodes.
+  private func startServers() throws -> [TargetMachine] {
+    try apply(stack())
+    try apply(group(.run(2)))
+    var found = try machines()
+    for index in found.all.indices { found.all[index].hostKey = "ssh-ed25519 AAAA" }
+    let naming = try found.assignNames("pilot", region: Self.region)
+    try succeed(try #require(naming))
+    try poll(TargetMachines.haveTags(template()))
+    let named = try machines().all
+    try #require(named.map(\.node) == ["pilot-server-1", "pilot-server-2"])
+    return named
+  }
+
+  @Test("restarts stopped servers with new addresses, and preserves their order")
+  func restart() throws {
+    let before = try startServers()
+    try apply(group(.stop))
+    try apply(group(.run(2)))
+    let after = try machines().all
+    #expect(after.map(\.node) == before.map(\.node) && after.map(\.id) == before.map(\.id))
+    #expect(Set(after.map(\.publicName)).isDisjoint(with: before.map(\.publicName)))
+    try apply(group(.terminate))
+    #expect(try !machines().exist)
+  }
+
+  @Test("counts every machine while it stops and while it restarts")
+  func transitions() throws {
+    _ = try startServers()
+    for purpose in [MachineGroup.Purpose.stop, .run(2)] {
+      try apply(group(purpose), waits: false)
+      for _ in 1...2 {
+        let found = try machines()
+        #expect(found.all.count + found.stopped == 2, "\(purpose)")
+      }
+    }
+  }
+
+  @Test("does not shrink a group whose machines are stopped")
+  func shrinkWhileStopped() throws {
+    _ = try startServers()
+    try apply(group(.stop))
+    if case .deferred = try compare(stack(servers: 1)) { return }
+    Issue.record("the smaller group would terminate a stopped server")
+  }
+
+  @Test("refuses to replace one of two servers automatically, and prints a working command")
+  func terminatedServer() throws {
+    let lost = try startServers()[1].id
+    let aws = "STRICT_AWS_POLICY= aws --region \(Self.region)"
+    try succeed("\(aws) ec2 terminate-instances --instance-ids \(lost)")
+    var servers = group(.run(2))
+    servers.hasServers = true
+    guard case .refused(let why) = try compare(servers) else {
+      Issue.record("a new server cannot join without quorum")
+      return
+    }
+    #expect(why.summary.hasPrefix("server \(lost) "))
+    try succeed(String(try #require(why.remedy?.split(separator: ": ").last)))
+    try apply(servers)
+    #expect(try machines().all.map(\.id).count { $0 != lost } == 2)
+  }
+
+  @Test("stops a machine that is still pending")
+  func stopPending() throws {
+    try apply(stack())
+    try apply(group(.run(1)), waits: false)
+    let states =
+      "aws ec2 describe-instances --output text --query 'Reservations[].Instances[].State.Name'"
+    #expect(try succeed(states).isEmpty, "EC2 lists a new machine with a delay")
+    try apply(group(.stop))
+    #expect(try succeed(states) == "stopped")
+  }
+
+  @Test("finds a wildcard record, which Route 53 lists with an escape")
+  func wildcard() throws {
+    let zone = try succeed(
+      "STRICT_AWS_POLICY= aws route53 create-hosted-zone --name example.org --caller-reference one"
+        + " --query HostedZone.Id --output text")
+    try writePolicy(dns: .route53(zone: zone, name: "*.Example.org.", home: []))
+    let record = DNSRecord(
+      zone: zone, name: "*.example.org", addresses: ["192.0.2.1"], region: Self.region,
+      location: nil)
+    try apply(record)
+    #expect(try record.current.parse(answer(record.current.request)).addresses == ["192.0.2.1"])
+  }
+}

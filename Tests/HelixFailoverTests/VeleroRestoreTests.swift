@@ -1,0 +1,283 @@
+@testable import HelixFailover
+import HelixModel
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+/// Simulates Velero's server by creating the same objects as vmware-tanzu/velero v1.18.1 pkg/podvolume.
+@Suite("Velero's backups and restores on a real API", RealAPI.required)
+struct VeleroRestoreTests {
+  private let cluster: VolumeCluster
+  private let restore: AWSSpec.Restore
+
+  init() throws {
+    cluster = try VolumeCluster()
+    restore = AWSSpec.Restore(.velero(schedule: "daily", namespace: cluster.namespace))
+    try cluster.create(
+      Self.object(
+        "Schedule", "name: daily",
+        "spec: { schedule: '0 2 * * *', template: { defaultVolumesToFsBackup: true } }"),
+      Self.object(
+        "BackupStorageLocation", "name: s3",
+        """
+        spec: { provider: aws, objectStorage: { bucket: b }, default: true },
+          status: { lastSyncedTime: '2026-01-01T00:00:00Z' }
+        """), VolumeCluster.volume("uploads"), VolumeCluster.volume("empty"))
+  }
+
+  private static func object(_ kind: String, _ metadata: String, _ fields: String) -> String {
+    "{ apiVersion: velero.io/v1, kind: \(kind), metadata: { \(metadata) }, \(fields) }"
+  }
+
+  /// Creates a backup; each volume is `NAME CLAIM PHASE SNAPSHOT`, with `-` for an absent value.
+  private func backup(
+    _ name: String, day: Int, phase: String = "Completed", _ volumes: [String]
+  ) throws {
+    try cluster.create(
+      Self.object(
+        "Backup", "name: \(name), labels: { velero.io/schedule-name: daily }",
+        "spec: {}, status: { phase: \(phase), startTimestamp: '2026-01-0\(day)T02:00:00Z' }"))
+    let owner = try owner("Backup", name)
+    let objects = volumes.map { volume in
+      let words = volume.split(separator: " ")
+      let claim = words[1] == "-" ? "" : "velero.io/pvc-name: \(words[1])"
+      return Self.object(
+        "PodVolumeBackup", "generateName: \(name)-, annotations: { \(claim) }, \(owner)",
+        """
+        spec: { pod: { namespace: NS, name: shop.1 }, volume: \(words[0]), node: worker-1,
+          backupStorageLocation: s3, repoIdentifier: '' },
+          status: { phase: \(words[2])\(words[3] == "-" ? "" : ", snapshotID: \(words[3])") }
+        """)
+    }
+    try cluster.create(objects.joined(separator: "\n---\n"))
+  }
+
+  private func owner(_ kind: String, _ name: String) throws -> String {
+    let uid = try cluster.get("\(kind.lowercased())s.velero.io \(name)", "{.metadata.uid}")
+    return
+      "ownerReferences: [{ apiVersion: velero.io/v1, kind: \(kind), name: \(name), uid: \(uid) }]"
+  }
+
+  private static let complete = [
+    "files uploads Completed a1", "spool empty Completed -", "media shared Completed b2",
+    "tmp - Completed c3",
+  ]
+
+  private func phases() throws -> VeleroPhases {
+    let objects = try cluster.objects()
+    return VeleroPhases(
+      objects: objects, schedule: try #require(restore.veleroSchedule),
+      volumes: objects.volumes(for: restore))
+  }
+
+  @Test("requires a completed PodVolumeBackup for each claim that is not excluded")
+  func coverage() throws {
+    func coverage(_ restore: AWSSpec.Restore?, _ backup: String? = nil) throws -> VolumeCoverage {
+      VolumeCoverage(try cluster.objects(), cluster.target(restore), backup: backup)
+    }
+    #expect(try coverage(restore).obstacle?.summary.hasSuffix("has no completed backup") == true)
+    try backup("monday", day: 1, Self.complete)
+    try backup("tuesday", day: 2, ["files uploads Failed -", "spool empty Completed -"])
+    try backup("wednesday", day: 3, phase: "PartiallyFailed", Self.complete)
+
+    let newest = try coverage(restore)
+    #expect(newest.backup?.name == "tuesday" && newest.entries[0].status == .covered)
+    #expect(newest.obstacle?.reason?.contains("/uploads (no completed PodVolumeBackup") == true)
+    #expect(newest.obstacle?.remedy?.contains("--backup monday") == true)
+    #expect(try coverage(restore, "monday").obstacle == nil)
+    #expect(
+      try coverage(restore, "wednesday").obstacle?.summary.contains("PartiallyFailed") == true)
+
+    try cluster.create(
+      VolumeCluster.volume("logs", .hostPath), VolumeCluster.volume("manual", isManual: true))
+    let reason = try coverage(restore, "monday").obstacle?.reason ?? ""
+    #expect(reason.contains("hostPath") && reason.contains("created manually"))
+    var excluding = restore
+    excluding.excluded = ["logs", "manual"].map { "\(cluster.namespace)/\($0)" }
+    excluding.paused = ["a/typo"]
+    let excluded = try coverage(excluding, "monday")
+    #expect(excluded.entries.map(\.status) == [.covered, .excluded, .excluded, .covered])
+    #expect(excluded.obstacle == nil && excluded.warnings.count == 1)
+    #expect(try coverage(nil).entries.allSatisfy { $0.status == .unconfigured })
+
+    try cluster.api.kubectl("create deployment velero --image velero/velero:v1.15.2")
+    let objects = try cluster.objects()
+    #expect(objects.veleroProblem(in: cluster.namespace, for: .restore) == nil)
+    #expect(
+      objects.veleroProblem(in: cluster.namespace, for: .drill)?.summary
+        == "Velero 1.15 is too old for a drill")
+  }
+
+  @Test("refuses namespaces whose claims would not work on EBS", .long)
+  func claimsAtEKS() throws {
+    var restore = restore
+    restore.namespaces = [cluster.namespace]
+    var target = cluster.target(restore)
+    func obstacle(_ objects: ClusterObjects) -> String? {
+      objects.obstacleToNamespaces(of: target, in: "monday")?.summary
+    }
+    try backup("monday", day: 1, Array(Self.complete.prefix(2)))
+    #expect(try obstacle(cluster.objects()) == nil)
+    let saved = try cluster.get(
+      "podvolumebackups.velero.io", #"{.items[?(@.spec.volume=="files")].metadata.name}"#)
+    try cluster.api.kubectl(
+      #"patch podvolumebackups.velero.io \#(saved) --type merge -p '{"status":{"progress":{"totalBytes":1073741825}}}'"#
+    )
+    let objects = try cluster.objects()
+    #expect(obstacle(objects)?.hasSuffix("/uploads do not fit into the claim's size") == true)
+    target.storageClasses = ["fast"]
+    #expect(obstacle(objects)?.contains(#"has the storage class "local-path""#) == true)
+  }
+
+  @Test("warns if the node agent would not run on elastic nodes", .long)
+  func nodeAgent() throws {
+    var target = cluster.target(restore)
+    target.autoscale = 0...1
+    for (toleration, warnings) in [("effect: NoExecute", 1), ("key: helix.infra/elastic", 0)] {
+      try cluster.api.kubectl(
+        "apply -f -",
+        input: """
+          apiVersion: apps/v1
+          kind: DaemonSet
+          metadata: { name: node-agent }
+          spec:
+            selector: { matchLabels: { a: b } }
+            template:
+              metadata: { labels: { a: b } }
+              spec: { containers: [{ name: a, image: b }], tolerations: [{ \(toleration), operator: Exists }] }
+          """)
+      #expect(try VolumeCoverage(cluster.objects(), target, backup: nil).warnings.count == warnings)
+    }
+  }
+
+  @Test("takes the final backup with the schedule's template, and waits for it to finish", .long)
+  func finalBackup() throws {
+    let change = try phases().backup(named: "final")
+    #expect(try cluster.run(change).count == 2)
+    #expect(
+      try cluster.get("backups.velero.io final", "{.spec}{.metadata.labels}")
+        == #"{"defaultVolumesToFsBackup":true}{"velero.io/schedule-name":"daily"}"#)
+    try setPhase("InProgress", of: "backups.velero.io final")
+    #expect(try cluster.run(change) == ["Velero has finished Backup final"])
+    try setPhase("Failed", of: "backups.velero.io final")
+    #expect(try cluster.run(change) == [])
+  }
+
+  private func setPhase(_ phase: String, of object: String) throws {
+    try cluster.api.kubectl(#"patch \#(object) --type merge -p '{"status":{"phase":"\#(phase)"}}'"#)
+  }
+
+  @Test("keeps backups paused and locations read-only until the restore, and throughout a drill")
+  func pausedBackups() throws {
+    func state() throws -> String {
+      try cluster.get(
+        "schedules.velero.io,backupstoragelocations.velero.io",
+        "{range .items[*]}{.spec.paused}{.spec.accessMode} {.spec.skipImmediately};{end}")
+    }
+    // The location's earlier synchronization must not satisfy the wait.
+    let listed = "Velero has listed the backups in location s3"
+    try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
+    #expect(try state() == "true ;ReadOnly ;")
+    #expect(try cluster.run(phases().readiness(for: nil)).contains(listed))
+    #expect(try WorkloadPause(objects: cluster.objects()).resume(.drill) == nil)
+    try cluster.run(WorkloadPause(objects: cluster.objects()).resume(.all))
+    #expect(try state() == "false true;ReadWrite ;")
+  }
+
+  @Test("restores through a pod without the application, and verifies each claim", .long)
+  func restoreFiles() throws {
+    try backup("monday", day: 1, Self.complete)
+    try cluster.run(cluster.objects().claimReplacement(for: restore))
+    #expect(try !phases().canContinue(restoring: "monday"))
+    try cluster.run(phases().restore("monday"))
+    let name = try cluster.get("restores.velero.io", "{.items[*].metadata.name}")
+    #expect(try phases().canContinue(restoring: "monday") && !phases().canContinue(restoring: "x"))
+
+    try cluster.create("{ apiVersion: v1, kind: ServiceAccount, metadata: { name: app } }")
+    for pod in ["shop.1", "shopx1"] { try restorePod(pod, with: name) }
+    let fields = [
+      ".metadata.name", ".metadata.labels.app", ".metadata.ownerReferences[*].kind",
+      ".spec.schedulingGates[*].name", ".spec.initContainers[*].image", ".spec.containers[*].image",
+      ".spec.initContainers[0].resources.requests.memory",
+      ".spec.initContainers[0].volumeMounts[*].mountPath",
+      ".spec.volumes[*].persistentVolumeClaim.claimName", ".spec.volumes[?(@.downwardAPI)].name",
+    ]
+    let pods = try cluster.get(
+      "pods", "{range .items[*]}\(fields.map { "{\($0)}" }.joined(separator: "|"));{end}"
+    ).split(separator: ";")
+    #expect(
+      pods[0].hasPrefix("helix-restore-skipped|shop|PersistentVolumeClaim|helix.infra/restore|"))
+    #expect(
+      pods[1].hasPrefix(
+        "shop.1|shop|PersistentVolumeClaim||velero|velero|2Gi|/restores/files|uploads|"))
+    #expect(
+      Set(pods[1].split(separator: "|").last?.split(separator: " ") ?? []) == [
+        "media", "spool", "tmp",
+      ])
+
+    // A Restore also completes if Velero skips the pod.
+    try setPhase("Completed", of: "restores.velero.io \(name)")
+    #expect(
+      try phases().failure(restoring: "monday")?.summary
+        == "Velero did not restore \(cluster.namespace)/uploads")
+    #expect(try !phases().canContinue(restoring: "monday"))
+    let uid = try cluster.get("pvc uploads", "{.metadata.uid}")
+    try cluster.create(
+      Self.object(
+        "PodVolumeRestore",
+        "name: a, labels: { velero.io/pvc-uid: \(uid) }, \(try owner("Restore", name))",
+        """
+        spec: { pod: { namespace: NS, name: shop.1 }, volume: files, snapshotID: a1, sourceNamespace: NS,
+          backupStorageLocation: s3, repoIdentifier: '' }, status: { phase: Completed }
+        """))
+    #expect(try phases().failure(restoring: "monday") == nil)
+    try cluster.run(phases().cleanup)
+    #expect(try cluster.get("pods,configmaps", "{.items[*].metadata.name}") == "")
+
+    // The next move starts from a snapshot that contains this Restore, and a backup that was still running.
+    #expect(try phases().canContinue(restoring: "monday"))
+    try backup("running", day: 2, phase: "InProgress", Self.complete)
+    try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
+    #expect(try !phases().canContinue(restoring: "monday"))
+    #expect(try cluster.get("backups.velero.io", "{.items[*].metadata.name}") == "monday")
+  }
+
+  /// Creates a pod as Velero does: with its init container, and after the modifiers (internal/resourcemodifiers).
+  private func restorePod(_ name: String, with restore: String) throws {
+    var pod = """
+      # YAML
+      { apiVersion: v1, kind: Pod,
+        metadata: { name: \(name), labels: { app: shop }, finalizers: [batch.kubernetes.io/job-tracking] },
+        spec: { serviceAccountName: app, automountServiceAccountToken: false,
+          initContainers: [
+            { name: restore-wait, image: velero, resources: {},
+              volumeMounts: [{ name: files, mountPath: /restores/files }, { name: media, mountPath: /restores/media }] },
+            { name: migrate, image: shop }],
+          containers: [{ name: shop, image: shop, resources: { requests: { memory: 2Gi } },
+            volumeMounts: [{ name: settings, mountPath: /etc/shop }] }],
+          volumes: [{ name: files, persistentVolumeClaim: { claimName: uploads } },
+            { name: media, persistentVolumeClaim: { claimName: shared } },
+            { name: settings, configMap: { name: pruned } }] } }
+      """
+    let document = try cluster.get("configmap \(restore)", "{.data.*}")
+    for rule in try JSONReader.read(document).mapping?["resourceModifierRules"]?.list ?? [] {
+      let conditions = rule.mapping?["conditions"]?.mapping
+      guard conditions?["groupResource"]?.text == "pods",
+        name.contains(try Regex(conditions?["resourceNameRegex"]?.text ?? "."))
+      else { continue }
+      let operations = (rule.mapping?["patches"]?.list ?? []).compactMap(\.mapping).map {
+        """
+        {"op": "\($0["operation"]?.text ?? "")", "from": "\($0["from"]?.text ?? "")",
+         "path": "\($0["path"]?.text ?? "")", "value": \($0["value"]?.text ?? "\"\"")}
+        """
+      }
+      let merge = rule.mapping?["mergePatches"]?.list?.first?.mapping?["patchData"]?.text
+      let patch = merge ?? "[\(operations.joined(separator: ","))]"
+      pod = try cluster.api.kubectl(
+        "patch --local -f - -o json --type \(merge == nil ? "json" : "merge") -p \(shellQuoted(patch))",
+        input: pod)
+    }
+    try cluster.api.kubectl("create -f -", input: pod)
+  }
+}

@@ -1,0 +1,96 @@
+@testable import HelixApp
+import HelixHost
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("files whose task is removed")
+struct ManagedFilesTests {
+  private static let copy: String = "{ copy: { dest: /etc/app/conf, src: conf } }"
+  private static let warning: String = "no longer managed on a, b: /etc/app/conf"
+  private static let site: PlanRequest = request("site.yaml")
+
+  private static func request(_ playbook: String) -> PlanRequest {
+    PlanRequest(inventory: "inventory", playbooks: [playbook])
+  }
+
+  private func project(_ task: String, _ request: PlanRequest) throws -> Project {
+    let kept = "{ copy: { dest: /etc/motd, content: hello }, tags: [motd] }"
+    let texts = [
+      "inventory/hosts.ini": "a ansible_host=192.0.2.1\nb ansible_host=192.0.2.2\n",
+      "site.yaml": "- import_playbook: app.yaml\n", "files/conf": "text\n",
+      "app.yaml": "- { hosts: all, become: true, tasks: [\(kept), \(task)] }\n",
+      "other.yaml": "- { hosts: all, become: true, tasks: [\(kept)] }\n",
+    ]
+    return try Project.load(request, catalogue: .core, reader: TextReader(texts: texts))
+  }
+
+  /// Returns the records after a run in which every resource has the given status.
+  private func applying(
+    _ task: String, _ request: PlanRequest = Self.site, status: ChangeStatus = .planned,
+    to records: SecretFiles.Records = ["a": [:], "b": [:]]
+  ) throws -> SecretFiles.Records {
+    let project = try project(task, request)
+    let fact = Fact.file("/etc/app/conf").request.id
+    let changes: [Change] = project.desired.resources.map { resource in
+      var change = Change(address: resource.address, action: .none, reason: "", status: status)
+      change.relied = [UsedFact(host: "a", fact: fact, summary: "")]
+      return change
+    }
+    var records = records
+    let plan = Plan(changes: changes, graph: try StepGraph([]))
+    project.managedFiles?.record(after: plan, done: [], in: &records)
+    return records
+  }
+
+  private func warnings(
+    _ task: String, _ request: PlanRequest = Self.site, after records: SecretFiles.Records
+  ) throws -> [String] {
+    try project(task, request).managedFiles?.warnings(records).map(\.summary) ?? []
+  }
+
+  @Test(
+    "warns until the next apply", arguments: ["site.yaml", "app.yaml"],
+    ["/etc/app/conf", "/etc/app"])
+  func removed(appliedBy playbook: String, dest: String) throws {
+    let task = "{ copy: { dest: \(dest), src: conf } }"
+    let records = try applying(task, Self.request(playbook))
+    #expect(try warnings(task, after: records).isEmpty)
+    #expect(try warnings("", after: records) == [Self.warning])
+    #expect(try warnings("", after: applying("", to: records)).isEmpty)
+  }
+
+  @Test("a partial run or another playbook neither reports nor forgets the file")
+  func otherRuns() throws {
+    var requests = Array(repeating: Self.site, count: 5) + [Self.request("other.yaml")]
+    requests[0].tags = ["motd"]
+    requests[1].skipTags = ["app"]
+    requests[2].limit = "a"
+    requests[3].targets = ["a/file:/etc/motd"]
+    requests[4].extraVariables = ["app=other"]
+    let records = try applying(Self.copy)
+    for request in requests {
+      #expect(try warnings("", request, after: records).isEmpty)
+      #expect(try warnings("", after: applying("", request, to: records)) == [Self.warning])
+    }
+  }
+
+  @Test(
+    "does not report a file that another task deletes or may write",
+    arguments: [
+      "{ file: { path: /etc/app/conf, state: absent } }",
+      "{ file: { path: /etc/app, state: absent } }",
+      "{ template: { dest: /etc/app, src: files/conf } }", "{ command: generate-conf }",
+    ])
+  func replaced(task: String) throws {
+    #expect(try warnings(task, after: applying(Self.copy)).isEmpty)
+  }
+
+  @Test("does not report a file that was deferred, or applied only by an earlier version")
+  func neverRecorded() throws {
+    let deferred = try applying(Self.copy, status: .deferred(Diagnostic("deferred")))
+    #expect(try warnings("", after: deferred).isEmpty)
+    #expect(try warnings("", after: ["a": ["a/file:/etc/app/conf\tcontent": "00"]]).isEmpty)
+  }
+}

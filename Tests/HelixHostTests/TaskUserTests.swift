@@ -1,0 +1,228 @@
+import Foundation
+@testable import HelixApp
+@testable import HelixHost
+import HelixModel
+import HelixPlan
+import HelixRun
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+/// A host on this machine whose login user is `nobody` with umask 027; setpriv(1) replaces sudo.
+private struct MultiUserShell: Shell, ShellProvider {
+  let host = TaskCall.testHost
+  var hasSudo = true
+  var rootUmask = "022"
+
+  func run(_ command: Command) async throws -> CommandOutput {
+    guard hasSudo || command.become == .never else { throw Diagnostic("sudo requires a password") }
+    var command = command
+    let (id, umask) =
+      switch command.become {
+      case .never: (65534, "027")
+      case .root: (0, rootUmask)
+      case .user("daemon"): (1, "022")
+      case .user(let name): throw Diagnostic("unknown user \(name)")
+      }
+    command.line = """
+      umask \(umask); \(command.become == .never ? "" : "SUDO_USER=nobody") \
+      setpriv --reuid \(id) --regid \(id) --clear-groups sh -c \(shellQuoted(command.line))
+      """
+    command.become = .never
+    return try await LocalShell(host: host).run(command)
+  }
+
+  func send(_ transfer: FileTransfer) async throws { throw Diagnostic("no transfer is expected") }
+  func close() async {}
+  func shell(to host: HelixModel.Host) async throws -> any Shell { self }
+  func closeAll() async {}
+}
+
+@Suite(
+  "file tasks run as the user that Ansible would use", .enabled(if: geteuid() == 0, "needs root"))
+struct TaskUserTests {
+  /// A root-owned directory that contains `home`, owned by the login user, and `app`, owned by `daemon`.
+  private let directory: SpecialCharacterFolder
+
+  init() throws {
+    directory = try SpecialCharacterFolder()
+    try shell("chmod 755 . ..; mkdir -m 755 home app; chown 65534:65534 home; chown 1:1 app")
+  }
+
+  @discardableResult
+  private func shell(_ script: String) throws -> String {
+    try run("sh", ["-c", "cd \(shellQuoted(directory.path)) && \(script)"]).output
+  }
+
+  private func state(_ names: String) throws -> [String] {
+    try shell("stat -c '%u:%g %a' \(names)").split(separator: "\n").map(String.init)
+  }
+
+  private func task(
+    _ module: String, _ name: String, _ arguments: [String: String] = [:], as user: Become = .never
+  ) -> TaskCall {
+    let here = SourceLocation(file: "site.yaml", line: 3, column: 7)
+    let required =
+      module == "copy" ? ["dest": directory(name), "content": "new\n"] : ["path": directory(name)]
+    let entries = required.merging(arguments) { $1 }.map { key, text in
+      Mapping.Entry(
+        key: key, keyLocation: here,
+        value: YAMLNode(Bool(text).map(Value.bool) ?? .text(text), at: here))
+    }
+    return TaskCall(
+      module: module, arguments: Mapping(entries), host: TaskCall.testHost, title: "a task",
+      become: user, location: here)
+  }
+
+  /// Applies the tasks, checks that the next plan is empty, and returns the first plan.
+  @discardableResult
+  private func converge(
+    _ tasks: [TaskCall], on shell: MultiUserShell = MultiUserShell()
+  ) async throws -> Plan {
+    let host = LocalTaskRunner(remote: shell)
+    let plan = try await host.plan(tasks)
+    #expect(plan.pending.count == tasks.count, "\(plan.changes)")
+    await host.apply(plan)
+    let next = try await host.plan(tasks)
+    #expect(next.pending == [] && next.deferred == [])
+    return plan
+  }
+
+  @Test("the login user creates files with its umask", arguments: [true, false])
+  func loginUser(hasSudo: Bool) async throws {
+    try shell("mkdir home/old; touch home/old/f; chown -R 65534:65534 home/old")
+    let plan = try await converge(
+      [
+        task("file", "home/d/bin", ["state": "directory"]),
+        task("copy", "home/d/bin/tool.conf", ["mode": "0600"]),
+        task("copy", "home/new/plain"),
+        task("copy", "home/script", ["mode": "+x"]),
+        task("file", "home/link", ["state": "link", "src": "d"]),
+        task("file", "home/old", ["state": "absent"]),
+      ], on: MultiUserShell(hasSudo: hasSudo))
+    #expect(
+      try state("home/d home/d/bin/tool.conf home/new home/new/plain home/script home/link")
+        == ["750", "600", "750", "640", "750", "777"].map { "65534:65534 \($0)" })
+    #expect(plan.warnings == [])
+    #expect(plan.pending.allSatisfy { $0.fields.last == FieldChange("user", after: "nobody") })
+    #expect(plan.requiresLock == hasSudo)
+  }
+
+  @Test("ansible_become_user owns new files, and a missing user defers the task")
+  func becomeUser() async throws {
+    try await converge([task("copy", "app/f", as: .user("daemon"))])
+    #expect(try state("app/f") == ["1:1 644"])
+    let plan = try await LocalTaskRunner(remote: MultiUserShell())
+      .plan([task("copy", "app/g", as: .user("missing"))])
+    #expect(plan.deferredScopes.map(\.reason) == ["unknown user missing"])
+  }
+
+  @Test("root uses its own umask")
+  func rootUmask() async throws {
+    let plan = try await converge(
+      [task("copy", "f", as: .root), task("file", "d", ["state": "directory"], as: .root)],
+      on: MultiUserShell(rootUmask: "077"))
+    #expect(try state("f d") == ["0:0 600", "0:0 700"])
+    #expect(plan.warnings == [])
+  }
+
+  @Test("a path that only root can write is written by root, with a warning")
+  func fallback() async throws {
+    let plan = try await converge([task("copy", "f")], on: MultiUserShell(rootUmask: "077"))
+    #expect(try state("f") == ["0:0 644"])
+    #expect(
+      plan.warnings.map(\.summary) == ["become: true is missing; the task runs as root anyway"])
+    #expect(plan.warnings.first?.location == SourceLocation(file: "site.yaml", line: 3, column: 7))
+  }
+
+  @Test("without sudo, a path that only root can see is deferred and never reported as absent")
+  func noRoot() async throws {
+    try shell("mkdir -m 700 private; touch private/f")
+    let plan = try await LocalTaskRunner(remote: MultiUserShell(hasSudo: false))
+      .plan([task("file", "private/f", ["state": "absent"])])
+    #expect(
+      plan.deferredScopes.map(\.reason) == ["cannot manage \(directory("private/f")) without root"])
+  }
+
+  @Test("existing files keep their owner and mode, and only root sets another owner")
+  func existing() async throws {
+    try shell("cd home; touch own left; chown 65534:65534 own; chmod 664 own; chmod 600 left")
+    let plan = try await converge([
+      task("copy", "home/own"), task("copy", "home/left"),
+      task("copy", "home/other", ["owner": "daemon"]),
+    ])
+    #expect(
+      try state("home/own home/left home/other") == ["65534:65534 664", "0:0 600", "1:0 644"])
+    #expect(plan.graph.steps.map { $0.user != nil } == [true, false, false])
+    #expect(plan.warnings.count == 2)
+  }
+
+  @Test("access checks use the directory owner that an earlier task sets")
+  func earlierTasks() async throws {
+    try shell("mkdir -m 700 given")
+    let owned = ["state": "directory", "owner": "nobody"]
+    try await converge([
+      task("file", "srv/site", owned, as: .root), task("copy", "srv/site/f"),
+      task("file", "given", owned, as: .root), task("copy", "given/f"),
+      task("file", "home/root", ["state": "directory"], as: .root), task("copy", "home/root/f"),
+    ])
+    #expect(
+      try state("srv/site/f given/f home/root/f")
+        == ["65534:65534 640", "65534:65534 640", "0:0 644"])
+  }
+
+  @Test("keeps a directory's set-group-ID bit if the user is not in its group")
+  func setGroupID() async throws {
+    try shell("cd home; mkdir a b; chown 65534:1 a b; chmod 2755 a b")
+    try await converge([
+      task("file", "home/a", ["mode": "g+w"]),
+      task("file", "home/b", ["state": "directory", "mode": "2770"]),
+    ])
+    #expect(try state("home/a home/b") == ["65534:1 2775", "65534:1 2770"])
+  }
+
+  @Test("recurse runs as root if an earlier task writes to the directory as root")
+  func recurseAfterRoot() async throws {
+    try await converge([
+      task("copy", "home/f", as: .root),
+      task("file", "home", ["recurse": "true", "owner": "nobody"]),
+    ])
+    #expect(try state("home/f") == ["65534:0 644"])
+  }
+
+  @Test("a copy into a directory needs access to that directory, not to its parent")
+  func intoDirectory() async throws {
+    var call = task("copy", "home")
+    call.sourceName = "f"
+    try await converge([call])
+    #expect(try state("home/f") == ["65534:65534 640"])
+  }
+}
+
+@Suite("tasks that need root")
+struct RootOnlyTasksTests {
+  private func warnings(invoker: String) -> [String] {
+    let hosts: [HostName] = ["a", "b"]
+    let tasks = RootOnlyTasks(
+      hosts.map {
+        TaskCall(
+          module: "ansible.builtin.apt", arguments: Mapping(), host: $0, title: "apt",
+          become: .never, location: SourceLocation(file: "site.yaml", line: 3, column: 7))
+      })
+    let answer = FactAnswer(
+      status: 0,
+      output: "id uid=0(root) gid=0(root) groups=0(root)\numask 0022\ninvoker \(invoker)\n")
+    var observation = Observation()
+    for query in tasks.facts {
+      observation.hosts[query.host] = .answered([query.request.id: answer])
+    }
+    return tasks.warnings(observation).map(\.summary)
+  }
+
+  @Test("a task without become gets one warning for all hosts, unless the login user is root")
+  func missingBecome() {
+    #expect(warnings(invoker: "ops") == ["become: true is missing; the task runs as root anyway"])
+    #expect(warnings(invoker: "") == [])
+  }
+}

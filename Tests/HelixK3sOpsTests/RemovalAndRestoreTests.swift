@@ -1,0 +1,165 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+/// Runs node removal and restore steps in a real shell with stubs for systemd and k3s.
+@Suite("removals and restores, in a shell")
+struct RemovalAndRestoreTests {
+  private let host: ShellHost
+
+  init() throws {
+    host = try ShellHost()
+    try host.program("systemctl", "true")
+  }
+
+  private func step(_ name: String, of fixture: String) throws -> Step {
+    let fixture = try #require(K3sCase.all.first { $0.name == fixture })
+    let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps
+    return try #require(steps.first { $0.id.name == name }, "\(steps.map(\.id))")
+  }
+
+  @Test("removing a node disables its k3s service")
+  func disablesService() throws {
+    for instruction in try step("stop", of: "remove-a-worker").instructions {
+      #expect(try host.run(instruction).status == 0)
+    }
+    #expect(try host.calls.contains("disable --quiet --now k3s-agent.service"))
+  }
+
+  @Test("deletes a lost node only if its Ready status is Unknown")
+  func deletesOnlyUnreachableNode() throws {
+    let first = try #require(try step("delete", of: "lost-server").instructions.first)
+    try host.program("k3s", "echo True")
+    #expect(try host.run(first).status == 1)
+    try host.program("k3s", "echo Unknown")
+    #expect(try host.run(first).status == 0)
+  }
+
+  @Test(
+    "a restore moves the other servers' etcd data aside so that they cannot restart the old cluster"
+  )
+  func movesOldDataAside() throws {
+    let data = "var/lib/rancher/k3s/server/db"
+    try host.write("old", to: "\(data)/etcd/member/db")
+    for instruction in try step("stop-master-1", of: "restore-a-snapshot").instructions {
+      #expect(try host.run(instruction).status == 0)
+    }
+    let files = try host.files(below: [data])
+    #expect(files.count == 1 && files.keys.allSatisfy { $0.contains("/etcd-before-restore-") })
+  }
+
+  @Test(
+    "a restore disables another server only if a reboot would start a new cluster there",
+    arguments: [("server: https://192.0.2.12:6443\n", false), ("cluster-init: true\n", true)])
+  func withoutJoinAddress(config: String, isDisabled: Bool) throws {
+    try host.write(config, to: "etc/rancher/k3s/config.yaml")
+    #expect(
+      try host.apply(step("stop-master-1", of: "restore-a-snapshot").instructions).status == 0)
+    #expect(try host.calls.contains("disable --quiet k3s.service") == isDisabled)
+  }
+
+  @Test("k3s is not uninstalled while a volume is mounted", arguments: [true, false])
+  func mountedVolume(isMounted: Bool) throws {
+    try host.program("awk", isMounted ? "echo /var/lib/kubelet/pods/one/volumes/data" : "true")
+    // The stub kills the shell that called it.
+    try host.program("k3s-agent-uninstall.sh", "echo uninstalled; kill $PPID")
+    let result = try host.run(NodeScripts.uninstallation(.agent))
+    #expect(result.output.contains("uninstalled") == !isMounted, "\(result.all)")
+  }
+
+  @Test("a failed restore recovers the previous data")
+  func failedRestore() throws {
+    let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
+    let data = "var/lib/rancher/k3s/server/db"
+    try host.write("old", to: "\(data)/etcd/member/db")
+    try host.program(
+      "k3s", "[ \"$1\" = server ] && cd \(host.path(data)) && mv etcd etcd-old-1 && mkdir etcd")
+    #expect(try host.run(reset).status == 1)
+    #expect(try host.read("\(data)/etcd/member/db") == "old")
+    #expect(try host.read("var/lib/helix-infra/k3s-restore") == "0\n")
+  }
+
+  @Test(
+    "a server that rejoins after a restore moves aside credentials that may be newer than the snapshot",
+    arguments: ["encryption-config.json", "passwd"])
+  func newerCredentials(file: String) throws {
+    let server = "var/lib/rancher/k3s/server"
+    try host.write("-----BEGIN CERTIFICATE-----", to: "\(server)/tls/server-ca.crt")
+    try host.write("key", to: "\(server)/cred/\(file)")
+    let hash = "sha256sum <\(K3sDataDirectory.standard.serverCA) | cut -c1-64"
+    for case .feed(let feed) in try step("detach-master-1", of: "restore-a-snapshot").instructions {
+      #expect(try host.run(.run(script: "\(hash) | {\n\(feed.script)\n}")).status == 0)
+    }
+    let files = try host.files(below: ["\(server)/cred"])
+    #expect(files.count == 1 && files.keys.allSatisfy { $0.contains("-before-restore-") })
+  }
+
+  @Test(
+    "an agent restarts after a restore, unless it belonged to another cluster",
+    arguments: [true, false])
+  func agentRejoins(isSameCluster: Bool) throws {
+    let agent = "var/lib/rancher/k3s/agent"
+    try host.write("-----BEGIN CERTIFICATE-----", to: "\(agent)/server-ca.crt")
+    let hash =
+      isSameCluster
+      ? "sha256sum <\(K3sDataDirectory.standard.agentCA) | cut -c1-64" : "echo another"
+    for case .feed(let feed) in try step("detach-worker-1", of: "restore-a-snapshot").instructions {
+      #expect(try host.apply([.run(script: "\(hash) | {\n\(feed.script)\n}")]).status == 0)
+    }
+    let call = isSameCluster ? "--no-block restart" : "stop"
+    #expect(try host.calls.filter { !$0.hasPrefix("show ") } == ["\(call) k3s-agent.service"])
+    let files = try host.files(below: [agent])
+    #expect(files.keys.map { $0.contains("/before-restore-") } == [!isSameCluster])
+  }
+
+  @Test(
+    "a restore deletes the Nodes of replaced machines and unreachable Nodes outside the inventory")
+  func staleNodes() throws {
+    let etcd = "var/lib/rancher/k3s/server/db/etcd"
+    try host.write("", to: "\(etcd)/helix-restored")
+    try host.program(
+      "k3s",
+      #"""
+      case $* in
+      *'get node worker-1 '*) echo another-machine ;;
+      *'get nodes '*) printf '%s Unknown\n' master-1 retired ;;
+      esac
+      """#)
+    let result = try host.apply(try step("forget", of: "restore-a-snapshot").instructions)
+    #expect(result.status == 0, "\(result.all)")
+    let deleted = try host.calls.compactMap { $0.firstMatch(of: /delete node (\S+)/)?.1 }
+    #expect(deleted == ["worker-1", "retired"])
+    #expect(try host.files(below: [etcd]).isEmpty)
+  }
+
+  @Test("the reset runs with k3s.environment, which overrides the user's file")
+  func resetEnvironment() throws {
+    let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
+    try host.write("HTTPS_PROXY=old\nno_proxy=own\n", to: "etc/systemd/system/k3s.service.env")
+    try host.program(
+      "systemctl",
+      #"echo "EnvironmentFiles=$ROOT/etc/systemd/system/k3s.service.env (ignore_errors=yes)""#)
+    try host.write("HTTPS_PROXY='a b'\n", to: "etc/rancher/k3s/helix-infra.env")
+    try host.program("k3s", #"echo "<$HTTPS_PROXY><$no_proxy>""#)
+    #expect(try host.run(reset).output.contains("<a b><own>"))
+  }
+
+  @Test("data that an interrupted run has restored is not restored again")
+  func restoredOnce() throws {
+    let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
+    try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/db")
+    try host.program("k3s", "echo 'restart without --cluster-reset flag now'")
+    let count = { try host.calls.count { $0.hasPrefix("server ") } }
+    #expect(try host.run(reset).status == 0)
+    #expect(try count() == 1)
+    // An earlier version of helix-infra leaves the restored data without a record.
+    try host.remove("var/lib/helix-infra/k3s-restore")
+    #expect(try host.run(reset).output.contains("an earlier run already restored the data"))
+    #expect(try host.read("var/lib/helix-infra/k3s-restore").count > 10)
+    #expect(try count() == 1)
+  }
+}

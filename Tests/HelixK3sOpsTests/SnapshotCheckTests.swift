@@ -1,0 +1,117 @@
+import HelixCluster
+@testable import HelixK3sOps
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("snapshot verification at the destination site")
+struct SnapshotCheckTests {
+  private static let keys = """
+    server-config etcd-s3-access-key {access}
+    server-config etcd-s3-secret-key {secret}
+    """
+  private let host: ShellHost
+
+  /// Fills a bucket with plain, compressed and truncated copies of a snapshot whose token is `password`.
+  private func fillBucket(password: String) throws {
+    let result = try host.apply([
+      .run(
+        script: """
+          mkdir -p "$ROOT/bucket" && cd "$ROOT/bucket"
+          { printf '\\000/bootstrap/%s\\000' "$(printf \(password) | sha256sum | cut -c1-12)"; seq 9999; } >plain
+          python3 -m zipfile -c one.zip plain
+          head -c 2000 one.zip >truncated.zip
+          """)
+    ])
+    try #require(result.status == 0, "\(result.all)")
+  }
+
+  init() throws {
+    host = try ShellHost()
+    try host.program(
+      "curl",
+      """
+      [ "$1 $2 $3" = '-K - -o' ] && cat >"$ROOT/request" || exit 2
+      name=$(sed -n 's|^url = "https://s3.us-east-1.amazonaws.com/backups/at%20home/\\(.*\\)"|\\1|p' "$ROOT/request")
+      grep -qx 'user = "access-value:secret-value"' "$ROOT/request" && cp "$ROOT/bucket/$name" "$4" || exit 22
+      """)
+  }
+
+  private func compare(_ name: String, keys: String = Self.keys) throws -> ComparisonOutcome {
+    let inventory = try K3sCaseCluster(
+      """
+      server master-1 fresh
+      server-config etcd-s3 true
+      server-config etcd-s3-bucket backups
+      \(keys)
+      """
+    ).inventory
+    let cluster = try K3sCluster(
+      try #require(inventory.cluster), inventory: inventory, managed: [])
+    var facts = FactReader(observation: Observation(), fingerprints: PlainFingerprints())
+    return try SnapshotCheck(cluster: cluster, name: name, folder: "at home", location: nil)
+      .compare(&facts)
+  }
+
+  @Test("escapes the S3 keys in the curl config")
+  func escapedKeys() throws {
+    let values = ["": "true", "-bucket": "b", "-access-key": "a", "-secret-key": #"b"c\d"#]
+    var settings = K3sSettings()
+    for (suffix, value) in values { settings["etcd-s3\(suffix)"] = .text(value) }
+    let config = try #require(SnapshotBucket(settings)).curlConfig(for: "name", options: [])
+    #expect(config.displayText.hasSuffix(#"user = "a:b\"c\\d""# + "\n"))
+  }
+
+  /// Runs the check, and expects that it leaves no file and puts no secret into an argument.
+  private func check(_ name: String) throws -> ProcessResult {
+    guard case .change(let change) = try compare(name) else { throw Diagnostic("no change") }
+    let result = try host.apply(change.steps.flatMap(\.instructions))
+    #expect(try host.files(below: ["var/lib"]).isEmpty)
+    let leftovers = try host.apply([.run(script: "ls /var/lib/helix-infra")])
+    #expect(leftovers.output.isEmpty, "\(leftovers.all)")
+    #expect(try host.calls.allSatisfy { !$0.contains("-value") })
+    return result
+  }
+
+  @Test(
+    "accepts a snapshot only if it was saved with the current token",
+    arguments: ["plain", "one.zip"])
+  func token(name: String) throws {
+    try fillBucket(password: "k3s-token-value")
+    let accepted = try check(name)
+    #expect(accepted.status == 0, "\(accepted.all)")
+    try fillBucket(password: "older")
+    let refused = try check(name)
+    #expect(
+      refused.status == 1 && refused.errors.contains("a token that differs"), "\(refused.all)")
+  }
+
+  @Test(
+    "reports a snapshot that is missing or damaged",
+    arguments: [
+      ("missing", "cannot download s3://backups/at home/missing"), ("truncated.zip", "corrupt"),
+    ])
+  func unusable(name: String, message: String) throws {
+    try fillBucket(password: "k3s-token-value")
+    let result = try check(name)
+    #expect(result.status == 1 && result.errors.contains(message), "\(result.all)")
+  }
+
+  @Test("downloads through the proxy of k3s.environment")
+  func proxy() throws {
+    try host.write("HTTPS_PROXY=http://proxy.example:3128\n", to: "etc/rancher/k3s/helix-infra.env")
+    try host.program("curl", #"echo "through $HTTPS_PROXY" >&2; exit 22"#)
+    #expect(try check("plain").errors.contains("through http://proxy.example:3128"))
+  }
+
+  @Test("refuses to run without S3 credentials")
+  func withoutKeys() throws {
+    guard case .refused(let diagnostic) = try compare("plain", keys: "") else {
+      throw Diagnostic("not refused")
+    }
+    #expect(diagnostic.remedy?.contains("etcd-s3-access-key") == true)
+  }
+}

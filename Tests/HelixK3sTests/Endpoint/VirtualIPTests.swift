@@ -1,0 +1,272 @@
+import HelixCluster
+@testable import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the virtual IP of the API")
+struct VirtualIPTests {
+  private static let address = "192.0.2.100"
+  private static let unassigned = "source 192.0.2.1\ninterface eth0\n"
+  private static let assigned = "holds\n\(unassigned)"
+
+  /// Plans three servers with the given fact output; servers not in `answers` report the virtual IP as free.
+  private func plan(_ answers: [HostName: String], profile: String = "fresh") throws -> Plan {
+    var cluster = try K3sCaseCluster(
+      (1...3).map { "server master-\($0) \(profile)" }.joined(separator: "\n"))
+    cluster.endpoint = Self.address
+    cluster.usesVirtualIP = true
+    let observation = try cluster.observation { host, fact in
+      guard "\(fact)".hasPrefix("shared-address") else { return nil }
+      return "\(answers[host] ?? Self.unassigned)whole\n"
+    }
+    return try planCluster(cluster, observation)
+  }
+
+  @Test("configures a free virtual IP with a distinct priority for each server")
+  func freeAddress() throws {
+    let texts = try configurations(plan([:]))
+    #expect(texts.count == 3)
+    let priorities = texts.values.compactMap { $0.firstMatch(of: /priority (\d+)/)?.1 }
+    #expect(Set(priorities).count == 3)
+    #expect(texts.values.allSatisfy { $0.contains("state BACKUP\n  nopreempt") })
+  }
+
+  @Test(
+    "refuses a virtual IP that is in use or that keepalived cannot manage",
+    arguments: [
+      ("answered\n\(unassigned)", "virtual IP \(address) is in use by another machine"),
+      (assigned, "virtual IP \(address) is already assigned to master-2"),
+      ("elsewhere\n\(unassigned)", "virtual IP \(address) is not on the same network as master-2"),
+      ("\(unassigned)uninstallable\n", "cannot install keepalived and curl on master-2"),
+      (
+        "\(unassigned)config vrrp_instance mine {\n",
+        "master-2 has an unmanaged keepalived configuration"
+      ),
+    ])
+  func refused(answer: String, summary: String) throws {
+    let refusals = try plan(["master-2": answer]).refusals
+    #expect(refusals.map(\.summary).contains(summary), "\(refusals)")
+  }
+
+  /// Returns the fact output of servers that run keepalived with the planned files, as modified by `edit`.
+  private func running(
+    edit: (_ config: inout String, _ check: inout String) -> Void = { _, _ in }
+  ) throws -> [HostName: String] {
+    let (configs, checks) = (try configurations(plan([:])), try files("k3s-api", plan([:])))
+    var answers: [HostName: String] = [:]
+    for (host, planned) in configs {
+      var (config, check) = (planned, checks[host] ?? "")
+      edit(&config, &check)
+      let lines =
+        config.split(separator: "\n").map { "config \($0)\n" }
+        + check.split(separator: "\n").map { "check \($0)\n" }
+      answers[host] = "\(Self.assigned)active\n" + lines.joined()
+    }
+    return answers
+  }
+
+  @Test("the plan shows the packages that it installs")
+  func packages() throws {
+    let changes = try plan(["master-2": "\(Self.unassigned)missing keepalived\n"]).changes
+    let installing = changes.filter {
+      $0.fields.contains(FieldChange("package keepalived", after: "installed"))
+    }
+    #expect(installing.map(\.address) == [VirtualIP.address(on: "master-2")])
+  }
+
+  @Test("warns about dropped VRRP traffic if several servers hold the virtual IP")
+  func multipleHolders() throws {
+    let plan = try plan(running())
+    #expect(
+      plan.warnings.contains { $0.reason?.contains("dropping VRRP") == true }, "\(plan.warnings)")
+  }
+
+  @Test(
+    "updates the health check of a released helix-infra without restarting k3s",
+    arguments: ["", " --noproxy '*'"])
+  func releasedCheck(noProxy: String) throws {
+    let answers = try running { config, check in
+      config = config.replacing("timeout 10", with: "timeout 2")
+      check = """
+        #!/bin/sh
+        exec curl\(noProxy) --silent --insecure --max-time 1 --output /dev/null https://127.0.0.1:6443/version
+
+        """
+    }
+    let updated = try plan(answers, profile: "server")
+    let changes = updated.changes.filter { $0.address.kind == VirtualIP.kind }
+    #expect(changes.map(\.action) == [.update, .update, .update])
+    #expect(changes.allSatisfy { $0.reason.contains("new health check") && $0.fields.count == 2 })
+    let current = try plan(running(), profile: "server")
+    let added = Set(updated.graph.steps.map(\.id)).subtracting(current.graph.steps.map(\.id))
+    #expect(added.map(\.name) == ["keepalived", "keepalived", "keepalived"])
+  }
+
+  @Test(
+    "the check fails if k3s is down, or if the API stays unready while a peer's is ready",
+    arguments: [
+      ("200", "500", "500", true), ("500", "500", "200", false), ("503", "200", "down", false),
+      ("slow", "down", "200", false), ("down", "200", "200", false),
+      // The check passes if quorum is lost or every server rejects the credentials.
+      ("slow", "500", "down", true), ("401", "401", "401", true),
+      // A leader election ends between the requests.
+      ("slow 200", "200", "200", true),
+      // An overloaded server releases the virtual IP only if a peer is ready.
+      ("hung", "hung", "500", true), ("hung", "200", "500", false),
+      ("no-certificate", "no-certificate", "no-certificate", true), ("down", "down", "down", false),
+    ])
+  func check(own: String, second: String, third: String, passes: Bool) throws {
+    var answers: [HostName: String] = [:]
+    for number in 1...3 {
+      answers[HostName("master-\(number)")] = "source 192.0.2.\(number)\ninterface eth0\n"
+    }
+    let script = try #require(try files("k3s-api", plan(answers))["master-1"])
+    let host = try ShellHost()
+    try host.program("sleep", ":")
+    // curl(1): 7 is a refused connection, 22 an HTTP error with --fail, 28 a timeout, and 58 a bad certificate.
+    try host.program(
+      "curl",
+      """
+      case "$*" in
+      *//127.0.0.1:6443/*) states='\(own)' ;;
+      *//192.0.2.2:6443/*) states=\(second) ;;
+      *//192.0.2.3:6443/*) states=\(third) ;;
+      *) exit 7 ;;
+      esac
+      state=${states%% *}
+      [ "$(grep -c '127.0.0.1:6443/readyz' "$ROOT/calls")" -lt 2 ] || state=${states##* }
+      [ "$state" != down ] || exit 7
+      case "$state $*" in hung*) exit 28 ;; no-certificate*--cert*) exit 58 ;; esac
+      case "$*" in *server/tls/client-admin.crt*client-admin.key*/readyz) ;; *) state=401 ;; esac
+      case "$state $*" in slow*) exit 28 ;; [45]*--fail*) exit 22 ;; esac
+      """)
+    #expect((try host.run(.run(script: script)).status == 0) == passes)
+    #expect(try host.calls.allSatisfy { $0 == "1" || $0.contains("--noproxy *") })
+  }
+
+  @Test("the check uses a custom data directory and brackets IPv6 peers")
+  func checkInputs() throws {
+    var cluster = try K3sCaseCluster(
+      "server master-1 fresh\nserver master-2 fresh\nconfig data-dir /srv/k3s")
+    cluster.endpoint = "2001:db8::100"
+    cluster.usesVirtualIP = true
+    let k3s = try K3sCluster(
+      #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
+    let resource = VirtualIP(
+      cluster: k3s, member: k3s.servers[0], ipAddress: "2001:db8::100", location: cluster.here)
+    var observation = Observation()
+    for (index, query) in resource.requiredFacts.enumerated() {
+      let output = "source 2001:db8::\(index + 1)\ninterface eth0\nwhole\n"
+      observation.hosts[query.host] = .answered([
+        query.request.id: FactAnswer(status: 0, output: output)
+      ])
+    }
+    var facts = FactReader(observation: observation, fingerprints: PlainFingerprints())
+    guard case .change(let change) = try resource.compare(&facts) else {
+      throw Diagnostic("no change")
+    }
+    let diff = try #require(change.fields.last?.diff)
+    #expect(diff.contains("/srv/k3s/server/tls") && diff.contains("[2001:db8::2]:6443"), "\(diff)")
+  }
+
+  @Test("a server reports its own address and interface, whether or not it holds the virtual IP")
+  func fact() throws {
+    let host = try ShellHost()
+    for name in ["systemctl", "timeout"] { try host.program(name, "true") }
+    for holds in [true, false] {
+      try host.program(
+        "ip",
+        """
+        case "$*" in
+        *'show to \(Self.address)') ! \(holds) || echo '2: eth0 inet \(Self.address)/32' ;;
+        *'-4 address show dev eth0'*) printf '2: eth0 inet %s/24\\n' \(Self.address) 192.0.2.1 ;;
+        *route*) echo '\(Self.address) dev eth0 src 192.0.2.1 uid 0' ;;
+        neighbour*) echo lladdr ;;
+        esac
+        """)
+      let holder = try host.ask(VirtualIPState.fact(Self.address))
+      #expect(holder.hasVirtualIP == holds && holder.isInUseElsewhere == !holds && holder.isActive)
+      #expect(holder.source == "192.0.2.1" && holder.interface == "eth0" && !holder.isBehindRouter)
+    }
+  }
+
+  @Test("a stale neighbor table entry does not mark the virtual IP as in use")
+  func staleNeighbour() throws {
+    let host = try ShellHost()
+    try host.program("systemctl", "exit 3")
+    try host.program("timeout", "exit 124")
+    try host.write("\(Self.address) dev eth0 lladdr 02:00:00:00:00:01 STALE\n", to: "neighbours")
+    try host.program(
+      "ip",
+      """
+      case "$*" in
+      *route*) echo '\(Self.address) dev eth0 src 192.0.2.1 uid 0' ;;
+      'neighbour flush to \(Self.address)') : >"$ROOT/neighbours" ;;
+      'neighbour show \(Self.address)') cat "$ROOT/neighbours" ;;
+      esac
+      """)
+    #expect(try !host.ask(VirtualIPState.fact(Self.address)).isInUseElsewhere)
+  }
+
+  @Test("the plan shows the keepalived configuration as a diff")
+  func diff() throws {
+    let change = try #require(try plan([:]).changes.first { $0.address.kind == VirtualIP.kind })
+    let field = try #require(change.fields.first)
+    #expect(field.after == nil && field.diff?.contains("\n+  state BACKUP\n") == true)
+  }
+
+  @Test(
+    "missing programs are installed with the host's package manager",
+    arguments: [
+      (["dnf", "curl"], "dnf install -y --setopt=install_weak_deps=False keepalived"),
+      (
+        ["zypper", "apt-get"],
+        "600 zypper --non-interactive install --no-recommends keepalived curl"
+      ),
+      (["keepalived", "curl"], ""),
+      (["zypper", "transactional-update"], nil),
+      (["curl"], nil),
+    ] as [([String], String?)])
+  func installation(programs: [String], call: String?) throws {
+    let host = try ShellHost.withSystemd()
+    for name in programs {
+      // zypper(8): 106 means that a repository was skipped.
+      try host.root.program(
+        """
+        #!/bin/sh
+        echo ${ZYPP_LOCK_TIMEOUT-} \(name) "$@" >>calls
+        for program in keepalived curl; do /bin/ln -sf /bin/true "bin/$program"; done
+        exit \(name == "zypper" ? 106 : 0)
+        """, "bin/\(name)")
+    }
+    let isolated = "PATH=$PWD/bin\n"
+    try host.stub("systemctl", "exit 3")
+    let fact = VirtualIPState.fact(Self.address)
+    let answer = try host.run(script: isolated + fact.request.command).output
+    #expect(
+      try fact.parse(FactAnswer(status: 0, output: answer)).cannotInstallPackages == (call == nil))
+    let step = try #require(try plan([:]).graph.steps.first { $0.id.name == "keepalived" })
+    guard case .run(let script) = step.instructions[0] else { throw Diagnostic("no script") }
+    #expect(try host.apply(isolated + script).status == (call == nil ? 1 : 0))
+    #expect(try host.calls.joined() == call ?? "")
+  }
+
+  /// Returns the planned keepalived.conf of each server.
+  private func configurations(_ plan: Plan) throws -> [HostName: String] {
+    try files("keepalived.conf", plan)
+  }
+
+  private func files(_ name: String, _ plan: Plan) throws -> [HostName: String] {
+    var texts: [HostName: String] = [:]
+    for step in plan.graph.steps {
+      for case .write(let file) in step.instructions where file.path.hasSuffix("/\(name)") {
+        texts[try #require(step.host)] = file.content.plain
+      }
+    }
+    return texts
+  }
+}

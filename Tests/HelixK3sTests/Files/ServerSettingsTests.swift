@@ -1,0 +1,114 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("settings that affect a server's next start")
+struct ServerSettingsTests {
+  private func scenario(_ line: String = "", installed: String = "") throws -> K3sScenario {
+    var scenario = try K3sScenario(
+      "server master-1 server", "server master-2 server", "server master-3 server", line)
+    for host in scenario.cluster.hosts {
+      try scenario.setConfig(of: host.name.rawValue, adding: installed)
+    }
+    return scenario
+  }
+
+  @Test("a server that was migrated from SQLite gets a join address without a restart")
+  func joinAddress() throws {
+    var scenario = try scenario()
+    try scenario.setConfigFile(
+      of: "master-1", to: "node-name: master-1\ntoken-file: \(K3sPaths.token)\n")
+    #expect(try scenario.plan().changedAddresses == ["master-1/k3s-config"])
+    #expect(
+      try scenario.writtenConfig(on: "master-1")?["server"]?.plain == "https://192.0.2.12:6443")
+  }
+
+  @Test(
+    "an adopted server with an unmigrated unit gets a join address without a restart",
+    arguments: [nil, "# mine\ndebug: false"])
+  func adoptedJoinAddress(config: String?) throws {
+    var (scenario, adopted) = (
+      try scenario(), K3sInstallation(command: "server --node-name master-1")
+    )
+    adopted.files[K3sInstallation.config] = config
+    adopted.files["var/lib/rancher/k3s/server/db/state.db.migrated"] = ""
+    try scenario.adopt("master-1", adopted)
+    let plan = try scenario.plan()
+    try #require(plan.changedAddresses == ["master-1/k3s-config"])
+    let host = try adopted.makeHost()
+    try host.program("k3s", "")
+    #expect(try host.apply(plan.graph.steps.flatMap(\.instructions)).status == 0)
+    adopted.files[K3sInstallation.config] = try host.read(K3sInstallation.config)
+    let settings = try #require(try adopted.settings()).all
+    #expect(settings["server"]?.plain == "https://192.0.2.12:6443" && settings["token-file"] != nil)
+    #expect(try host.read(K3sInstallation.config).hasPrefix(config ?? ""))
+    try scenario.adopt("master-1", adopted)
+    #expect(try scenario.plan().changedAddresses == [])
+  }
+
+  @Test(
+    "refuses to remove a protected API server argument that a released helix-infra wrote in quotes",
+    arguments: ["encryption-provider-config", "service-account-issuer"])
+  func guardedArgument(name: String) throws {
+    let plan = try scenario(installed: "kube-apiserver-arg:\n  - '--\(name)=/a'").plan()
+    #expect(plan.refusals.contains { $0.summary.hasPrefix(name) })
+  }
+
+  @Test(
+    "refuses to add, change or remove a protected API server argument stored as a secret",
+    arguments: ["encryption-provider-config", "service-account-issuer"],
+    [(nil, "/canary"), ("/canary", nil), ("/canary", "/canary2"), ("/canary", "/canary")]
+      as [(String?, String?)])
+  func guardedSecret(name: String, value: (old: String?, new: String?)) throws {
+    var scenario = try scenario(
+      value.new == nil ? "" : "server-config kube-apiserver-arg [{argument}]",
+      installed: value.old.map { "kube-apiserver-arg:\n  - \"\(name)=\($0)\" # secret" } ?? "")
+    scenario.secrets["argument"] = "--\(name)=\(value.new ?? "")"
+    let refusals = try scenario.plan().refusals
+    #expect(refusals.contains { $0.summary.hasPrefix(name) } == (value.old != value.new))
+    #expect(!"\(refusals)".contains("canary"))
+  }
+
+  @Test("accepts an issuer from a secret if it follows the default issuer")
+  func stagedSecretIssuer() throws {
+    var scenario = try scenario("server-config kube-apiserver-arg [{first},{second}]")
+    scenario.secrets["first"] =
+      "service-account-issuer=https://kubernetes.default.svc.cluster.local"
+    scenario.secrets["second"] = "service-account-issuer=https://canary"
+    #expect(try scenario.plan().refusals == [])
+  }
+
+  @Test("warns about a cpu-manager-policy change stored as a secret")
+  func secretPolicy() throws {
+    var scenario = try scenario("config kubelet-arg [{argument}]")
+    scenario.secrets["argument"] = "cpu-manager-policy=static"
+    #expect(try "\(scenario.plan())".contains("changing cpu-manager-policy on master-1"))
+  }
+
+  @Test(
+    "refuses a new agent-token-file unless it contains the current token",
+    arguments: ["current", "other", ""])
+  func agentTokenFile(content: String) throws {
+    var scenario = try scenario(
+      "server-config agent-token-file /new", installed: "agent-token-file: /old")
+    for host in scenario.cluster.hosts.map(\.name) {
+      scenario.answers["\(host)/k3s-state"] =
+        try K3sScenario.profile("server", "k3s-state") + "agent-password current\n"
+      scenario.answers["\(host)/k3s-agent-token-file"] = "token-password \(content)\n"
+    }
+    #expect(
+      try scenario.plan().refusals.contains { $0.summary.contains("agent-token-file") }
+        == (content != "current"))
+  }
+
+  @Test("refuses to change supervisor-metrics in a rolling restart")
+  func supervisorMetrics() throws {
+    let refusal = try scenario("server-config supervisor-metrics true").plan().refusals.first
+    #expect(
+      refusal?.summary.hasPrefix("cannot change supervisor-metrics from false to true") == true)
+  }
+}

@@ -1,0 +1,129 @@
+@testable import HelixK3sOps
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("the token files of nodes")
+struct TokenFileTests {
+  private static let prefix = "K10\(K3sCaseCluster.ca)::"
+  private static let agentToken = "server-config agent-token {agent-secret}"
+
+  private func running(_ lines: String, serverConfig: String = "") throws -> K3sScenario {
+    var scenario = try K3sScenario("server master-1 server", "agent worker-1 agent", lines)
+    try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11", serverConfig)
+    try scenario.setConfig(of: "worker-1", adding: "node-ip: 192.0.2.21")
+    return scenario
+  }
+
+  private func withAgentToken(_ lines: String = "") throws -> K3sScenario {
+    try running("\(Self.agentToken)\n\(lines)", serverConfig: "agent-token: agent-secret")
+  }
+
+  @Test("with agent-token, agents get the agent token and servers get the cluster token")
+  func newCluster() throws {
+    let scenario = try K3sScenario(
+      Self.agentToken, "server master-1 fresh", "server master-2 fresh", "agent worker-1 fresh")
+    #expect(
+      try scenario.writtenContent(K3sPaths.token, on: "worker-1")
+        == "\(Self.prefix)node:agent-secret\n")
+    #expect(
+      try scenario.writtenContent(K3sPaths.token, on: "master-2")
+        == "\(Self.prefix)server:k3s-token\n")
+  }
+
+  @Test(
+    "token rotate does not change agents if agent-token is set",
+    arguments: ["node:agent-secret", "server:k3s-token"])
+  func rotation(credentials: String) throws {
+    var scenario = try withAgentToken("rotate token")
+    scenario.secrets["k3s-token"] = "new"
+    try scenario.setTokenFile(of: "worker-1", to: "\(Self.prefix)\(credentials)\n")
+    #expect(try scenario.plan().restartedHosts == ["master-1"])
+    #expect(try scenario.writtenContent(K3sPaths.token, on: "worker-1") == nil)
+  }
+
+  @Test("refuses to change the agent token of a running server, even if it is the only server")
+  func changedAgentToken() throws {
+    var changed = try withAgentToken()
+    try changed.setTokenFile(of: "worker-1", to: "\(Self.prefix)node:agent-secret\n")
+    #expect(try changed.plan().changedAddresses == [])
+    changed.secrets["agent-secret"] = "new"
+    let added = try running(Self.agentToken)
+    let removed = try running("", serverConfig: "agent-token: agent-secret")
+    for scenario in [changed, added, removed] {
+      let refusal = try scenario.plan().refusals.first
+      #expect(refusal?.summary.contains("cannot change agent-token") == true)
+      #expect(refusal?.remedy?.contains("helix-infra token rotate") == true)
+    }
+  }
+
+  @Test("a new value of agent-token on the servers restarts the agents that have the old one")
+  func newAgentToken() throws {
+    var scenario = try running(Self.agentToken, serverConfig: "agent-token: new")
+    try scenario.setTokenFile(of: "worker-1", to: "\(Self.prefix)node:agent-secret\n")
+    scenario.secrets["agent-secret"] = "new"
+    #expect(try scenario.plan().restartedHosts == ["worker-1"])
+  }
+
+  @Test("an agent whose token file is corrected during a restart can still roll back")
+  func rollback() throws {
+    let steps = try withAgentToken("agent-config debug true").plan().graph.steps
+    let script = try #require(steps.first { $0.id.name == "restart" }?.instructions.first?.script)
+    #expect(script.contains("\nfiles='\(K3sPaths.token) \(K3sPaths.config)'\n"))
+    #expect(script.contains("\ncan_roll_back=true\n"))
+  }
+
+  @Test("no agent joins while the servers have an agent token that cluster.yaml does not name")
+  func undeclaredAgentToken() throws {
+    let files = [
+      "etc/k3s.env": "K3S_AGENT_TOKEN='agent-secret'\n",
+      "var/lib/rancher/k3s/server/agent-token": "\(Self.prefix)node:agent-secret\n",
+    ]
+    for isDeclared in [false, true] {
+      var scenario = try running(
+        "server master-2 server\nagent worker-2 fresh\n\(isDeclared ? Self.agentToken : "")")
+      try scenario.setConfig(of: "master-2", adding: "node-ip: 192.0.2.12")
+      for server in ["master-1", "master-2"] {
+        try scenario.setHostFiles(
+          of: server, files, properties: "EnvironmentFiles=$ROOT/etc/k3s.env (ignore_errors=yes)\n")
+      }
+      let refusals = try scenario.plan().refusals
+      #expect(refusals.map { $0.summary.contains("agent token") } == (isDeclared ? [] : [true]))
+    }
+  }
+
+  @Test("an agent token with surrounding whitespace is refused, because no agent could send it")
+  func agentTokenWithWhitespace() throws {
+    var scenario = try K3sScenario(Self.agentToken, "server master-1 fresh", "agent worker-1 fresh")
+    scenario.secrets["agent-secret"] = "pasted "
+    let refusal = try scenario.plan().refusals.first
+    #expect(refusal?.summary.contains("whitespace") == true)
+    #expect(refusal?.remedy?.contains("helix-infra token rotate") == true)
+  }
+
+  @Test("a new cluster gets the token without surrounding whitespace")
+  func trimmed() throws {
+    var scenario = try K3sScenario("server master-1 fresh", "agent worker-1 fresh")
+    scenario.secrets["k3s-token"] = " pasted \t"
+    #expect(try scenario.writtenContent(K3sPaths.token, on: "master-1") == "pasted\n")
+    #expect(
+      try scenario.writtenContent(K3sPaths.token, on: "worker-1") == "\(Self.prefix)server:pasted\n"
+    )
+  }
+
+  @Test(
+    "trailing whitespace in token files causes no change, whether or not the secret has it",
+    arguments: [" ", "\t", "\u{A0}"], [true, false])
+  func builtWithWhitespace(blank: String, isInSecret: Bool) throws {
+    var scenario = try running("")
+    scenario.secrets["k3s-token"] = "k3s-token" + (isInSecret ? blank : "")
+    try scenario.setTokenFile(of: "master-1", to: "k3s-token\(blank)\n")
+    try scenario.setTokenFile(of: "worker-1", to: "\(Self.prefix)server:k3s-token\(blank)\n")
+    #expect(try scenario.plan().changedAddresses == [])
+    scenario.cluster.operation = RotateToken()
+    #expect(try scenario.plan().restartedHosts == [])
+    #expect(try !scenario.plan().changedAddresses.contains("cluster/token"))
+  }
+}

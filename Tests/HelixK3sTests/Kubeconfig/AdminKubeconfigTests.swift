@@ -1,0 +1,77 @@
+import HelixK3s
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("the plan of the kubeconfig command")
+struct AdminKubeconfigTests {
+  private func planned(
+    _ profiles: [String], endpoint: String? = nil, answers: [String: String] = [:]
+  ) throws -> Plan {
+    let servers = profiles.enumerated().map { "server master-\($0.offset + 1) \($0.element)" }
+    var cluster = try K3sCaseCluster(
+      (servers + (endpoint.map { ["endpoint \($0)"] } ?? [])).joined(separator: "\n"))
+    cluster.operation = AdminKubeconfig(mergingInto: "~/.kube/config")
+    let answers = answers.merging(["kubeconfig": "absent\n"]) { given, _ in given }
+    return try planCluster(cluster, cluster.observation { _, fact in answers[fact.rawValue] })
+  }
+
+  /// Requires that the plan's only instruction merges a kubeconfig for `address` from `host`.
+  private func expectFetch(_ plan: Plan, from host: String, address: String) throws {
+    let steps = plan.graph.steps.filter { !$0.instructions.isEmpty }
+    try #require(steps.map { $0.host?.rawValue } == [host], "\(plan.refusals)")
+    guard steps[0].instructions.count == 1, case .fetch(let fetch) = steps[0].instructions[0] else {
+      throw Diagnostic("unexpected instructions: \(steps[0].instructions)")
+    }
+    #expect(fetch.script.contains("https://\(address):6443"))
+    #expect(fetch.disposal == .mergeKubeconfig)
+  }
+
+  @Test("fetches from the first server, even if the local file is current")
+  func fetchesDespiteCurrentFile() throws {
+    let local = "mode 600\n" + (try K3sScenario.profile("server", "k3s-kubeconfig"))
+    let plan = try planned(
+      ["server"], answers: ["kubeconfig": local.replacing("{name}", with: "master-1")])
+    try expectFetch(plan, from: "master-1", address: "192.0.2.11")
+  }
+
+  @Test(
+    "uses the address of a running server if the first one is down",
+    arguments: ["silent", "stopped-server"])
+  func firstServerDown(profile: String) throws {
+    try expectFetch(
+      try planned([profile, "server", "server"]), from: "master-2", address: "192.0.2.12")
+  }
+
+  @Test("keeps an endpoint that responds while the first server is down")
+  func endpoint() throws {
+    try expectFetch(
+      try planned(["silent", "server", "server"], endpoint: "192.0.2.10"), from: "master-2",
+      address: "192.0.2.10")
+  }
+
+  @Test("avoids an endpoint that is the address of the server that is down")
+  func endpointDown() throws {
+    let plan = try planned(
+      ["silent", "server", "server"], endpoint: "192.0.2.11",
+      answers: [
+        "k3s-served": "192.0.2.11:6443 nothing\n192.0.2.12:6443 {ca}\n192.0.2.13:6443 {ca}\n"
+      ])
+    try expectFetch(plan, from: "master-2", address: "192.0.2.12")
+  }
+
+  @Test("fetches from a stopped cluster")
+  func stopped() throws {
+    try expectFetch(try planned(["stopped-server"]), from: "master-1", address: "192.0.2.11")
+  }
+
+  @Test(
+    "reports why there is no kubeconfig",
+    arguments: [
+      ("fresh", "cluster helix has no kubeconfig yet"), ("silent", "master-1 does not answer"),
+    ])
+  func refused(profile: String, summary: String) throws {
+    #expect(try planned([profile]).refusals.map(\.summary) == [summary])
+  }
+}

@@ -1,0 +1,179 @@
+import Foundation
+@testable import HelixK3s
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+/// Plans and applies the kubeconfig with real shell scripts, and reads the result with kubectl.
+@Suite("the local kubeconfig")
+struct KubeconfigTests {
+  private let host: ShellHost
+  private let folder: ScratchFolder
+  private var path: String { folder.file("config") }
+  private static let address = "https://192.0.2.10:6443"
+
+  init() throws {
+    host = try ShellHost()
+    folder = try ScratchFolder()
+    try host.write(Self.config(named: "default"), to: "etc/rancher/k3s/k3s.yaml")
+  }
+
+  /// Returns a kubeconfig in the layout of `WriteClientKubeConfig` in k3s's pkg/clientaccess/kubeconfig.go.
+  private static func config(
+    named name: String, server: String = "https://127.0.0.1:6443", ca: String = "b3Vycw==",
+    key: String = "a2V5"
+  ) -> String {
+    """
+    apiVersion: v1
+    clusters:
+    - cluster:
+        certificate-authority-data: \(ca)
+        server: \(server)
+      name: \(name)
+    contexts:
+    - context:
+        cluster: \(name)
+        user: \(name)
+      name: \(name)
+    current-context: \(name)
+    kind: Config
+    users:
+    - name: \(name)
+      user:
+        client-key-data: \(key)
+
+    """
+  }
+
+  private func planned(merge: Bool = true) throws -> (Change, [Instruction], Plan) {
+    let cluster = try K3sCaseCluster(
+      """
+      endpoint 192.0.2.10
+      config kubelet-arg [image-gc-high-threshold=55]
+      server-config disable [traefik,servicelb]
+      server-config secrets-encryption true
+      server master-1 server
+      kubeconfig \(path) \(merge ? "merge" : "")
+      """)
+    let rewrite = KubeconfigRewrite(server: Self.address, name: "helix")
+    let answers = [
+      "k3s-kubeconfig": try host.askRaw(KubeconfigContent.serverFact(rewrite)).1,
+      "kubeconfig": try host.askRaw(KubeconfigContent.localFact(at: path, name: "helix")).1,
+    ]
+    let plan = try planCluster(
+      cluster, cluster.observation { _, fact in answers[fact.rawValue] })
+    let change = try #require(plan.changes.first { $0.address.kind == "kubeconfig" })
+    try #require(change.status == .planned, "\(plan.refusals)")
+    let steps = plan.graph.steps.filter { $0.id.address == change.address }
+    return (change, steps.flatMap(\.instructions), plan)
+  }
+
+  /// Applies the plan and checks that the next one is empty; returns the applied plan's warnings.
+  @discardableResult
+  private func apply(merge: Bool = true) throws -> [String] {
+    let (change, instructions, plan) = try planned(merge: merge)
+    #expect(change.action != .none)
+    for instruction in instructions {
+      guard case .fetch(let fetch) = instruction else {
+        #expect(try host.run(instruction).status == 0)
+        continue
+      }
+      let text = try host.run(.run(script: fetch.script)).output
+      let merged = try KubeconfigMerger().merge(text, into: folder.text(of: "config"))
+      try folder.write(fetch.disposal == .replace ? text : merged, to: "config")
+    }
+    #expect(try planned(merge: merge).0.action == .none)
+    return plan.warnings.map(\.summary).filter { $0.contains(path) }
+  }
+
+  @discardableResult
+  private func kubectl(_ arguments: String...) throws -> String {
+    let result = try run("/usr/bin/env", ["kubectl", "config", "--kubeconfig", path] + arguments)
+    try #require(result.status == 0, "\(result.all)")
+    return result.output
+  }
+
+  private func namespace() throws -> String {
+    try kubectl("view", "-o", #"jsonpath={.contexts[?(@.name=="helix")].context.namespace}"#)
+  }
+
+  private var backups: [String] { folder.files(below: "").filter { $0 != "config" } }
+
+  @Test(
+    "entries of another cluster with the same name are reported and backed up",
+    arguments: [
+      config(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
+      """
+      kind: Config
+      clusters: [{ name: helix, cluster: { server: "https://192.0.2.8:6443" } }]
+      users: [{ name: helix, user: { token: the-only-copy } }]
+      """,
+      #"{"kind":"Config","users":[{"name":"helix","user":{"token":"the-only-copy"}}]}"#,
+      // This cluster is in the file too, under another name.
+      """
+      kind: Config
+      clusters:
+        - name: copy
+          cluster: { server: "\(address)", certificate-authority-data: b3Vycw== }
+        - name: helix
+          cluster:
+            server: https://192.0.2.8:6443
+      """,
+    ])
+  func anotherCluster(existing: String) throws {
+    try folder.write(existing, to: "config")
+    #expect(try apply().count == 1)
+    let backup = try #require(backups.first)
+    #expect(folder.text(of: backup) == existing)
+    #expect(try folder.mode(of: backup) == 0o600)
+  }
+
+  @Test("without merge, a file with another cluster of the same name is backed up too")
+  func replaced() throws {
+    try folder.write(
+      Self.config(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="), to: "config")
+    #expect(try apply(merge: false).count == 1)
+    #expect(backups.count == 1)
+  }
+
+  @Test(
+    "makes no backup for a moved cluster, a rebuilt cluster or entries with another name",
+    arguments: [
+      config(named: "helix", server: "https://192.0.2.8:6443"),
+      config(named: "helix", server: address, ca: "b3RoZXI="),
+      config(named: "other", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
+    ])
+  func sameCluster(existing: String) throws {
+    try folder.write(existing, to: "config")
+    #expect(try apply() == [])
+    #expect(backups == [])
+  }
+
+  @Test(
+    "ignores the context's namespace when comparing, and preserves it on update", .needsKubectl,
+    arguments: [true, false])
+  func keepsNamespace(merge: Bool) throws {
+    try apply(merge: merge)
+    try kubectl("set-context", "helix", "--namespace", "media")
+    #expect(try planned(merge: merge).0.action == .none)
+    try host.write(Self.config(named: "default", key: "bmV3"), to: "etc/rancher/k3s/k3s.yaml")
+    #expect(try apply(merge: merge) == [])
+    #expect(try namespace() == "media")
+  }
+
+  @Test("plans no change for an equivalent kubeconfig in JSON", .needsKubectl)
+  func json() throws {
+    try apply()
+    try folder.write(try kubectl("view", "--raw", "-o", "json"), to: "config")
+    #expect(try planned().0.action == .none)
+  }
+
+  @Test("the name from write-kubeconfig-name is replaced like the default name")
+  func writtenName() throws {
+    try host.write(Self.config(named: "site-a"), to: "etc/rancher/k3s/k3s.yaml")
+    try apply(merge: false)
+    #expect(folder.text(of: "config") == Self.config(named: "helix", server: Self.address))
+  }
+}

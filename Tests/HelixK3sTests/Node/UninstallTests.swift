@@ -1,0 +1,268 @@
+import Foundation
+@testable import HelixK3s
+import HelixModel
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite(
+  "uninstalling k3s on a host with real mounts", .needsRootOrUserNamespace)
+struct UninstallTests {
+  /// The version of the kill and uninstall scripts on the host.
+  enum Scripts: CaseIterable { case released, current, missing }
+
+  private let host: ShellHost
+  private static let data = "/var/lib/rancher/k3s"
+  private static let uninstallScript = K3sPaths.uninstallScript(.agent)
+
+  init() throws {
+    host = try ShellHost.withSystemd()
+    try host.root.write("precious", to: "share/keep")
+    try host.root.write("node", to: "var/lib/rancher/k3s/agent/state")
+  }
+
+  private func install(_ scripts: Scripts) throws {
+    let released = { (name: String) in
+      try String(
+        contentsOf: fixtureDirectory(of: "HelixK3sTests").appending(
+          path: "released-scripts/\(name).txt"),
+        encoding: .utf8)
+    }
+    switch scripts {
+    case .released:
+      try host.install(released("k3s-killall"), at: K3sPaths.killScript)
+      try host.install(released("k3s-agent-uninstall"), at: Self.uninstallScript)
+    case .current:
+      try host.install(NodeScripts.kill, at: K3sPaths.killScript)
+      try host.install(NodeScripts.uninstall(.agent), at: Self.uninstallScript)
+    case .missing: break
+    }
+  }
+
+  private func mount(at path: String) -> String {
+    "mkdir -p '\(path)'; mount --bind share '\(path)'"
+  }
+
+  private func uninstall(after setup: String) throws -> ProcessResult {
+    try host.applyIsolated("\(setup)\n\(try #require(NodeScripts.uninstallation(.agent).script))")
+  }
+
+  private var isShareIntact: Bool { host.root.text(of: "share/keep") == "precious" }
+  private var isInstalled: Bool { host.root.text(of: "var/lib/rancher/k3s/agent/state") == "node" }
+
+  @Test(
+    "reports a mount under a k3s directory and deletes nothing",
+    arguments: Scripts.allCases,
+    [
+      "\(data)/storage/shared", "\(data)/storage/my share", "\(data)/server/db/snapshots",
+      "/etc/rancher/k3s/certs", "/etc/rancher/node/a", "/run/flannel/a", "/var/lib/cni/a",
+      "/var/lib/kubelet/a",
+    ])
+  func refusesWithMount(_ scripts: Scripts, _ path: String) throws {
+    try install(scripts)
+    let result = try uninstall(after: mount(at: path))
+    #expect(result.status != 0 && result.errors.contains(path), "\(result.all)")
+    #expect(isShareIntact && isInstalled)
+  }
+
+  @Test("a mount is found when /var/lib/rancher is a symbolic link")
+  func symbolicLink() throws {
+    try install(.released)
+    let result = try uninstall(
+      after: """
+        mv /var/lib/rancher 'big disk'; ln -s "$PWD/big disk" /var/lib/rancher
+        \(mount(at: "\(Self.data)/storage/shared"))
+        """)
+    #expect(result.status != 0 && isShareIntact, "\(result.all)")
+  }
+
+  /// Runs a script on a host with a pod and an unrelated container in Docker, and returns the killed containers.
+  private func killedContainers(by script: String) throws -> String {
+    try host.root.program(
+      """
+      #!/bin/sh
+      case "$*" in
+      'ps -q --filter label=io.kubernetes.pod.namespace') echo pod ;;
+      'ps -q') echo pod; echo other ;;
+      'kill '*) echo "$2" >>\(host.root.file("killed")) ;;
+      *) exit 1 ;;
+      esac
+      """, "bin/docker")
+    _ = try host.applyIsolated(script)
+    return host.root.text(of: "killed")
+  }
+
+  @Test("stopping k3s kills pods in Docker only if k3s has used it", arguments: [true, false])
+  func dockerPods(usesDocker: Bool) throws {
+    try install(.released)
+    if usesDocker { try host.root.folder("var/lib/rancher/k3s/agent/cri-dockerd") }
+    let killed = try killedContainers(by: "\(ScriptLibrary.killK3s)\nhelix_kill_k3s")
+    #expect(killed == (usesDocker ? "pod\n" : ""))
+  }
+
+  @Test("a node with docker: true gets a kill script for Docker, without a restart")
+  func dockerScript() throws {
+    var scenario = try K3sScenario("server master-1 server", "config docker true")
+    try scenario.setConfig(of: "master-1", adding: "docker: true")
+    #expect(try scenario.plan().changedAddresses == ["master-1/k3s-unit"])
+    let script = try #require(try scenario.writtenContent(K3sPaths.killScript, on: "master-1"))
+    try host.install(script, at: K3sPaths.killScript)
+    #expect(try killedContainers(by: K3sPaths.killScript) == "pod\n")
+  }
+
+  @Test("the uninstall script also checks for mounts when run manually")
+  func manualRun() throws {
+    try install(.current)
+    let result = try host.applyIsolated(
+      "\(mount(at: "\(Self.data)/storage/shared"))\n\(Self.uninstallScript)")
+    #expect(result.status != 0 && isShareIntact && isInstalled, "\(result.all)")
+  }
+
+  @Test(
+    "unmounts pod volumes and keeps their contents, even with stacked mounts or spaces in paths",
+    arguments: [Scripts.released, .current])
+  func podVolumes(_ scripts: Scripts) throws {
+    try install(scripts)
+    let mounts = ["a/stacked", "a/stacked", "b/with 1 space"].map {
+      mount(at: "/var/lib/kubelet/pods/\($0)")
+    }
+    let result = try uninstall(after: mounts.joined(separator: "\n"))
+    #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
+  }
+
+  @Test(
+    "hides the kill script's message about a process that has exited, but no other error",
+    arguments: [Scripts.released, .current])
+  func exitedProcess(_ scripts: Scripts) throws {
+    try install(scripts)
+    // The script lists /proc first. This `tr` stub then kills a process that comes later in that list.
+    try host.root.program(
+      """
+      #!/bin/sh
+      echo 'another error' >&7
+      [ -e armed ] || exit 0
+      for pid in $(cat pids); do kill "$pid"; while [ -e "/proc/$pid" ]; do sleep 0.05; done; done
+      rm armed
+      """, "bin/tr")
+    let script = host.root.text(of: String(Self.uninstallScript.dropFirst()))
+    try host.root.program(
+      script.replacing(
+        "#!/bin/sh\n",
+        with: "#!/bin/sh\nsleep 600 >/dev/null 2>&1 & echo $! >pids; : >armed; exec 7>&2\n"),
+      String(Self.uninstallScript.dropFirst()))
+    let result = try uninstall(after: "")
+    #expect(result.status == 0 && !isInstalled, "\(result.all)")
+    #expect(result.errors.contains("another error") && !result.all.contains("cmdline"))
+  }
+
+  @Test("containerd's own mounts do not block the removal")
+  func containerdMounts() throws {
+    try install(.current)
+    let mounts = [
+      "tmpmounts/containerd-mount1",
+      "io.containerd.snapshotter.v1.stargz/snapshotter/snapshots/1/fs",
+    ]
+    .map { mount(at: "\(Self.data)/agent/containerd/\($0)") }
+    let result = try uninstall(after: mounts.joined(separator: "\n"))
+    #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
+  }
+
+  @Test(
+    "a data directory that is itself a mount is emptied, and a mount next to it is ignored",
+    arguments: Scripts.allCases)
+  func dedicatedDisk(_ scripts: Scripts) throws {
+    try install(scripts)
+    let result = try uninstall(
+      after: "mount --bind \(Self.data) \(Self.data)\n\(mount(at: "\(Self.data)-backups"))")
+    #expect(result.status == 0 && isShareIntact && !isInstalled, "\(result.all)")
+  }
+
+  private static let custom = "/var/lib/disk"
+
+  /// Creates a custom data directory that also contains a user's file.
+  private func useCustomDirectory() throws {
+    try host.install("data-dir: \(Self.custom)\n", at: K3sPaths.config)
+    for entry in [
+      "agent", "data/\(String(repeating: "0f", count: 32))", "data/cni", "server/cred",
+      "server-before-restore-1", "storage/pvc-1_default_a", "photos",
+    ] {
+      try host.root.write("x", to: "var/lib/disk/\(entry)/file")
+    }
+  }
+
+  private var customEntries: [String] {
+    get throws {
+      try FileManager.default.contentsOfDirectory(atPath: host.root.file("var/lib/disk")).sorted()
+    }
+  }
+
+  @Test(
+    "only the entries of k3s are deleted in a custom data directory, whichever script is installed",
+    arguments: ["true", "mount --bind \(custom) \(data)"])
+  func customDirectory(setup: String) throws {
+    try useCustomDirectory()
+    try host.install("#!/bin/sh\nrm -rf \(Self.custom)\n", at: Self.uninstallScript)
+    let result = try uninstall(after: setup)
+    #expect(result.status == 0, "\(result.all)")
+    #expect(try customEntries == ["photos"])
+  }
+
+  @Test("keeps user files in directories that share a name with a k3s directory")
+  func sharedNames() throws {
+    try useCustomDirectory()
+    let files = ["data/2024/a", "data/current/a", "storage/films/a", "server/world/a"]
+    for file in files { try host.root.write("mine", to: "var/lib/disk/\(file)") }
+    let result = try uninstall(after: "rm -r \(Self.custom)/server/cred")
+    #expect(result.status == 0, "\(result.all)")
+    #expect(files.filter { host.root.text(of: "var/lib/disk/\($0)") != "mine" } == [])
+    #expect(host.root.text(of: "var/lib/disk/data/cni/file").isEmpty)
+    #expect(host.root.text(of: "var/lib/disk/storage/pvc-1_default_a/file").isEmpty)
+  }
+
+  @Test("a link in a custom data directory is not followed")
+  func linkedStorage() throws {
+    try host.install("data-dir: \(Self.custom)\n", at: K3sPaths.config)
+    try host.root.write("mine", to: "share/pvc-of-another-node/a")
+    let result = try uninstall(
+      after: "mkdir -p \(Self.custom); ln -s \"$PWD/share\" \(Self.custom)/storage")
+    #expect(result.status == 0, "\(result.all)")
+    #expect(host.root.text(of: "share/pvc-of-another-node/a") == "mine")
+  }
+
+  @Test(
+    "reports a mount at or under a k3s entry of a custom data directory and deletes nothing",
+    arguments: ["storage", "storage/shared", "server/db/snapshots"])
+  func mountInCustomDirectory(entry: String) throws {
+    try useCustomDirectory()
+    let result = try uninstall(after: mount(at: "\(Self.custom)/\(entry)"))
+    #expect(result.status == 78 && result.errors.contains(entry), "\(result.all)")
+    #expect(try customEntries.count == 6 && isShareIntact)
+  }
+
+  @Test("the stored scripts for a custom data directory unmount containerd, and keep other mounts")
+  func storedCustomScripts() throws {
+    try useCustomDirectory()
+    let data = K3sDataDirectory(Self.custom)
+    try host.install(NodeScripts.kill(in: data), at: K3sPaths.killScript)
+    try host.install(NodeScripts.uninstall(.agent, in: data), at: Self.uninstallScript)
+    let mounts = ["photos", "agent/containerd/tmpmounts/a"].map {
+      mount(at: "\(Self.custom)/\($0)")
+    }
+    let result = try host.applyIsolated((mounts + [Self.uninstallScript]).joined(separator: "\n"))
+    #expect(result.status == 0 && isShareIntact, "\(result.all)")
+    #expect(try customEntries == ["photos"])
+  }
+
+  @Test("uses the iptables bundled with k3s if the host has none")
+  func bundledIptables() throws {
+    try install(.current)
+    let tools = "\(Self.data)/data/0123/bin/aux"
+    try host.install(
+      "#!/bin/sh\nprintf '%s\\n' '-A INPUT -j KUBE-FIREWALL' '-A INPUT -j own'\n",
+      at: "\(tools)/iptables-save")
+    try host.install("#!/bin/sh\ncat >restored\n", at: "\(tools)/iptables-restore")
+    _ = try host.applyIsolated(K3sPaths.killScript)
+    #expect(host.root.text(of: "restored") == "-A INPUT -j own\n")
+  }
+}

@@ -1,0 +1,125 @@
+import Foundation
+@testable import HelixApp
+@testable import HelixFailover
+import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import Testing
+
+/// Tests the k3s role across several plays, on hosts outside the cluster, and in targeted plans.
+@Suite("k3s plays")
+struct K3sPlaysTests {
+  private static let fresh = """
+    version v1.29.1+k3s2
+    endpoint 192.0.2.10
+    server master-1 fresh
+    server master-2 fresh
+    server master-3 fresh
+    agent worker-1 fresh
+    """
+
+  @Test("separate plays for servers and agents produce the same steps as one play")
+  func serversThenAgents() throws {
+    let cluster = try K3sCaseCluster(Self.fresh)
+    let together = try plan(cluster, [["master-1", "master-2", "master-3", "worker-1"]])
+    let apart = try plan(cluster, [["master-1", "master-2", "master-3"], ["worker-1"]])
+    let steps = { (plan: Plan) in Set(plan.graph.steps.filter { $0.host != nil }.map(\.id)) }
+    #expect(apart.deferred.isEmpty)
+    #expect(steps(apart) == steps(together))
+  }
+
+  @Test("defers agents whose play precedes the servers, and joins servers one at a time")
+  func agentsThenServers() throws {
+    let cluster = try K3sCaseCluster(Self.fresh)
+    let plan = try plan(cluster, [["worker-1"], ["master-1", "master-2", "master-3"]])
+    #expect(Set(plan.deferred.compactMap(\.address.host)) == ["worker-1"])
+    let joins = plan.graph.steps.filter { $0.spends == .membership }
+    #expect(joins.map(\.host) == ["master-1", "master-2", "master-3"])
+    for (join, before) in zip(joins.dropFirst(), joins) {
+      #expect(join.after.contains { $0.address == before.id.address })
+    }
+  }
+
+  @Test("reports a host that is neither a server nor an agent")
+  func hostOutsideCluster() throws {
+    let cluster = try K3sCaseCluster(Self.fresh)
+    let call = RoleCall(
+      role: K3sRole.role.name, hosts: ["master-1", "balancer-1"], location: cluster.here)
+    let problems = #expect(throws: Diagnostics.self) {
+      try Catalogue.core.resources(for: call, inventory: cluster.inventory)
+    }
+    #expect(problems?.all.first?.summary == "balancer-1: not a server or agent of cluster helix")
+  }
+
+  @Test("targeting an agent includes the servers that it joins through")
+  func targetedAgent() throws {
+    let cluster = try K3sCaseCluster(Self.fresh)
+    let hosts: [HostName] = ["master-1", "master-2", "master-3", "worker-1"]
+    let whole = try plan(cluster, [hosts])
+    let targeted = try plan(cluster, [hosts], targets: ["worker-1/*"])
+    #expect(targeted.graph == whole.graph)
+    let first = try plan(cluster, [hosts], targets: ["master-1/*"])
+    #expect(Set(first.graph.steps.map(\.host)) == ["master-1"])
+  }
+
+  private static let withHooks = """
+    version v1.29.1+k3s2
+    upgrade ssh
+    endpoint 192.0.2.10
+    config kubelet-arg [max-pods=60]
+    server-config disable [traefik,servicelb]
+    server-config secrets-encryption true
+    server master-1 server
+    agent worker-1 agent
+    agent worker-2 agent
+    turns before-all: one | before: two | after: three | after-all: four
+    """
+
+  @Test("targeted plans include hooks, and before-all and after-all run once across plays")
+  func hooks() throws {
+    let cluster = try K3sCaseCluster(Self.withHooks)
+    let targeted = try plan(cluster, [["master-1", "worker-1"]], targets: ["worker-1/k3s-config"])
+    let kinds = targeted.pending.map(\.address.kind)
+    #expect(kinds.first == "before-all" && kinds.last == "after-all", "\(kinds)")
+    #expect(kinds.contains("after"))
+    let plays = try plan(cluster, [["master-1"], ["worker-1", "worker-2"]])
+    let both = plays.pending.map(\.address.kind)
+    #expect(both.filter { $0.hasSuffix("-all") } == ["before-all", "after-all"], "\(both)")
+    #expect(both.first == "before-all" && both.last == "after-all", "\(both)")
+  }
+
+  @Test("warns that hooks do not run during a restore from a snapshot")
+  func fromSnapshot() throws {
+    var cluster = try K3sCaseCluster(
+      Self.withHooks.replacingOccurrences(of: "master-1 server", with: "master-1 fresh")
+        .replacingOccurrences(of: " agent\n", with: " fresh\n"))
+    cluster.operation = RestoreSiteData(
+      snapshot: ClusterRecord.Snapshot(name: "on-demand-1", folder: "home", saved: 0, from: "home"))
+    let plan = try planCluster(cluster, cluster.observation { _, _ in nil })
+    #expect(plan.refusals.isEmpty && plan.pending.contains { $0.address.kind == "restore" })
+    #expect(plan.warnings.contains { $0.summary.hasSuffix("do not run during a restore") })
+  }
+
+  private func plan(
+    _ cluster: K3sCaseCluster, _ plays: [[HostName]], targets: [String] = []
+  ) throws -> Plan {
+    var stages: [Stage] = []
+    for (number, hosts) in plays.enumerated() {
+      var call = RoleCall(
+        role: K3sRole.role.name, hosts: hosts,
+        earlier: number == 0 ? [:] : [K3sRole.role.name: plays[..<number].flatMap(\.self)],
+        location: cluster.here)
+      call.later = number == plays.count - 1 ? [] : [K3sRole.role.name]
+      let resources = try Catalogue.core.resources(for: call, inventory: cluster.inventory)
+      stages.append(Stage(title: "play", items: [Stage.Item(resources: resources)]))
+    }
+    let desired = try DesiredState(stages: stages).targeting(targets)
+    var observation = try cluster.observation { _, _ in nil }
+    for artifact in desired.artifacts(observation, fingerprints: PlainFingerprints()) {
+      observation.checksums[artifact] = "sha256-of-\(artifact.release)"
+    }
+    return try Planner.plan(desired, observation: observation, fingerprints: PlainFingerprints())
+  }
+}

@@ -1,0 +1,55 @@
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the start of the kubelet after a restart, in a shell")
+struct KubeletStartTests {
+  /// Restarts k3s with a start time of second 0 and returns the exit status.
+  ///
+  /// The API returns the lease renewals in order and repeats the last. After a rollback, the kubelet is healthy.
+  private func restart(renewals: [Int], ready: String, year: Int = 2001) throws -> Int32 {
+    let scenario = try RestartScenario(before: RestartScenario.healthy)
+    for restart in 1...2 { try scenario.report(RestartScenario.healthy, afterRestart: restart) }
+    let times = renewals.map { "\(year)-01-01T00:00:0\($0).500000Z\n" }
+    try scenario.host.write(times.joined(), to: "renewals")
+    try scenario.host.program(
+      "k3s",
+      """
+      if grep -q new "$ROOT/\(RestartScenario.config)"; then
+        case "$*" in
+        *'get lease '*) head -n 1 "$ROOT/renewals"; sed -i '1{$!d}' "$ROOT/renewals"; exit ;;
+        *lastHeartbeatTime*) echo \(ready); exit ;;
+        esac
+      fi
+      \(try scenario.host.read("usr/local/bin/k3s"))
+      """)
+    return try scenario.change().status
+  }
+
+  @Test(
+    "accepts a renewed lease with a new Ready status, or a second renewal",
+    arguments: [
+      ([1], "True 2001-01-01T00:00:01Z"), ([1, 1, 9], "True 2000-12-31T23:58:00Z"),
+      ([1, 9], "False 2001-01-01T00:00:01Z"),
+    ])
+  func started(renewals: [Int], ready: String) throws {
+    #expect(try restart(renewals: renewals, ready: ready) == 0)
+  }
+
+  @Test("requires repeated lease renewals after the clock was set back", arguments: [2, 3])
+  func clockStep(count: Int) throws {
+    let status = try restart(
+      renewals: Array(1...count), ready: "True 2000-01-01T00:00:01Z", year: 2000)
+    #expect(status == (count == 3 ? 0 : 81))
+  }
+
+  @Test(
+    "rolls back if the kubelet exits after its first renewal, or never renews its lease",
+    arguments: [
+      ([1], "True 2000-12-31T23:58:00Z"), ([0, 1], "True 2001-01-01T00:00:00Z"),
+      ([1], "False 2001-01-01T00:00:01Z"), ([0], "True 2001-01-01T00:00:01Z"),
+    ])
+  func exited(renewals: [Int], ready: String) throws {
+    #expect(try restart(renewals: renewals, ready: ready) == 81)
+  }
+}

@@ -1,0 +1,93 @@
+import HelixCluster
+import HelixModel
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+private let healthy = RestartScenario.healthy
+private let notReady = RestartScenario.healthy.replacing("Ready|True", with: "Ready|False")
+
+@Suite("the health check of k3s and its node, in a shell")
+struct NodeCheckTests {
+  private func scenarioWithOwnPlugin() throws -> RestartScenario {
+    var scenario = try RestartScenario(before: healthy)
+    scenario.node.cluster.serverSettings["flannel-backend"] = .text("none")
+    try scenario.report(notReady)
+    try scenario.report(healthy, afterRestart: 2)
+    return scenario
+  }
+
+  @Test(
+    "rolls back a node that is no longer Ready before Kubernetes deletes its pods",
+    arguments: [("False", 0), ("False", 600), ("Unknown", 0)])
+  func staysNotReady(status: String, watch: Int) throws {
+    let scenario = try scenarioWithOwnPlugin()
+    try scenario.report(healthy.replacing("Ready|True", with: "Ready|\(status)"), from: 5)
+    // The node recovers at 250 s, so a check that waits too long would pass.
+    try scenario.report(healthy, from: 250)
+    let result = try scenario.change(watch: watch)
+    #expect(
+      result.status == 81 && result.output.contains("worker-1 is no longer Ready"), "\(result.all)")
+    #expect(try scenario.activeConfig == "old\n")
+  }
+
+  @Test("waits for a network plugin that restarts")
+  func recovers() throws {
+    let scenario = try scenarioWithOwnPlugin()
+    try scenario.report(healthy, from: 120)
+    #expect(try scenario.change().status == 0)
+  }
+
+  @Test("reports a rollback as failed if the node is still not Ready")
+  func failedRollback() throws {
+    let scenario = try scenarioWithOwnPlugin()
+    try scenario.report(notReady, afterRestart: 2)
+    #expect(try scenario.change().status == 82)
+  }
+
+  @Test("does not require Ready from a node that migrates away from flannel")
+  func migration() throws {
+    let scenario = try scenarioWithOwnPlugin()
+    let config = "var/lib/rancher/k3s/agent/etc/containerd/config.toml"
+    try scenario.host.write(
+      "  conf_dir = \"/var/lib/rancher/k3s/agent/etc/cni/net.d\"\n", to: config)
+    try scenario.intercept("systemctl", #"[ "$count" = 0 ] || : >"$ROOT/\#(config)""#)
+    #expect(try scenario.change().status == 0)
+  }
+
+  @Test(
+    "rolls back any node whose k3s crashes: with pods, without pods, and without a baseline",
+    arguments: [RestartScenario.healthy + RestartScenario.web, RestartScenario.healthy, ""])
+  func crash(before: String) throws {
+    let scenario = try RestartScenario(before: before)
+    for restart in 1...2 {
+      try scenario.report(healthy + RestartScenario.web, afterRestart: restart)
+    }
+    try scenario.intercept(
+      "systemctl",
+      #"case "$count $*" in 1*NRestarts*) echo "NRestarts=$((age > 20))"; exit ;; esac"#)
+    let result = try scenario.change()
+    #expect(result.status == 81 && result.output.contains("k3s exited during"), "\(result.all)")
+  }
+
+  @Test(
+    "does not restart a server while an etcd peer accepts connections but its reads time out",
+    arguments: [
+      ("printf 0.012; exit 28", true), ("printf 0.000000; exit 28", false), ("exit 2", false),
+    ])
+  func stalledPeer(answer: String, isStalled: Bool) throws {
+    let scenario = try RestartScenario(.server, before: healthy)
+    try scenario.report(healthy)
+    try scenario.runEtcd(voters: 3, connected: 2)
+    let members = try scenario.host.read("members")
+    try scenario.host.write(
+      members.replacing(#""13","#, with: #""13","clientURLs":["https://[fd00::3]:2379"],"#),
+      to: "members")
+    try scenario.intercept(
+      "curl", "case \"$*\" in *' https://[fd00::3]:2379/etcdserverpb.KV/Range') \(answer) ;; esac")
+    let result = try scenario.change()
+    #expect(result.status == (isStalled ? 87 : 0), "\(result.all)")
+    #expect(result.output.contains("hung disk: master-3-") == isStalled, "\(result.all)")
+  }
+}

@@ -1,0 +1,144 @@
+import HelixCluster
+@testable import HelixHost
+@testable import HelixK3s
+import HelixModel
+import HelixPlan
+@testable import HelixRun
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("SELinux labels of replaced files")
+struct SELinuxLabelTests {
+  private static let special = "system_u:object_r:special_t:s0"
+  private static let config = "etc/rancher/k3s/config.yaml"
+  private static let binary = "usr/local/bin/k3s"
+  private let host: ShellHost
+
+  init() throws { host = try ShellHost() }
+
+  /// The scripts that replace a file.
+  enum Writer: CaseIterable {
+    case write, install, rewrite
+
+    func script(_ path: String) -> String {
+      switch self {
+      case .write:
+        "echo new | sh -c \(shellQuoted(HostScripts.write)) helix \(path) 0644 0 0 4 nonce '' '' ''"
+      case .install:
+        "echo new >\(path).part; sh -c \(shellQuoted(HostScripts.install)) helix \(path) 0644 ''"
+      case .rewrite: "set -e\n\(ScriptLibrary.rewriteFile)\nhelix_rewrite \(path) sed s/old/new/"
+      }
+    }
+  }
+
+  private func replace(_ name: String, by writer: Writer, _ selinux: FakeSELinux) throws {
+    let result = try run(script: asRoot(selinux.enabled(in: writer.script(host.path(name)))))
+    #expect(try result.status == 0 && host.read(name) == "new\n", "\(result.all)")
+  }
+
+  @Test("a file keeps its label", .needsRootOrUserNamespace, arguments: Writer.allCases)
+  func existingFile(_ writer: Writer) throws {
+    let selinux = try FakeSELinux()
+    try host.write("old\n", to: "shadow")
+    try selinux.setLabel(Self.special, of: host.path("shadow"))
+    try replace("shadow", by: writer, selinux)
+    #expect(try selinux.label(of: host.path("shadow")) == Self.special)
+  }
+
+  @Test(
+    "a new file gets the policy's default, if there is one", .needsRootOrUserNamespace,
+    arguments: [Writer.write, .install])
+  func newFile(_ writer: Writer) throws {
+    let selinux = try FakeSELinux()
+    for name in ["shadow", "other"] { try replace(name, by: writer, selinux) }
+    #expect(try selinux.label(of: host.path("shadow")) == "system_u:object_r:shadow_t:s0")
+    #expect(try selinux.label(of: host.path("other")) == FakeSELinux.inherited)
+  }
+
+  @Test(
+    "sets no label where SELinux is disabled, or the file system has one label for all files",
+    .needsRootOrUserNamespace, arguments: [(false, "*_t"), (true, "none")])
+  func noLabels(isEnabled: Bool, types: String) throws {
+    let selinux = try FakeSELinux(isEnabled: isEnabled, types: types)
+    for _ in 1...2 { try replace("shadow", by: .install, selinux) }
+    #expect(try selinux.label(of: host.path("shadow")) == FakeSELinux.inherited)
+  }
+
+  @Test("a link gets the policy's default for links")
+  func link() throws {
+    let selinux = try FakeSELinux()
+    let script = """
+      \(ScriptLibrary.selinuxLabel)
+      ln -s UTC "$ROOT/new" && helix_keep_label "$ROOT/new" "$ROOT/localtime"
+      """
+    #expect(try host.run(.run(script: selinux.enabled(in: script))).status == 0)
+    #expect(try selinux.label(of: host.path("new")) == "system_u:object_r:locale_t:s0")
+  }
+
+  /// Upgrades an agent, which is unhealthy if its new configuration is `bad`; returns the exit status.
+  private func upgrade(config: String, _ selinux: FakeSELinux) throws -> Int {
+    try host.program(
+      "systemctl",
+      """
+      case "$*" in
+      *LoadState*k3s-agent*) echo LoadState=loaded ;;
+      \(StartedKubelet.systemctl)
+      is-active*) ! grep -q bad "$ROOT/\(Self.config)" ;;
+      esac
+      """)
+    try host.program("journalctl", "echo 'failed to parse kubelet flag: unknown flag: --bad'")
+    try host.program("sleep", "true")
+    // Make hard links fail, so that backups are copies and lose their label.
+    try host.program("ln", #"[ "$1" != -f ] && exec /bin/ln "$@""#)
+    for name in ["k3s", "k3s.next"] {
+      try host.program(
+        name, #"case "$*" in \#(StartedKubelet.k3s) *) echo ready=True ;; esac"#)
+    }
+    try host.write("kubeconfig", to: "var/lib/rancher/k3s/agent/kubelet.kubeconfig")
+    try host.write("old\n", to: Self.config)
+    try host.write(config, to: "\(Self.config).next")
+    try selinux.setLabel(Self.special, of: host.path(Self.config))
+
+    let cluster = try K3sCaseCluster("server master-1 server\nagent worker-1 agent")
+    let k3s = try K3sCluster(
+      #require(cluster.inventory.cluster), inventory: cluster.inventory, managed: [])
+    let restart = K3sRestart(
+      node: k3s.node(k3s.agents[0], .agent, at: cluster.here), service: "k3s-agent", release: nil,
+      files: [Self.config, Self.binary].map { StagedFile(path: "/\($0)", fingerprint: "new") },
+      canRollBack: true, watch: 0)
+    let script = try #require(restart.instruction.script)
+      .replacing("/usr/share/selinux/packages/k3s.pp", with: host.path("k3s.pp"))
+    return Int(try host.apply([.run(script: selinux.enabled(in: script))]).status)
+  }
+
+  @Test(
+    "an upgrade and its rollback label the binary and keep the labels of other files",
+    arguments: [("good\n", 0), ("bad\n", 81)])
+  func restart(config: String, status: Int) throws {
+    let selinux = try FakeSELinux()
+    #expect(try upgrade(config: config, selinux) == status)
+    #expect(try selinux.label(of: host.path(Self.binary)) == FakeSELinux.k3s)
+    #expect(try selinux.label(of: host.path(Self.config)) == Self.special)
+  }
+
+  @Test(
+    "a binary that cannot be labeled stops the upgrade before any change, unless the policy is missing",
+    arguments: [true, false])
+  func unknownType(hasPolicy: Bool) throws {
+    if hasPolicy { try host.write("", to: "k3s.pp") }
+    let status = try upgrade(config: "good\n", FakeSELinux(types: "special_t"))
+    #expect(status == (hasPolicy ? 1 : 0))
+    #expect(try host.read(Self.config) == (hasPolicy ? "old\n" : "good\n"))
+  }
+
+  @Test("an installation labels the binary")
+  func installation() throws {
+    let selinux = try FakeSELinux()
+    try host.program("k3s", "true")
+    let script = selinux.enabled(in: try #require(SELinuxState.labelBinary.script))
+    #expect(try host.apply([.run(script: script)]).status == 0)
+    #expect(try selinux.label(of: host.path(Self.binary)) == FakeSELinux.k3s)
+  }
+}

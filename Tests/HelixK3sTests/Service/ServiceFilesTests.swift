@@ -1,0 +1,132 @@
+import HelixCluster
+import HelixK3s
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("changes to the environment files and drop-ins of k3s")
+struct ServiceFilesTests {
+  private static let file = "/etc/systemd/system/k3s.service.env"
+  private static let directory = "/etc/systemd/system/k3s.service.d"
+  private let host: ShellHost
+
+  init() throws {
+    host = try ShellHost()
+    try host.write("K3S_TOKEN=canary\n", to: Self.file)
+    try restart(id: "first", at: "2001-01-01")
+  }
+
+  /// Stubs systemctl with the output of systemd 257 for a process that started on `day`.
+  private func restart(id: String, at day: String) throws {
+    try host.program(
+      "systemctl",
+      """
+      case "$*" in
+      'show -p EnvironmentFiles k3s.service')
+        echo "EnvironmentFiles=$ROOT\(Self.file) (ignore_errors=yes)"
+        echo "EnvironmentFiles=$ROOT/etc/default/k3s (ignore_errors=yes)" ;;
+      'show -p InvocationID k3s.service') echo InvocationID=\(id) ;;
+      'show -p ExecMainStartTimestamp k3s.service') echo 'ExecMainStartTimestamp=Mon \(day) 00:00:00 UTC' ;;
+      'show -p Id -p ActiveState'*) printf '%s\\n' Id=k3s.service ActiveState=active MainPID=0 ;;
+      esac
+      """)
+  }
+
+  /// Writes the missing records, as `apply` does before its first step, and returns whether any were missing.
+  @discardableResult
+  private func record() throws -> Bool {
+    let answer = FactAnswer(status: 0, output: try host.askRaw(K3sHostState.fact).1)
+    let scripts = ServiceFiles.missingRecords(
+      in: Observation(hosts: ["master-1": .answered([K3sHostState.fact.request.id: answer])]))
+    let result = try host.apply(scripts.values.map { .run(script: $0) })
+    #expect(result.status == 0, "\(result.all)")
+    return !scripts.isEmpty
+  }
+
+  private func changed() throws -> [String] {
+    let (state, output) = try host.askRaw(K3sHostState.fact)
+    #expect(!output.contains("canary") && !output.contains(/[0-9a-f]{64}/))
+    return state.newerFiles
+  }
+
+  @Test("detects changes only after apply has recorded a baseline")
+  func firstRecord() throws {
+    #expect(try changed() == [] && host.files(below: ["var/lib/helix-infra"]) == [:])
+    #expect(try record() && !record() && changed() == [])
+    try host.write("K3S_TOKEN=canary\nA=1\n", to: Self.file)
+    #expect(try !record() && changed() == [Self.file])
+  }
+
+  @Test("ignores identical content, empty files, staged files and the active-site check")
+  func sameContent() throws {
+    try record()
+    try host.write("K3S_TOKEN=canary\n", to: Self.file)
+    try host.write("", to: "etc/default/k3s")
+    for name in ["helix-place.conf", "a.conf.next"] {
+      try host.write("[Service]\n", to: "\(Self.directory)/\(name)")
+    }
+    #expect(try changed() == [])
+  }
+
+  @Test("detects added and removed files")
+  func addedAndRemoved() throws {
+    try record()
+    try host.write("[Service]\n", to: "\(Self.directory)/a.conf")
+    try host.remove(Self.file)
+    #expect(try changed() == ["\(Self.directory)/a.conf", Self.file])
+  }
+
+  @Test(
+    "ignores a change if k3s was restarted afterwards", arguments: ["2001-01-01", "2101-01-03"])
+  func externalRestart(day: String) throws {
+    try record()
+    try host.write("A=1\n", to: Self.file)
+    try restart(id: "second", at: day)
+    let isApplied = day.hasPrefix("2101")
+    #expect(try changed() == (isApplied ? [] : [Self.file]) && record() == isApplied)
+  }
+
+  @Test(
+    "restarts k3s in the same run if an earlier task changes a service file",
+    arguments: [
+      (file, "content", true), ("\(directory)/a.conf", "content", true), (file, "mode", false),
+      ("/etc/motd", "content", false), (directory, "content", true),
+    ])
+  func earlierTask(path: String, field: String, restarts: Bool) throws {
+    var scenario = try K3sScenario("server master-1 server")
+    try scenario.setConfig(of: "master-1", adding: "node-ip: 192.0.2.11")
+    scenario.answers["master-1/k3s-state"] =
+      try K3sScenario.profile("server", "k3s-state")
+      + "watches \(Self.file)\nwatches \(Self.directory)/*.conf\n"
+    let cluster = scenario.cluster
+    let observation = try cluster.observation { scenario.answers["\($0)/\($1.rawValue)"] }
+    let copy = Stage(
+      title: "copy", items: [Stage.Item(resources: [Copy(path: path, field: field)])])
+    let desired = DesiredState(stages: try [copy] + cluster.desired(hosts: ["master-1"]).stages)
+    var complete = observation
+    for artifact in desired.artifacts(observation, fingerprints: PlainFingerprints()) {
+      complete.checksums[artifact] = "sha256-of-\(artifact.release)"
+    }
+    let plan = try Planner.plan(desired, observation: complete, fingerprints: PlainFingerprints())
+    #expect(plan.restartedHosts == (restarts ? ["master-1"] : []))
+  }
+
+  /// A resource that imitates a `copy` task with one changed field.
+  private struct Copy: Resource {
+    let path: String
+    let field: String
+    var address: ResourceAddress { ResourceAddress(host: "master-1", kind: "file", name: path) }
+    var requiredFacts: [FactQuery] { [] }
+
+    func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
+      let file = FileWrite(path: path.hasSuffix(".d") ? "\(path)/a.conf" : path, content: "A=1\n")
+      let write: Instruction = field == "mode" ? .run(script: "chmod 600 \(path)") : .write(file)
+      return .change(
+        ResourceChange(
+          .update, fields: [FieldChange(field, after: "new")], reason: "file differs",
+          steps: [step("write", "write \(path)", on: "master-1", [write])]))
+    }
+  }
+}

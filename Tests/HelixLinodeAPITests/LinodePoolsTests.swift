@@ -1,0 +1,325 @@
+import Foundation
+import HelixModel
+import TestSupport
+import Testing
+
+@testable import HelixLinodeAPI
+
+@Suite("pools for cluster-autoscaler")
+struct LinodePoolsTests {
+  private let linode: FakeLinode
+
+  init() throws { linode = try FakeLinode() }
+
+  private func pools(
+    grace: Duration = .seconds(300), joinLimit: Duration = .seconds(1200)
+  ) throws -> LinodePools {
+    try LinodePools(
+      directory: FakeLinode.configuration, environment: linode.environment, grace: grace,
+      joinLimit: joinLimit, movedMarker: movedMarker.path
+    ) { _ in }
+  }
+
+  private var movedMarker: URL { linode.state.appending(path: "helix-moved") }
+
+  /// Refreshes until the pool has reached its target size and all its machines are running.
+  private func settle(_ pools: LinodePools) async throws -> [GroupInstance] {
+    let isSettled = try await eventually {
+      try await pools.refresh()
+      let instances = try await pools.instances(of: "burst")
+      return try await instances.count == pools.targetSize(of: "burst")
+        && instances.allSatisfy { $0.state == .running }
+    }
+    #expect(isSettled)
+    return try await pools.instances(of: "burst")
+  }
+
+  @Test("a pool grows in the background, and never above its maximum")
+  func grows() async throws {
+    let pools = try pools()
+    try await pools.refresh()
+    try await pools.increase("burst", by: 3)
+    #expect(try await pools.targetSize(of: "burst") == 3)
+    await #expect(throws: NodeGroupError.self) { try await pools.increase("burst", by: 2) }
+    let instances = try await settle(pools)
+    #expect(instances.count == 3 && instances.allSatisfy { $0.id.hasPrefix("linode://") })
+    #expect(linode.machines == ["burst-1", "burst-2", "burst-3"])
+    let node = NodeReference(name: "burst-1", providerID: instances[0].id)
+    #expect(await pools.group(of: node)?.id == "burst")
+    #expect(await pools.group(of: NodeReference(name: "a", providerID: "k3s://a")) == nil)
+  }
+
+  /// The first process loses a response; the second has only the state stored in the cluster and at Linode.
+  @Test("creates only the missing machines after a restart during scale-up")
+  func restarts() async throws {
+    try linode.injectFaults(["POST linode/instances lost", "POST linode/instances 502"])
+    let first = try pools()
+    try await first.refresh()
+    try await first.increase("burst", by: 3)
+    let second = try pools()
+    _ = try await settle(second)
+    #expect(linode.machines == ["burst-1", "burst-2", "burst-3"])
+  }
+
+  @Test("reports a failed creation, and cancels it when cluster-autoscaler deletes the instance")
+  func fails() async throws {
+    try linode.injectFaults(["POST linode/instances 400"])
+    let pools = try pools()
+    try await pools.refresh()
+    try await pools.increase("burst", by: 1)
+    var failed: GroupInstance?
+    _ = try await eventually {
+      failed = try await pools.instances(of: "burst").first { $0.failure != nil }
+      return failed != nil
+    }
+    let id = try #require(failed).id
+    try await pools.delete([NodeReference(name: id, providerID: id)], from: "burst")
+    #expect(try await pools.targetSize(of: "burst") == 0)
+    try await pools.refresh()
+    #expect(linode.machines.isEmpty)
+  }
+
+  @Test("deletes a machine and its node once, and does not recreate the machine")
+  func shrinks() async throws {
+    let pools = try pools()
+    try await pools.refresh()
+    try await pools.increase("burst", by: 2)
+    let gone = NodeReference(name: "burst-1", providerID: try await settle(pools)[0].id)
+    try await pools.delete([gone], from: "burst")
+    try await pools.delete([gone], from: "burst")
+    let left = try await settle(pools)
+    #expect(left.count == 1 && linode.machines == ["burst-2"])
+    #expect(deletedNodes == ["burst-1"])
+  }
+
+  /// The names of the deleted nodes, which must follow `--` so that kubectl cannot parse them as options.
+  private var deletedNodes: [String] {
+    let command = "kubectl delete node --ignore-not-found -- "
+    return linode.k3sCalls.filter { $0.hasPrefix(command) }.map {
+      String($0.dropFirst(command.count))
+    }
+  }
+
+  @Test("rejects the whole deletion request if a node is not in the pool")
+  func rejectsNonMembers() async throws {
+    let pools = try pools()
+    try await pools.refresh()
+    try await pools.increase("burst", by: 1)
+    let machine = try await settle(pools)[0]
+    try nodes(
+      """
+      master-1 k3s://master-1 True
+      worker-1 k3s://worker-1 True burst
+      other-1 linode://7 True other
+      burst-8 linode://8 True burst
+      """)
+    try await pools.refresh()
+    #expect(machine.id == "linode://101")
+    let before = linode.k3sCalls.count { $0.contains("patch") }
+    let member = NodeReference(name: "burst-1", providerID: machine.id)
+    for (name, id) in [
+      ("--all", "linode://0"), ("--all", "linode://101"), ("master-1", "linode://0"),
+      ("master-1", "linode://101"), ("master-1", "k3s://master-1"), ("other-1", "linode://7"),
+      ("burst-7", "linode://7"), ("burst-8", "linode://7"), ("linode://8", "linode://8"),
+      ("worker-1", "k3s://worker-1"), ("linode://burst-2", "linode://burst-2"), ("", ""),
+    ] {
+      await #expect(throws: NodeGroupError.self, "\(name) \(id)") {
+        try await pools.delete([member, NodeReference(name: name, providerID: id)], from: "burst")
+      }
+    }
+    #expect(linode.machines == ["burst-1"])
+    #expect(try await pools.targetSize(of: "burst") == 2)
+    #expect(linode.k3sCalls.count { $0.contains("patch") } == before)
+    #expect(!linode.k3sCalls.contains { $0.contains("delete") })
+  }
+
+  @Test("deletes a node without a machine when cluster-autoscaler requests it")
+  func deletesLostNode() async throws {
+    try nodes("burst-7 linode://7 Unknown burst")
+    let pools = try pools()
+    try await pools.refresh()
+    try await pools.delete(
+      [NodeReference(name: "burst-7", providerID: "linode://7")], from: "burst")
+    #expect(deletedNodes == ["burst-7"])
+  }
+
+  /// Regression: another account's token doubled five machines (cluster-autoscaler, `token-of-another-account.log`).
+  @Test("creates no machines while a node's machine is missing from Linode's list")
+  func otherAccount() async throws {
+    let first = try pools()
+    try await first.refresh()
+    try await first.increase("burst", by: 2)
+    _ = try await settle(first)
+    try nodes("burst-7 linode://7 True burst\nburst-8 linode://8 True burst")
+    let pools = try pools()
+    try await pools.refresh()
+    #expect(try await pools.targetSize(of: "burst") == 4)
+    await #expect(throws: NodeGroupError.self) { try await pools.increase("burst", by: 1) }
+    try await pools.refresh()
+    #expect(linode.machines == ["burst-1", "burst-2"])
+    // cluster-autoscaler 1.29 exits if a node that it is draining no longer has a group.
+    let node = NodeReference(name: "burst-7", providerID: "linode://7")
+    #expect(await pools.group(of: node)?.id == "burst")
+    #expect(try await pools.instances(of: "burst").contains { $0.id == "linode://7" })
+  }
+
+  @Test("loads the machine list before answering the first request after startup")
+  func firstRequest() async throws {
+    let first = try pools()
+    try await first.refresh()
+    try await first.increase("burst", by: 1)
+    let id = try await settle(first)[0].id
+    let node = NodeReference(name: "burst-1", providerID: id)
+    #expect(await (try pools()).group(of: node)?.id == "burst")
+    #expect(try await (try pools()).instances(of: "burst").map(\.id) == [id])
+  }
+
+  @Test("replaces a machine that does not join the cluster, even at the pool's minimum size")
+  func replacesUnjoinedMachine() async throws {
+    try Data("burst-1".utf8).write(to: linode.state.appending(path: "silent"))
+    let pools = try pools(joinLimit: .zero)
+    try await pools.refresh()
+    try await pools.increase("burst", by: 1)
+    #expect(await eventually { linode.machines == ["burst-1"] })
+    let isReplaced = try await eventually {
+      try await pools.refresh()
+      return linode.requests.contains { $0.hasPrefix("DELETE linode/instances/") }
+    }
+    #expect(isReplaced && deletedNodes.isEmpty)
+    try FileManager.default.removeItem(at: linode.state.appending(path: "silent"))
+    let isThere = await eventually {
+      linode.requests.count { $0.hasPrefix("POST linode/instances") } == 2
+        && linode.machines.count == 1
+    }
+    #expect(isThere)
+    // Use the default join timeout, so that the replacement has time to start.
+    #expect(try await settle(self.pools()).count == 1)
+  }
+
+  @Test("creates no machines while the cluster is at another site, and resumes afterwards")
+  func pausedAfterFailover() async throws {
+    let pools = try pools()
+    try await pools.cluster.setSize(of: "burst", to: 2)
+    try Data("pilot-light\n".utf8).write(to: movedMarker)
+    try await pools.refresh()
+    await #expect(throws: NodeGroupError.self) { try await pools.increase("burst", by: 1) }
+    #expect(await pools.creating.isEmpty)
+    #expect(linode.machines.isEmpty)
+    try FileManager.default.removeItem(at: movedMarker)
+    _ = try await settle(pools)
+    #expect(linode.machines == ["burst-1", "burst-2"])
+  }
+
+  @Test("saves price-based pool priorities for cluster-autoscaler")
+  func prices() async throws {
+    _ = try pools()
+    try await pools().refresh()
+    let saved = try String(
+      contentsOf: linode.state.appending(path: "priorities"), encoding: .utf8)
+    #expect(saved == "1:\n  - ^burst$\n")
+  }
+
+  /// The k3s kubelet reserves no memory (regression in `memory-of-template.log`: a 900 MiB pod fit no pool).
+  @Test("reports all memory of a template node as allocatable")
+  func template() async throws {
+    let node = try await pools().template(of: "burst")
+    #expect(node.allocatable["memory"] == node.capacity["memory"])
+  }
+
+  @Test("skips a machine name that an existing node uses")
+  func avoidsNamesOfHosts() async throws {
+    try nodes("burst-1 k3s://burst-1 True")
+    let pools = try pools()
+    try await pools.refresh()
+    try await pools.increase("burst", by: 1)
+    _ = try await settle(pools)
+    #expect(linode.machines == ["burst-2"])
+  }
+
+  @Test("creates no machine if k3s prints an invalid join token")
+  func rejectsInvalidToken() async throws {
+    let answer = "K10ab::c.d\nend_of_file\nreboot"
+    try Data(answer.utf8).write(to: linode.state.appending(path: "token"))
+    let pools = try pools()
+    try await pools.refresh()
+    try await pools.increase("burst", by: 1)
+    #expect(await eventually { linode.k3sCalls.contains { $0.hasPrefix("token create") } })
+    try await Task.sleep(for: .milliseconds(300))
+    #expect(linode.machines.isEmpty)
+  }
+
+  @Test("servers that start concurrently share one certificate, whose key never appears in argv")
+  func sharesCertificate() async throws {
+    let pools = try pools()
+    let pairs = try await withThrowingTaskGroup(of: TLSKeyPair.self) { group in
+      for number in 1...5 {
+        group.addTask {
+          try await pools.certificate(
+            orNew: TLSKeyPair(certificate: "certificate \(number)\n", key: "key \(number)\n"))
+        }
+      }
+      return try await group.reduce(into: Set()) { $0.insert($1) }
+    }
+    #expect(pairs.count == 1)
+    let later = try await pools.certificate(orNew: TLSKeyPair(certificate: "late", key: "late"))
+    #expect(pairs == [later])
+    #expect(later.certificate.hasPrefix("certificate ") && later.key.hasPrefix("key "))
+    #expect(!linode.k3sCalls.contains { $0.contains("tls.key") })
+  }
+
+  private func nodes(_ lines: String) throws {
+    try Data(lines.utf8).write(to: linode.state.appending(path: "nodes"))
+  }
+
+  @Test("deletes machines concurrently without recreating any")
+  func concurrentDeletion() async throws {
+    let pools = try pools()
+    try await pools.refresh()
+    try await pools.increase("burst", by: 4)
+    let nodes = try await settle(pools).map { NodeReference(name: $0.id, providerID: $0.id) }
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      for node in nodes.dropFirst() {
+        group.addTask { try await pools.delete([node], from: "burst") }
+        group.addTask { try await pools.refresh() }
+      }
+      try await group.waitForAll()
+    }
+    #expect(try await pools.targetSize(of: "burst") == 1)
+    #expect(try await settle(pools).map(\.id) == [nodes[0].providerID])
+  }
+
+  @Test("deletes the remaining machines when one deletion fails")
+  func continuesAfterFailedDeletion() async throws {
+    let pools = try pools()
+    try await pools.refresh()
+    try await pools.increase("burst", by: 3)
+    let nodes = try await settle(pools).map { NodeReference(name: $0.id, providerID: $0.id) }
+    try linode.injectFaults(["DELETE linode/instances 400"])
+    await #expect(throws: NodeGroupError.self) { try await pools.delete(nodes, from: "burst") }
+    #expect(linode.machines == ["burst-1"])
+  }
+
+  @Test("rejects the deletion of an unknown machine before the first refresh")
+  func deletionBeforeRefresh() async throws {
+    let pools = try pools()
+    let node = NodeReference(name: "burst-1", providerID: "linode://101")
+    await #expect(throws: NodeGroupError.self) { try await pools.delete([node], from: "burst") }
+    #expect(!linode.k3sCalls.contains { $0.contains("delete") || $0.contains("patch") })
+  }
+
+  @Test("deletes a node without a machine after the grace period, unless the node is ready")
+  func nodesWithoutMachines() async throws {
+    try nodes(
+      """
+      burst-7 linode://7 Unknown burst
+      burst-8 linode://8 True burst
+      worker-1 k3s://worker-1 Unknown burst
+      other-1 linode://9 Unknown
+      """)
+    let pools = try pools(grace: .zero)
+    try await pools.refresh()
+    #expect(!linode.k3sCalls.contains { $0.contains("delete node") })
+    try await pools.refresh()
+    #expect(deletedNodes == ["burst-7"])
+  }
+}

@@ -1,0 +1,81 @@
+import HelixCluster
+@testable import HelixK3s
+@testable import HelixLinode
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the user data of pool machines")
+struct JoinScriptTests {
+  private let host: ShellHost
+
+  init() throws { host = try ShellHost(directories: [], environment: ["PATH": "/usr/bin:/bin"]) }
+
+  private func join(_ setting: String = "", installs: [ArtifactInstall] = []) throws -> JoinScript {
+    let declared = try K3sCaseCluster("server master-1 server\npool burst 1 1\n\(setting)")
+    return JoinScript(
+      cluster: try K3sCluster(
+        try #require(declared.inventory.cluster), inventory: declared.inventory, managed: []),
+      pool: declared.pools[0], mirror: "https://mirror.example", installs: installs, token: "t0ken")
+  }
+
+  /// Returns an artifact installation; the default `sha256` matches the file that the curl stub serves.
+  private func install(
+    _ file: String,
+    sha256: String = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad"
+  ) -> ArtifactInstall {
+    ArtifactInstall(
+      artifact: ArtifactReference(release: "v1", file: file, checksums: "sums"), sha256: sha256,
+      path: "/usr/local/bin/\(file)", mode: "0755")
+  }
+
+  /// Runs the script below a scratch root, with stubs for the machine's programs.
+  private func boot(_ join: JoinScript) throws -> ProcessResult {
+    let stubs = [
+      "cloud-init": #"case $2 in *label) echo burst-1 ;; *) echo 7 ;; esac"#,
+      "curl": #"[ "$4" != -o ] || printf abc >"$5""#, "getent": "echo 192.0.2.11 STREAM",
+      "ip": "echo 192.0.2.11 dev wg0 src 100.64.0.7 uid 0", "hostname": "", "chown": "",
+      "systemctl": "echo \"$*\" >>\(host.path("systemctl.log"))",
+    ]
+    for (name, body) in stubs { try host.stub(name, body) }
+    return try host.run(script: join.script.displayText)
+  }
+
+  @Test(
+    "writes the node's files, installs k3s and starts the agent",
+    arguments: [("", "node-ip: 100.64.0.7\n"), ("config flannel-iface eth1", "")])
+  func joins(setting: String, nodeIP: String) throws {
+    let booted = try boot(join(setting, installs: [install("k3s"), install("images")]))
+    try #require(booted.status == 0, "\(booted.all)")
+    #expect(booted.output.hasPrefix("helix-infra: burst-1 is joining "))
+    #expect(host.root.text(of: "etc/rancher/k3s/token") == "t0ken\n")
+    #expect(
+      host.root.text(of: "etc/rancher/k3s/config.yaml.d/machine.yaml")
+        == "node-name: burst-1\n\(nodeIP)kubelet-arg+:\n  - provider-id=linode://7\n")
+    #expect(host.root.text(of: "usr/local/bin/images") == "abc")
+    #expect(try host.root.mode(of: "usr/local/bin/k3s") == 0o755)
+    #expect(host.root.text(of: "etc/systemd/system/k3s-agent.service").contains("ExecStart="))
+    #expect(host.root.text(of: "systemctl.log").hasSuffix("--no-block start k3s-agent.service\n"))
+  }
+
+  @Test("does not install a download with the wrong checksum")
+  func checksum() throws {
+    let booted = try boot(
+      join(installs: [install("k3s", sha256: String(repeating: "0", count: 64))]))
+    #expect(booted.status == 1 && booted.output.contains("/v1/k3s has another checksum"))
+    #expect(host.root.files(below: "usr/local/bin").allSatisfy { $0.hasSuffix("k3s.new") })
+  }
+
+  @Test(
+    "the compacted scripts are valid sh, and leave room for the user's configuration")
+  func size() throws {
+    let scripts =
+      [NodeScripts.kill, MetadataRules.text].map(JoinScript.compact) + [try join().program]
+    #expect(try syntaxErrors(scripts) == "")
+    // If these scripts grow, the user data of existing pools could exceed the size limit.
+    #expect(scripts.joined().utf8.count <= 4695)
+  }
+}

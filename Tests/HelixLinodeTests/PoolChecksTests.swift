@@ -1,0 +1,53 @@
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("the firewall and image of a Linode pool")
+struct PoolChecksTests {
+  private let machine =
+    "machine 101 burst-1 600\nnode burst-1 ready pool=burst provider=linode://101"
+
+  @Test("enables a disabled firewall whose rules are up to date")
+  func disabledFirewall() throws {
+    let plan = try PoolPlanCase(machine, "pool-firewall disabled").planned()
+    #expect(PoolPlanCase.steps(of: plan) == ["write"])
+    #expect(
+      fixtureText(of: plan).contains("firewall is disabled\n    status: disabled → enabled\n"))
+  }
+
+  @Test(
+    "refuses to create machines from an unusable image",
+    arguments: [
+      ("no-cloud-init", "Linode image \"linode/debian12\" does not support cloud-init"),
+      ("not-found", "unknown Linode image \"linode/debian12\""),
+    ])
+  func unusableImage(support: String, summary: String) throws {
+    let plan = try PoolPlanCase("pool-image \(support)").planned()
+    #expect(plan.refusals.map(\.summary) == [summary])
+    #expect(plan.graph.steps.isEmpty)
+  }
+
+  @Test("only warns about a retired image while no machine is created")
+  func retiredImage() throws {
+    let plan = try PoolPlanCase(machine, "pool-image not-found").planned()
+    #expect(plan.refusals.isEmpty)
+    #expect(plan.warnings.map(\.summary) == ["unknown Linode image \"linode/debian12\""])
+  }
+
+  @Test("warns about machines that may have a comma in a label, and keeps them")
+  func commaInLabel() throws {
+    let label = "agent-config node-label a=b,c=d"
+    #expect(try PoolPlanCase(label).planned().warnings.isEmpty)
+    let current = machine.replacing(" 600", with: " 600 template=ee1d31d9298ea01f")
+    let plan = try PoolPlanCase(label, current).planned()
+    #expect(plan.graph.steps.isEmpty)
+    #expect(plan.warnings.map(\.summary) == ["a node-label of pool burst has a comma"])
+  }
+
+  @Test("accepts a private image that cannot be verified")
+  func privateImage() throws {
+    let plan = try PoolPlanCase("pool-image unverified").planned()
+    #expect(PoolPlanCase.steps(of: plan) == ["create", "join", "size"])
+  }
+}

@@ -1,0 +1,103 @@
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("Linode pools in a failover")
+struct PoolFailoverTests {
+  private let deletion = "place pilot-light\ndelete-pool-machines"
+  private let readyNode = "node burst-1 ready pool=burst provider=linode://101"
+
+  @Test(
+    "pauses pools with a warning at a failover site and in a drill",
+    arguments: [
+      ("pilot-light", "Linode pools are paused while the cluster runs at pilot-light"),
+      ("home", "Linode pools are paused in a drill's copy of the cluster"),
+    ])
+  func paused(site: String, summary: String) throws {
+    let pools = try PoolPlanCase("place \(site)", "pool elastic 0 5", "pool-firewall disabled")
+    let plan = try pools.planned()
+    #expect(plan.graph.steps.isEmpty && plan.refusals.isEmpty)
+    #expect(plan.warnings.map(\.summary) == [summary])
+    #expect(try pools.cluster.desired(hosts: ["master-1"]).requiredFacts["linode"] == nil)
+  }
+
+  @Test("refuses to scale a paused pool", arguments: ["pilot-light", "home"])
+  func scale(site: String) throws {
+    let pools = try PoolPlanCase("place \(site)", "scale burst 1")
+    let error = #expect(throws: Diagnostics.self) { try pools.planned() }
+    let summary = try #require(error?.all.first?.summary)
+    #expect(summary.hasPrefix("cannot scale pool burst: Linode pools are paused"))
+  }
+
+  @Test("deletes only this cluster's machines, nodes and passwords, without draining")
+  func deletes() throws {
+    let plan = try PoolPlanCase(
+      deletion, "machine 101 burst-1 600", readyNode, "machine 102 former-1 600",
+      "machine 103 burst-3 600 other", "machine 104 burst-4 600 deleting",
+      "node burst-5 lost pool=burst provider=linode://105",
+      "node worker-1 ready pool=burst provider=k3s://worker-1"
+    ).planned()
+    #expect(
+      PoolPlanCase.steps(of: plan) == [
+        "delete-burst-1", "delete-former-1", "node-burst-1", "node-burst-5", "password-former-1",
+      ])
+    for step in plan.graph.steps where step.id.name.hasPrefix("delete-") {
+      #expect(step.after.isEmpty && step.instructions.count == 1)
+    }
+  }
+
+  @Test("has nothing to delete in a second run")
+  func idempotent() throws {
+    let plan = try PoolPlanCase(deletion, "machine 101 burst-1 600 deleting").planned()
+    #expect(plan.graph.steps.isEmpty && plan.refusals.isEmpty)
+  }
+
+  @Test("has no resources without linode.yaml")
+  func noPools() throws {
+    let cluster = try K3sCaseCluster("server master-1 server\n\(deletion)")
+    let desired = try cluster.desired(hosts: ["master-1"])
+    #expect(desired.requiredFacts["linode"] == nil)
+  }
+
+  @Test("refuses the deletion if Linode's API or the cluster is unreachable")
+  func unreachable() throws {
+    let cases = [
+      try PoolPlanCase(deletion, "linode silent"),
+      try PoolPlanCase(deletion, "machine 101 burst-1 600", server: "stopped-server"),
+    ]
+    for pools in cases {
+      let plan = try pools.planned()
+      #expect(plan.refusals.count == 1 && plan.graph.steps.isEmpty)
+    }
+  }
+
+  @Test("never deletes machines in a drill")
+  func drill() throws {
+    let pools = try PoolPlanCase("place home", "delete-pool-machines", "machine 101 burst-1 600")
+    let error = #expect(throws: Diagnostics.self) { try pools.planned() }
+    #expect(error?.all.map(\.summary) == ["cannot delete Linode instances in a drill"])
+  }
+
+  @Test("recreates a pool after a failback, and deletes stale node passwords first")
+  func recreates() throws {
+    let plan = try PoolPlanCase().planned(uptime: 20)
+    #expect(PoolPlanCase.steps(of: plan) == ["create", "join", "size"])
+    #expect(String(describing: plan.graph.steps).contains("burst-1.node-password.k3s"))
+  }
+
+  @Test("replaces stale Ready nodes after a site resumes, once they are confirmed unreachable")
+  func staleNodes() throws {
+    let plan = try PoolPlanCase(readyNode).planned(uptime: 20)
+    #expect(
+      PoolPlanCase.steps(of: plan) == ["confirm", "create", "delete-burst-1", "join", "size"])
+    #expect(plan.graph.steps.filter { $0.after.isEmpty }.map(\.id.name) == ["confirm"])
+  }
+
+  @Test("keeps nodes that are still ready long after the servers have started")
+  func runningNodes() throws {
+    let plan = try PoolPlanCase(readyNode).planned(uptime: 3600)
+    #expect(plan.graph.steps.isEmpty)
+    #expect(fixtureText(of: plan).contains("Linode lists no instances for these nodes: burst-1"))
+  }
+}

@@ -1,0 +1,29 @@
+import Foundation
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+
+/// A cluster with one server and the fixed pool `burst`, extended by lines in the format of cluster.txt.
+struct PoolPlanCase {
+  let cluster: K3sCaseCluster
+
+  init(_ lines: String..., server: String = "server") throws {
+    let base = ["endpoint 192.0.2.10", "server master-1 \(server)", "pool burst 1 1"]
+    cluster = try K3sCaseCluster((base + lines).joined(separator: "\n"))
+  }
+
+  /// Returns the plan; `uptime` is the number of seconds since k3s started on the server.
+  func planned(uptime: Int? = nil) throws -> Plan {
+    let file = fixtureDirectory(of: "ResourceTestSupport").appending(
+      path: "k3s-hosts/server/k3s-state.txt")
+    let state = try String(contentsOf: file, encoding: .utf8)
+    let observation = try cluster.observation { _, fact in
+      guard let uptime, fact.rawValue == "k3s-state" else { return nil }
+      return "started \(1_700_000_000 - uptime)\n" + state
+    }
+    return try planCluster(cluster, observation)
+  }
+
+  /// Returns the names of a plan's steps, sorted.
+  static func steps(of plan: Plan) -> [String] { plan.graph.steps.map(\.id.name).sorted() }
+}

@@ -1,0 +1,162 @@
+import Foundation
+import HelixAge
+import HelixCluster
+@testable import HelixManifests
+import HelixModel
+import HelixPlan
+import HelixSOPS
+import HelixSecrets
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the age Secret without secrets.identity", RealAPI.required)
+struct AgeSecretTests {
+  private let api: RealAPI
+  private let project: ScratchFolder
+  private let alice: AgeKeyPair
+  private let bob: AgeKeyPair
+  private let unrelated: AgeKeyPair
+
+  init() throws {
+    var random = SystemRandomNumberGenerator()
+    api = try RealAPI(RealAPI.versions[0])
+    project = try ScratchFolder()
+    alice = try AgeKeyPair(.x25519, using: &random)
+    bob = try AgeKeyPair(.x25519, using: &random)
+    unrelated = try AgeKeyPair(.x25519, using: &random)
+    try encrypt("a.yaml", for: [alice, bob])
+  }
+
+  @Test("installs only the project's keys, and other operators keep them")
+  func twoOperators() throws {
+    let created = try apply(.keep, as: [unrelated, alice])
+    #expect(created.contains("a project key is safer") && !created.contains(unrelated.recipient))
+    #expect(try apply(.keep, as: [bob]) == "unchanged")
+    #expect(try apply(.keep, as: []) == "unchanged")
+    #expect(try installed() == [key(alice)])
+  }
+
+  @Test("an operator without the file in secrets.identity keeps the Secret, and installs no key")
+  func absentProjectKey() throws {
+    let (absent, refusal) = (
+      project.file("absent.key"), "the project's age key is not on this machine"
+    )
+    #expect(try apply(.keep, as: [bob], projectKey: absent) == refusal)
+    try install("# public key: \(alice.recipient)\n\(key(alice))\n")
+    #expect(try apply(.keep, as: [bob], projectKey: absent) == "unchanged")
+    #expect(try apply(.replace, as: [bob], projectKey: absent) == refusal)
+  }
+
+  @Test("apply warns about an unrelated key, and bootstrap removes it by name")
+  func unrelatedKey() throws {
+    try install([alice, unrelated].map { "# public key: \($0.recipient)\n\(key($0))\n" }.joined())
+    let kept = try apply(.keep, as: [bob])
+    #expect(kept.hasPrefix("unchanged") && kept.hasSuffix("project: \(unrelated.recipient)"))
+    try encrypt("b.yaml", for: [bob])
+    let replaced = try apply(.replace, as: [alice, unrelated])
+    #expect(replaced.contains("removed key \(unrelated.recipient)"))
+    #expect(try installed() == [key(alice)])
+    #expect(try apply(.keep, as: [bob]).contains("cannot decrypt"))
+  }
+
+  @Test("apply keeps an unknown key, and adds a key if no installed key decrypts a file")
+  func foreignSecret() throws {
+    try install(key(unrelated))
+    #expect(try apply(.keep, as: [bob]).contains("may be unrelated"))
+    #expect(try apply(.keep, as: [alice, unrelated]).contains("added key \(alice.recipient)"))
+    #expect(try installed() == [key(unrelated), key(alice)])
+  }
+
+  @Test("a run that starts the cluster keeps a Secret that its plan could not read")
+  func startingCluster() throws {
+    try install(key(alice))
+    #expect(try apply(.keep, as: [bob], profile: "fresh").hasPrefix("changed"))
+    #expect(try installed() == [key(alice)])
+  }
+
+  @Test("rotates the key in SOPS_AGE_KEY, and refuses to remove one that is needed")
+  func rotation() throws {
+    try encrypt("b.yaml", for: [alice])
+    try install(key(alice))
+    #expect(try apply(.replace, as: [alice, bob]).contains("added key \(bob.recipient)"))
+    #expect(try apply(.replace, as: [bob]).contains("would lose an age identity"))
+    for name in ["a.yaml", "b.yaml"] { try encrypt(name, for: [bob]) }
+    #expect(try apply(.replace, as: [bob]).contains("removed key \(alice.recipient)"))
+    #expect(try installed() == [key(bob)])
+  }
+
+  private func key(_ pair: AgeKeyPair) -> String {
+    String(decoding: pair.identity.reveal(), as: UTF8.self)
+  }
+
+  private func encrypt(_ name: String, for pairs: [AgeKeyPair]) throws {
+    var random = SystemRandomNumberGenerator()
+    let sealed = try SOPSDocument.encrypt(
+      Array("a: b\n".utf8), format: .yaml, file: name,
+      options: EncryptionOptions(groups: [KeyGroup(pairs.map { .age($0.recipient) })]),
+      tools: EncryptionTools(now: Timestamp(secondsSince1970: 1_700_000_000)), random: &random)
+    try project.write(sealed, to: name)
+  }
+
+  private func install(_ text: String) throws {
+    let file = try api.server.host.root.write(text, to: "keys")
+    try api.kubectl("create secret generic age --from-file=age.agekey=\(file)")
+  }
+
+  private func installed() throws -> [String] {
+    let text = try api.kubectl(#"get secret age -o jsonpath='{.data.age\.agekey}'"#)
+    let keys = String(decoding: try #require(Data(base64Encoded: text)), as: UTF8.self)
+    return keys.components(separatedBy: "\n").filter { $0.hasPrefix("AGE-") }
+  }
+
+  private struct Store: SecretStore {
+    let identities: ClusterAgeIdentities
+    func value(of name: SecretName) throws -> SecretValue {
+      name == .ageIdentities ? try identities.text() : try fill("\(secret: name)").value
+    }
+  }
+
+  /// Plans and applies the Secret with identities in `SOPS_AGE_KEY`, and describes the outcome.
+  private func apply(
+    _ policy: ClusterAgeSecret.Policy, as pairs: [AgeKeyPair], profile: String = "server",
+    projectKey: String? = nil
+  ) throws -> String {
+    let sources = IdentitySources(
+      environment: ["SOPS_AGE_KEY": pairs.map(key).joined(separator: "\n")], home: project.path,
+      configuredFile: projectKey, keys: AgeKeys(), run: { _ in [] })
+    let scan = RepositoryScan(
+      of: project.files(below: ".").map { project.file($0) }, config: nil, workingFolder: "/",
+      isRepository: false)
+    let store = Store(
+      identities: ClusterAgeIdentities(
+        sources.findings(), named: Set(scan.filesByAgeRecipient(nil).keys)))
+    let fingerprints = KeyedFingerprinter(key: SecretValue("key"), secrets: store)
+    let cluster = try K3sCaseCluster("server master-1 \(profile)")
+    let spec = try #require(cluster.inventory.cluster)
+    let secret = ClusterAgeSecret(
+      api: ClusterAPI(
+        cluster: try K3sCluster(spec, inventory: cluster.inventory, managed: ["master-1"])),
+      manifest: SecretManifest(
+        namespace: api.namespace, name: "age",
+        data: [.init(key: ClusterAgeSecret.entry, value: "\(secret: .ageIdentities)")],
+        location: cluster.here), policy: policy)
+    var observation = try api.observe(secret.requiredFacts.map(\.request), in: cluster)
+    observation.identities = try IdentityVerification(store.identities, scan: scan, config: nil)
+      .check(fingerprints)
+    #expect(!"\(observation)".contains("AGE-SECRET-KEY"))
+    var facts = FactReader(observation: observation, fingerprints: fingerprints)
+    switch try secret.compare(&facts) {
+    case .unchanged(_, let warning): return "unchanged" + (warning?.summary ?? "")
+    case .refused(let why), .deferred(let why): return why.summary
+    case .change(let change):
+      for case .feed(let feed) in change.steps.flatMap(\.instructions) {
+        let input = String(decoding: try store.fill(feed.input).value.reveal(), as: UTF8.self)
+        try api.perform(.feed(StdinScript("", script: feed.script, input: TemplateText(input))))
+      }
+      let fields = change.fields.map { "\($0.name) \($0.after ?? $0.before ?? "")" }
+      return "changed \(fields) \(change.warnings.map(\.summary))"
+    }
+  }
+}

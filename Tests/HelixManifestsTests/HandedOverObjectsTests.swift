@@ -1,0 +1,97 @@
+import HelixModel
+import HelixPlan
+import HelixSpec
+@testable import ResourceTestSupport
+import Testing
+
+/// Covers objects that a phase creates once and then hands over to another manager.
+@Suite("objects handed over to other managers")
+struct HandedOverObjectsTests {
+  private static let chart = "cluster/object:helmchart.helm.cattle.io/kube-system/cilium"
+  private static let entry = "helmchart.helm.cattle.io__kube-system__cilium"
+  private static let managedByFlux = live("kustomize-controller", version: "2.0.0")
+  private static let managedByHelix = live("helix-infra", version: "2.0.0")
+
+  private static func live(_ manager: String, version: String) -> String {
+    #"{"apiVersion":"helm.cattle.io/v1","kind":"HelmChart","metadata":{"name":"cilium","#
+      + #""namespace":"kube-system","managedFields":[{"manager":"\#(manager)","operation":"Apply","#
+      + #""fieldsV1":{"f:spec":{"f:version":{}}}}]},"spec":{"version":"\#(version)"}}"#
+  }
+
+  /// Returns the reason for each change by address, given the facts for the chart, phases and applied objects.
+  private func reasons(
+    object: String, phases: String = "", applied: String = "", phase: [[String]],
+    isListed: Bool = true
+  ) throws -> [String: String] {
+    var cluster = try K3sCaseCluster("server master-1 server")
+    let metadata = "\"metadata\":{\"name\":\"cilium\",\"namespace\":\"kube-system\"}"
+    let body = try JSONReader.read(
+      "{\"apiVersion\":\"helm.cattle.io/v1\",\"kind\":\"HelmChart\",\(metadata),\"spec\":{\"version\":\"1.0.0\"}}"
+    )
+    cluster.objects =
+      isListed
+      ? [
+        ManifestObject(
+          apiVersion: "helm.cattle.io/v1", kind: "HelmChart", namespace: "kube-system",
+          name: "cilium", body: try #require(body.mapping), location: cluster.here)
+      ] : []
+    cluster.phases = phase
+    let observation = try cluster.observation { _, fact in
+      switch "\(fact)" {
+      case "phases": "\(phases)whole\n"
+      case "applied-objects": "\(applied)whole\n"
+      case "object": "\(object)\nwhole\n"
+      default: nil
+      }
+    }
+    return Dictionary(
+      try planCluster(cluster, observation).changes.map { ("\($0.address)", $0.reason) },
+      uniquingKeysWith: { first, _ in first })
+  }
+
+  @Test(
+    "does not compare a handed-over object with its manifest",
+    arguments: [
+      // An earlier run handed the chart over, which still applies after the phases are removed.
+      ("same", "left \(entry)\n", [[String]]()),
+      ("live\n\(managedByFlux)\nafter\n\(managedByHelix)", "", [["network", "1", "once"]]),
+      (
+        "live\n\(managedByFlux)\nrefused\nApply failed with 1 conflict", "",
+        [["network", "1", "once"]]
+      ),
+      ("absent", "release kube-system/cilium\n", [["network", "1", "once"]]),
+    ])
+  func skipsComparison(object: String, phases: String, phase: [[String]]) throws {
+    let reasons = try reasons(object: object, phases: phases, phase: phase)
+    #expect(reasons[Self.chart] == "object was handed over to another manager")
+  }
+
+  @Test("keeps managing a chart whose installation by helix-infra failed")
+  func failedInstall() throws {
+    let reasons = try reasons(
+      object: "live\n\(Self.managedByHelix)\nafter\n\(Self.live("helix-infra", version: "1.0.0"))",
+      phases: "release kube-system/cilium\n", phase: [["network", "1", "once"]])
+    #expect(reasons[Self.chart] == "object differs from the manifest")
+  }
+
+  @Test("waits for an object that is added to a ready phase, and then hands it over")
+  func addedToReadyPhase() throws {
+    let reasons = try reasons(
+      object: "absent", phases: "ready network\n", phase: [["network", "1", "once"]])
+    #expect(
+      reasons["cluster/phase:network"]
+        == "later phases wait until this phase is ready; its objects are then handed over to other managers"
+    )
+  }
+
+  @Test("does not prune a handed-over object when its manifest and phase are removed")
+  func removed() throws {
+    let applied =
+      "entry \(Self.entry) helm.cattle.io/v1 HelmChart kube-system cilium\nstale \(Self.entry) ours\n"
+    let kept = try reasons(
+      object: "same", phases: "left \(Self.entry)\n", applied: applied, phase: [], isListed: false)
+    #expect(kept[Self.chart] == nil)
+    let deleted = try reasons(object: "same", applied: applied, phase: [], isListed: false)
+    #expect(deleted[Self.chart]?.hasPrefix("object was removed from the manifests") == true)
+  }
+}

@@ -1,0 +1,94 @@
+@testable import HelixManifests
+import HelixModel
+import HelixPlan
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("waits for Jobs, Flux objects and phases")
+struct RolloutWaitTests {
+  private let cluster: WaitCase
+
+  init() throws { cluster = try WaitCase() }
+
+  // The reasons are those of kube-controller-manager 1.29.4; `a` and `b` replace the UIDs of two Jobs.
+  @Test(
+    "a ready check reads the result of a deleted Job from its events",
+    arguments: [
+      ("a|SuccessfulCreate\na|Completed", "ready"),
+      ("a|SuccessfulCreate\na|BackoffLimitExceeded", "failed"),
+      ("a|BackoffLimitExceeded\nb|Completed\nb|SuccessfulCreate", "ready"),
+      ("a|Completed\nb|SuccessfulCreate", "waiting"),
+      ("", "waiting"),
+    ])
+  func deletedJob(events: String, expected: String) throws {
+    try cluster.answer("job-events", events)
+    let check = ObjectRollout(type: "job", namespace: "shop", name: "web")
+    #expect(try cluster.outcome(of: check.instructions("it", within: 10)).state == expected)
+  }
+
+  @Test(
+    "does not wait for the status of Flux objects that have none", arguments: ["Alert", "Provider"])
+  func fluxWithoutStatus(kind: String) throws {
+    let group = "notification.toolkit.fluxcd.io"
+    #expect(ObjectRollout(of: try WaitCase.manifest("\(group)/v1beta3 \(kind)")) == nil)
+    #expect(ObjectRollout(of: try WaitCase.manifest("\(group)/v1 Receiver")) != nil)
+    for type in [kind, "\(kind)s.\(group)"] {
+      #expect(
+        ObjectRollout(type: type, namespace: "shop", name: "web").check.awaitedState == "exists")
+    }
+  }
+
+  @Test("a ready check accepts an OCI HelmRepository, and distinguishes Flux and k3s HelmCharts")
+  func fluxChecks() throws {
+    let repository = ObjectRollout(type: "helmrepository", namespace: "shop", name: "web")
+    for (type, expected) in [("oci", "ready"), ("", "waiting")] {
+      try cluster.state(["generation": "1", "type": type])
+      #expect(try cluster.outcome(of: repository.instructions("it", within: 10)).state == expected)
+    }
+    let type = "helmcharts.source.toolkit.fluxcd.io"
+    #expect(
+      ObjectRollout(type: type, namespace: "shop", name: "web").check.awaitedState == "is ready")
+  }
+
+  @Test(
+    "changing a workload clears its phase's ready state until the rollout is complete",
+    arguments: ["apps/v1 DaemonSet", "helm.cattle.io/v1 HelmChart", "batch/v1 Job"])
+  func phaseRecord(type: String) throws {
+    let steps = try WaitCase.steps(
+      try WaitCase.manifest(type), live: "absent", phases: "ready apps\n")
+    try #require(steps.count == 2)
+    try cluster.answer("record", "apps")
+    #expect(try cluster.outcome(of: steps[0].instructions).state == "waiting")
+    let calls = try cluster.host.calls
+    let removal = try #require(calls.firstIndex { $0.contains(#""ready.apps":null"#) })
+    #expect(removal < (try #require(calls.firstIndex { $0.contains(" apply ") })))
+    #expect(steps[1].after.contains(steps[0].id))
+    #expect(try cluster.outcome(of: steps[1].instructions).state == "ready")
+    #expect(try cluster.host.calls.last?.contains(#"{"ready.apps":"apps"}"#) == true)
+  }
+
+  @Test("a suspended Job with a TTL is not recorded as complete")
+  func suspendedJob() throws {
+    let job = try WaitCase.manifest(
+      "batch/v1 Job", spec: #"{"suspend":true,"ttlSecondsAfterFinished":0}"#)
+    let instructions = try WaitCase.steps(job, live: "absent").flatMap(\.instructions)
+    #expect(try cluster.outcome(of: instructions).state == "ready")
+    #expect(try !cluster.host.calls.contains { $0.contains(#""done."#) })
+  }
+
+  @Test("a saved plan depends on which Jobs have completed")
+  func summary() {
+    #expect(
+      PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], handedOverKeys: ["b"]))
+        == "handed over b, ready a")
+    #expect(PhaseRecord.fact.summary(PhaseRecord(completedJobs: ["job 1"])) == "done job 1")
+  }
+
+  @Test("a phase that is not ready waits for a rollout that an earlier run left unfinished")
+  func unfinishedRollout() throws {
+    let steps = try WaitCase.steps(
+      try WaitCase.manifest("apps/v1 Deployment"), live: "same\nunfinished\nno pod is available")
+    try #require(steps.count == 2)
+    #expect(steps[1].after.contains(steps[0].id))
+  }
+}

@@ -1,0 +1,108 @@
+import Foundation
+import HelixModel
+@testable import HelixOSUpdate
+import HelixPlan
+import HelixRun
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+/// Runs the OS update scripts in a real shell with a stub for apt.
+@Suite("OS updates")
+struct OSUpdateRolloutTests {
+  private let host: ShellHost
+
+  init() throws {
+    host = try ShellHost()
+    try host.program("dpkg", "true")
+    try host.program("uname", "echo 6.1.0-26-amd64")
+  }
+
+  @Test("pending updates are read from apt's output")
+  func pending() throws {
+    try host.program(
+      "apt-get",
+      #"""
+      printf '%s\n' 'Inst base-files [12.4+deb12u7] (12.4+deb12u8 Debian:12.8/stable [amd64])' \
+        'Inst linux-image-6.1.0-27-amd64 (6.1.115-1 Debian:12.8/stable [amd64])' \
+        'Remv old-thing [1.0]' 'Conf base-files (12.4+deb12u8 Debian:12.8/stable [amd64])'
+      """#)
+    let packages = try #require(try host.ask(PendingPackages.fact))
+    #expect(!packages.wasInterrupted && packages.trouble == nil)
+    #expect(
+      packages.updates == [
+        .init(name: "base-files", before: "12.4+deb12u7", after: "12.4+deb12u8"),
+        .init(name: "linux-image-6.1.0-27-amd64", before: nil, after: "6.1.115-1"),
+      ])
+    #expect(packages.removals == ["old-thing"])
+    #expect(packages.needsReboot && !packages.rebootIsRequired && packages.newerKernel == nil)
+    #expect(
+      try host.calls.filter { $0.contains("upgrade") } == [
+        "-qq -o APT::Cmd::Pattern-Only=true -s dist-upgrade"
+      ])
+  }
+
+  @Test("a required reboot or a kernel installed since the boot is reported")
+  func reboots() throws {
+    try host.program("apt-get", "true")
+    #expect(try host.ask(PendingPackages.fact)?.needsReboot == false)
+    // The host would not boot an older kernel or a kernel of another flavor.
+    try host.write("", to: "boot/vmlinuz-6.1.0-27-cloud")
+    try host.write("", to: "boot/vmlinuz-6.1.0-9-amd64")
+    try host.write("", to: "boot/vmlinuz-6.1.0-26-amd64")
+    #expect(try host.ask(PendingPackages.fact)?.needsReboot == false)
+    try host.write("", to: "boot/vmlinuz-6.1.0-27-amd64")
+    #expect(try host.ask(PendingPackages.fact)?.newerKernel == "6.1.0-27-amd64")
+    try host.write("", to: "run/reboot-required")
+    #expect(try host.ask(PendingPackages.fact)?.rebootIsRequired == true)
+  }
+
+  @Test("reports missing package lists, half-installed packages and apt errors")
+  func packageErrors() throws {
+    try host.program(
+      "apt-get", "echo 'E: Unmet dependencies.' >&2; echo 'W: something' >&2; exit 100")
+    try host.program("dpkg", "echo 'The following packages are only half configured'")
+    let packages = try #require(try host.ask(PendingPackages.fact))
+    #expect(packages.lists == .stale && packages.wasInterrupted)
+    #expect(packages.trouble == "Unmet dependencies.")
+  }
+
+  @Test("reboots servers one at a time and agents within the concurrency limit")
+  func order() throws {
+    let agents = (1...5).map { "agent worker-\($0) agent\n" }.joined()
+    let cluster = try K3sCaseCluster(
+      "os-update concurrency=2\nserver master-1 server\nserver master-2 server\n"
+        + "server master-3 server\n\(agents)")
+    let plan = try planCluster(
+      cluster,
+      cluster.observation { _, fact in
+        fact == "os-packages" ? "age 1\nupdate linux-image-amd64 2 1\nend\n" : nil
+      })
+    let steps = Dictionary(uniqueKeysWithValues: plan.graph.steps.map { ($0.id, $0) })
+    let reboots = plan.graph.steps.filter { $0.id.name == "reboot" }
+    #expect(reboots.count == 8)
+    for server in reboots.prefix(3) {
+      #expect(server.spends == server.host.map(QuorumCost.voter))
+      for other in reboots where other.id > server.id {
+        #expect(other.waits(for: server.id, among: steps), "\(other.id) after \(server.id)")
+      }
+    }
+    let workers = reboots.dropFirst(3).sorted { $0.id < $1.id }
+    for (index, worker) in workers.enumerated() {
+      let concurrent = workers.filter {
+        $0.id != worker.id && !$0.waits(for: worker.id, among: steps)
+          && !worker.waits(for: $0.id, among: steps)
+      }
+      #expect(concurrent.count <= 2 && worker.spends == nil, "\(index)")
+    }
+    for canary: HostName in ["master-1", "worker-1"] {
+      let canarySteps = plan.graph.steps.filter { $0.id.address.host == canary }
+      let titles = canarySteps.flatMap(\.instructions).map(\.summary)
+      let rest = titles.drop { !$0.contains("only schedulable node") }
+      #expect(rest.dropFirst().first?.contains("watch \(canary)") == true, "\(titles)")
+    }
+    for uncordon in plan.graph.steps where uncordon.id.name == "uncordon" {
+      #expect(uncordon.after.map(\.name) == ["drain"] && uncordon.follows.count == 1)
+    }
+  }
+}

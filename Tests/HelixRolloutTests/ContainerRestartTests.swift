@@ -1,0 +1,216 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the restart of containers after a restore, in a shell")
+struct ContainerRestartTests {
+  private static let doneMarker = "var/lib/helix-infra/k3s-restore.done"
+  /// Simulates crictl, the API and a kubelet that replaces stopped containers.
+  ///
+  /// Each file in `containers` is named by an ID, and holds `POD NAME CREATED STATE`.
+  private static let k3s = #"""
+    cd "$ROOT/containers" || exit
+    case $* in
+    'crictl --timeout 30s ps --all --output json')
+      printf '{\n  "containers": ['
+      separator=
+      for id in *; do
+        read -r pod name created state <"$id"
+        printf '%s\n' "$separator" '{' '"annotations": {' \
+          '"io.kubernetes.pod.terminationGracePeriod": "45"' '},' \
+          "\"createdAt\": \"${created}123456789\"," "\"id\": \"$id\"," '"labels": {' \
+          "\"io.kubernetes.container.name\": \"$name\"," "\"io.kubernetes.pod.name\": \"$pod\"," \
+          '"io.kubernetes.pod.namespace": "shop",' "\"io.kubernetes.pod.uid\": \"$pod\"" '},' \
+          "\"state\": \"CONTAINER_$state\""
+        printf '}'
+        separator=,
+      done
+      printf '\n  ]\n}\n' ;;
+    'crictl --timeout 30s stop --timeout '*)
+      read -r pod name _ <"$7"
+      [ "$pod" != stuck ] || exit 1
+      echo "$pod $name 900 EXITED" >"$7"
+      [ "$pod" = broken ] || echo "$pod $name 1100 RUNNING" >"new-$7" ;;
+    'crictl --timeout 30s exec --sync --timeout 45 -- '*) shift 8; printf '<%s>' "$@" >../hook; exit 1 ;;
+    'kubectl --kubeconfig '*' get pods '*' spec.nodeName=worker-1 '*)
+      cat ../specs || exit
+      for id in *; do
+        read -r pod name _ state <"$id"
+        [ "$state" = EXITED ] || echo "status $pod $name true containerd://$id"
+      done ;;
+    *) exit 64 ;;
+    esac
+    """#
+  private let host: ShellHost
+
+  init() throws {
+    host = try ShellHost()
+    try host.program("k3s", Self.k3s)
+    try host.program("sleep", "true")
+    try host.program("ls", "true")
+    try host.write("", to: "specs")
+    try startAgent(in: 2000)
+  }
+
+  private func startAgent(in year: Int) throws {
+    try host.program(
+      "systemctl",
+      "case $* in *MainStart*) echo 'ExecMainStartTimestamp=Thu \(year)-01-01 00:00:01 UTC' ;; esac"
+    )
+  }
+
+  /// Adds the container `POD-NAME`; the pod is not in the API if `group` is nil.
+  private func add(
+    _ pod: String, _ group: String?, name: String = "main", spec: String = "Always",
+    created: Int = 900
+  ) throws {
+    try host.write("\(pod) \(name) \(created) RUNNING\n", to: "containers/\(pod)-\(name)")
+    guard let group else { return }
+    let specs = try host.read("specs")
+    try host.write("\(specs)spec \(pod) \(group) \(name) \(name) \(spec)\n", to: "specs")
+  }
+
+  /// Runs the step with two polls for each wait.
+  private func restart(restoredAt time: Int = 1000, mayDefer: Bool = false) throws -> ProcessResult
+  {
+    let inventory = try K3sCaseCluster("server master-1 server\nagent worker-1 agent").inventory
+    let cluster = try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
+    let node = cluster.node(cluster.agents[0], .agent, at: cluster.version.location)
+    let step = ContainerRestart(on: node, restoredAt: time, mayDefer: mayDefer)
+      .step(StepID(node.address("test"), "test"))
+    let script = try #require(step.instructions[1].script)
+      .replacingBytes(#""$polls" -lt "$4""#, with: #""$polls" -lt 2"#)
+      .replacingBytes(#""$attempts" -ge 30"#, with: #""$attempts" -ge 2"#)
+    return try host.apply([step.instructions[0], .run(script: script)])
+  }
+
+  /// Returns the grace period and the ID of each stop.
+  private func stops() throws -> [String] {
+    let prefix = "crictl --timeout 30s stop --timeout "
+    return try host.calls.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
+  }
+
+  @Test("stops plugins first and databases last, each with its grace period, once per restore")
+  func order() throws {
+    try add("db", "stateful")
+    try add("db", "stateful", name: "sidecar")
+    try add("dns", "other")
+    try add("network", "host")
+    let result = try restart()
+    #expect(result.status == 0, "\(result.all)")
+    #expect(try stops() == ["45 network-main", "45 dns-main", "45 db-main", "45 db-sidecar"])
+    #expect(try host.read(Self.doneMarker) == "1000\n")
+    #expect(try restart().status == 0 && stops().count == 4)
+    _ = try restart(restoredAt: 1200)
+    #expect(try stops().count == 8)
+  }
+
+  @Test("skips new containers, jobs, init containers and FUSE servers, but restarts static pods")
+  func selection() throws {
+    try add("recent", "other", created: 1001)
+    try add("job", "none", spec: "OnFailure")
+    try add("starting", "other", name: "sidecar", spec: "Never")
+    try add("bucket", "host")
+    try host.write("0::/kubepods/cri-containerd-bucket-main.scope\n", to: "7/cgroup")
+    try host.program("ls", #"echo "$ROOT/7/fd:"; echo 'lrwx------ 1 root root 3 -> /dev/fuse'"#)
+    try add("static", nil)
+    let result = try restart()
+    #expect(result.status == 0 && result.output.contains("shop/job keeps running"), "\(result.all)")
+    #expect(try stops() == ["45 static-main"])
+  }
+
+  @Test("passes the exact arguments to a preStop hook, and ignores its failure")
+  func hook() throws {
+    try add("db", "stateful", spec: "Always x7368 x x2a20275cc3a40a")
+    #expect(try restart().status == 0 && stops().count == 1)
+    #expect(try host.read("hook") == "<db-main><sh><><* '\\ä\n>")
+  }
+
+  @Test("restarts an agent only if it is older than the restore", arguments: [1970, 2000])
+  func agent(year: Int) throws {
+    try add("dns", "other")
+    try startAgent(in: year)
+    #expect(try restart().status == 0)
+    #expect(try host.calls.contains("--no-block restart k3s-agent.service") == (year == 1970))
+  }
+
+  @Test("reports containers that were not replaced and leaves the restart pending")
+  func failure() throws {
+    try add("stuck", "other")
+    try add("broken", "other")
+    let result = try restart(mayDefer: true)
+    #expect(result.status == 1 && (try? host.read(Self.doneMarker)) == nil)
+    #expect(result.output.contains("shop/stuck did not stop"))
+    #expect(result.output.contains("shop/broken did not start again"))
+  }
+
+  @Test(
+    "stops no container while the API is unavailable and leaves the restart pending",
+    arguments: [true, false])
+  func withoutAPI(mayDefer: Bool) throws {
+    try add("dns", "other")
+    try host.remove("specs")
+    #expect(try restart(mayDefer: mayDefer).status == (mayDefer ? 0 : 2))
+    #expect(try stops().isEmpty)
+    #expect((try? host.read(Self.doneMarker)) == nil)
+  }
+
+  @Test("changes nothing if no rollback has restored the datastore")
+  func withoutRestore() throws {
+    try add("dns", "other")
+    try startAgent(in: 1970)
+    #expect(try restart(restoredAt: 0).status == 0)
+    #expect(try host.calls.allSatisfy { $0.hasPrefix("show ") })
+  }
+
+  @Test("classifies the pods of a real API", .long, RealAPI.required, arguments: RealAPI.versions)
+  func realPods(version: String) throws {
+    let api = try RealAPI(version)
+    let specs = [
+      "network": "hostNetwork: true, containers: [{name: a, image: a}]",
+      "job": "restartPolicy: OnFailure, containers: [{name: b, image: a}]",
+      "db": "volumes: [{name: v, persistentVolumeClaim: {claimName: v}}],"
+        + " initContainers: [{name: c, image: a}, {name: d, image: a, restartPolicy: Always}],"
+        + " containers: [{name: e, image: a, lifecycle: {preStop: {exec: {command: [sh, '']}}}}]",
+    ]
+    var manifest = "apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: own}\n"
+    for (name, spec) in specs {
+      manifest += "---\napiVersion: v1\nkind: Pod\nmetadata: {name: \(name)}\n"
+      manifest += "spec: {nodeName: \(api.namespace), serviceAccountName: own, \(spec)}\n"
+    }
+    try api.kubectl("create -f -", input: manifest)
+    let result = try api.server.perform(
+      """
+      \(ScriptLibrary.containerRestart)
+      helix_data=
+      helix_crictl() { echo '"containers": []'; }
+      helix_kubectl_within() { shift 3; /usr/local/bin/k3s kubectl "$@"; }
+      helix_read_containers \(api.namespace) | cut -d ' ' -f 3-
+      """)
+    let expected = """
+      stateful main e Always x7368 x
+      stateful sidecar c Never
+      stateful sidecar d Always
+      none main b OnFailure
+      host main a Always
+
+      """
+    #expect(result.output == expected, "\(result.all)")
+  }
+
+  @Test("a second restore requires another restart, even if the clock was set back")
+  func laterRestore() throws {
+    try host.write("password", to: "etc/rancher/node/password")
+    try host.write("9000000000\n", to: "var/lib/helix-infra/k3s-restore")
+    try host.write("9000000000\n", to: Self.doneMarker)
+    _ = try host.apply([.run(script: "\(ScriptLibrary.restoreRecord)\nhelix_record_restore")])
+    let state = try host.ask(K3sHostState.fact)
+    #expect(state.restoreTime == 9_000_000_001)
+    #expect(state.containersSince == 9_000_000_000)
+  }
+}

@@ -1,0 +1,136 @@
+import Foundation
+import HelixCluster
+@testable import HelixK3s
+import HelixModel
+import HelixPlan
+import HelixRollout
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+/// The rows match the output of kubectl 1.34 for the script's templates.
+@Suite("the check of packaged components in a shell")
+struct PackagedComponentsTests {
+  private static let manifests = "var/lib/rancher/k3s/server/manifests"
+  /// The SHA-256 of an empty manifest.
+  private static let checksum = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+  private static let available = "workload|coredns|1|1|1|1|1|1|"
+  private static let unavailable = "workload|coredns|2|2|1|1|1||"
+
+  private let host: ShellHost
+  private let components = PackagedComponents(on: "master-1")
+
+  init() throws {
+    host = try ShellHost()
+    try host.write("1000.00 0\n", to: "uptime")
+    try host.write("", to: "\(Self.manifests)/coredns.yaml")
+    // Each sleep advances the clock by 100 seconds. After the second sleep, the API returns the file `later`.
+    try host.program(
+      "sleep",
+      """
+      read -r now _ <"$ROOT/uptime"; echo "$((${now%.*} + 100)).00 0" >"$ROOT/uptime"
+      [ "${now%.*}" -lt 1100 ] || [ ! -e "$ROOT/later" ] || mv "$ROOT/later" "$ROOT/api"
+      """)
+    try host.program("systemctl", "case \"$*\" in\n\(StartedKubelet.systemctl)\nesac")
+    try host.program(
+      "k3s",
+      """
+      case "$*" in
+      *' get nodes '*) sed -n 's/^version|//p' "$ROOT/api" ;;
+      *' logs job/'*) sed -n 's/^log|//p' "$ROOT/api" ;;
+      *' get '*) row=${7#*\\}}; sed "/^${row%%|*}|/!d" "$ROOT/api" ;;
+      *) exit 1 ;;
+      esac
+      """)
+  }
+
+  private func report(_ rows: [String], to file: String = "api") throws {
+    let addons = ["coredns", "traefik"].map { "addon|\($0)|\(Self.checksum)" }
+    try host.write((addons + rows).joined(separator: "\n") + "\n", to: file)
+  }
+
+  private func run(_ instruction: Instruction) throws -> ProcessResult {
+    let script = try #require(instruction.script)
+    return try host.apply([
+      .run(script: script.replacingBytes("/proc/uptime", with: host.path("uptime")))
+    ])
+  }
+
+  private func record(_ rows: String...) throws {
+    try report(rows)
+    let result = try run(components.record)
+    try #require(result.status == 0, "\(result.all)")
+  }
+
+  private func check(_ rows: String...) throws -> ProcessResult {
+    if rows.isEmpty { try host.remove("api") } else { try report(rows) }
+    let id = StepID(ResourceAddress(host: "master-1", kind: ComponentCheck.kind), "check")
+    return try run(components.check(id).instructions[0])
+  }
+
+  private var isPending: Bool { (try? host.read("var/lib/helix-infra/k3s-components")) != nil }
+
+  @Test("names the pod and the cause, and fails until the component is repaired")
+  func imageCannotBePulled() throws {
+    try record(Self.available)
+    let failed = try check(
+      Self.unavailable, "pod|coredns-5d7-x2k|worker-1|Pending|False|||    ErrImagePull not found")
+    #expect(failed.status == 1 && isPending)
+    #expect(failed.output.contains("coredns-5d7-x2k on worker-1: ErrImagePull not found"))
+    #expect(try host.ask(K3sHostState.fact).hasPendingComponentCheck)
+    try record(Self.unavailable)
+    #expect(try check(Self.unavailable).status == 1)
+    #expect(try check(Self.available).status == 0)
+    #expect(!isPending)
+  }
+
+  @Test(
+    "does not count an outdated replica as available",
+    arguments: ["workload|coredns|2|1|1|1|1|1|", "workload|coredns|2|2|1|2|1|1|"])
+  func oldReplica(row: String) throws {
+    try record(Self.available)
+    #expect(try check(row).status == 1)
+  }
+
+  @Test("waits until k3s has written and applied its manifest", arguments: [true, false])
+  func waitsForManifest(isWritten: Bool) throws {
+    try record(Self.available)
+    let file = "\(Self.manifests)/coredns.yaml"
+    if isWritten {
+      try host.write("new", to: file)
+    } else {
+      try host.setModificationTime(of: file, to: "2000-01-01")
+    }
+    try report([Self.unavailable], to: "later")
+    #expect(try check(Self.available).status == 1)
+  }
+
+  @Test("ignores a component that was unavailable before, or is disabled now")
+  func ignored() throws {
+    try record(Self.unavailable)
+    #expect(try check(Self.unavailable).status == 0)
+    try record(Self.available)
+    try host.remove("\(Self.manifests)/coredns.yaml")
+    #expect(try check(Self.unavailable).status == 0)
+  }
+
+  @Test("stays pending if the API does not respond")
+  func noAPI() throws {
+    try record(Self.available)
+    #expect(try check().status == 3)
+    #expect(isPending)
+  }
+
+  @Test("requires Traefik's Job, unless an older server lacks its chart", arguments: [true, false])
+  func traefik(isLastServer: Bool) throws {
+    try host.write("", to: "\(Self.manifests)/traefik.yaml")
+    let traefik = "workload|traefik|1|1|1|1|1|1|"
+    try record(traefik, "chart|traefik|1", "job|helm-install-traefik|a|1")
+    let result = try check(
+      traefik, "chart|traefik|2", "job|helm-install-traefik|b|", "version|new",
+      isLastServer ? "version|new" : "version|old",
+      "log|Error: failed to fetch https://10.43.0.1:443/static/charts/traefik.tgz : 404 Not Found")
+    #expect(result.status == (isLastServer ? 1 : 0))
+    #expect(result.output.contains("helm-install-traefik has not completed") == isLastServer)
+  }
+}

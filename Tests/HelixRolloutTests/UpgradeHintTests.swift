@@ -1,0 +1,65 @@
+import HelixApp
+import HelixCluster
+import HelixModel
+@testable import HelixRollout
+import HelixSpec
+import TestSupport
+import Testing
+
+@Suite("the fix for a skipped minor version")
+struct UpgradeHintTests {
+  private func cluster(adding lines: String) throws -> K3sCluster {
+    let directory = try ScratchFolder()
+    try directory.write("[master]\nm1\n[worker]\nw1\n", to: "hosts.ini")
+    try directory.write(
+      """
+      cluster: home
+      k3s:
+        version: v1.31.14+k3s1
+        servers: master
+        agents: worker
+        token: { secret: k3s-token }
+      \(lines)
+
+      """, to: "cluster.yaml")
+    let inventory = try Project.inventory(directory.path, reader: DiskSourceReader())
+    return try K3sCluster(try #require(inventory.cluster), inventory: inventory, managed: [])
+  }
+
+  private func next(_ cluster: K3sCluster) throws -> UpgradePath.Next {
+    UpgradePath.next(
+      servers: [.init("m1", try #require(K3sVersion("v1.28.15+k3s1")))], agents: [],
+      wanted: cluster.version, by: .inventory(through: cluster.upgrade?.through))
+  }
+
+  /// Returns the suffix of the refusal's fix that starts at `key`.
+  private func hint(for cluster: K3sCluster, from key: String) throws -> String {
+    guard case .refused(let diagnostic) = try next(cluster) else { throw Diagnostic("not refused") }
+    let remedy = try #require(diagnostic.remedy)
+    return String(remedy[try #require(remedy.firstRange(of: key), "\(remedy)").lowerBound...])
+  }
+
+  private func expectOnlyPathDiffers(_ before: K3sCluster, _ after: K3sCluster) throws {
+    #expect(after.upgradesOverSSH == before.upgradesOverSSH)
+    let running = K3sVersion("v1.28.15+k3s1")
+    #expect(after.agentConcurrency(from: running) == before.agentConcurrency(from: running))
+    #expect(K3sNodeRole.allCases.map(after.cordons) == K3sNodeRole.allCases.map(before.cordons))
+    guard case .hop(let hop) = try next(after) else { throw Diagnostic("still refused") }
+    #expect(hop.description == "hop 1 of 3")
+  }
+
+  @Test("adding the suggested section keeps the strategy, the concurrency and the cordons")
+  func withoutSection() throws {
+    let before = try cluster(adding: "")
+    try expectOnlyPathDiffers(
+      before, try cluster(adding: try hint(for: before, from: "upgrade: {")))
+  }
+
+  @Test("the suggested list keeps the versions that the section already has")
+  func withSection() throws {
+    let section = "upgrade:\n  strategy: ssh\n  "
+    let before = try cluster(adding: section + "through: [v1.30.14+k3s2]")
+    let list = try hint(for: before, from: "through: [").prefix { $0 != "]" }
+    try expectOnlyPathDiffers(before, try cluster(adding: "\(section)\(list)]"))
+  }
+}

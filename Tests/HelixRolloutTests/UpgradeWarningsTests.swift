@@ -1,0 +1,106 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+@testable import HelixRollout
+import HelixSpec
+@testable import ResourceTestSupport
+import Testing
+
+@Suite("changes between k3s versions")
+struct UpgradeWarningsTests {
+  private func plan(
+    _ from: String, _ to: String, _ lines: String = "", report: String = ""
+  ) throws -> Plan {
+    var scenario = try K3sScenario(
+      "runs v1.\(from)+k3s1", "version v1.\(to)+k3s1", "endpoint 192.0.2.10",
+      "server-config secrets-encryption true", "server master-1 server", "agent worker-1 agent",
+      "agent worker-2 agent", "agent worker-3 agent", lines)
+    scenario.answers["master-1/k3s-deprecated"] = report + "\n"
+    return try scenario.plan()
+  }
+
+  private func expect(_ plan: Plan, warnsAbout text: String, _ isExpected: Bool = true) {
+    let warns = plan.warnings.contains { $0.summary.contains(text) }
+    #expect(warns == isExpected, "\(text): \(plan.warnings) \(plan.refusals)")
+  }
+
+  @Test(
+    "only the upgrade to v1.31 restarts containers, on one agent at a time",
+    arguments: [("30.14", true), ("31.1", false)])
+  func containers(from: String, restarts: Bool) throws {
+    let upgrade = try plan(from, "31.14")
+    let announced = upgrade.changes.count { $0.disruption?.contains("every container") == true }
+    #expect(announced == (restarts ? 4 : 0))
+    let last = upgrade.graph.steps.filter { $0.id.address.host == "worker-3" }
+    let waits = last.flatMap(\.after).contains { $0.address.host == "worker-2" }
+    #expect(waits == restarts)
+  }
+
+  @Test("warns if several agents restart their containers at once")
+  func concurrency() throws {
+    expect(try plan("30.14", "31.14", "upgrade-agents concurrency=2"), warnsAbout: "2 agents")
+  }
+
+  @Test("warns about Traefik only if the change applies")
+  func traefik() throws {
+    expect(try plan("31.14", "32.13"), warnsAbout: "Traefik")
+    expect(
+      try plan("31.14", "32.13", "server-config disable [traefik]"), warnsAbout: "Traefik", false)
+    expect(try plan("36.1", "36.2", report: "traefik-nginx"), warnsAbout: "Traefik")
+    expect(try plan("36.1", "36.2"), warnsAbout: "Traefik", false)
+    expect(try plan("35.6", "36.2", report: "traefik-nginx"), warnsAbout: "Traefik", false)
+  }
+
+  @Test(
+    "warns if k3s would overwrite another component's Gateway API CRDs",
+    arguments: [
+      ("gateway-api /", "traefik", true), ("gateway-api envoy/eg", "gateway-api-crd", false),
+      ("gateway-api kube-system/traefik-crd", "servicelb", false), ("", "traefik", false),
+    ])
+  func gatewayAPI(report: String, disabled: String, warns: Bool) throws {
+    let upgrade = try plan("36.6", "37.2", "server-config disable [\(disabled)]", report: report)
+    expect(upgrade, warnsAbout: "Gateway API", warns)
+  }
+
+  @Test("warns if only Docker Hub has a mirror", arguments: ["docker.io", "*"])
+  func registry(mirrored: String) throws {
+    let all = try warnings(
+      39, 40, #"registries {"mirrors":{"\#(mirrored)":{}}}"#, usesSQLite: false)
+    #expect(all.contains("ghcr.io") == (mirrored != "*"))
+  }
+
+  @Test("warns about VACUUM only with SQLite", arguments: [true, false])
+  func vacuum(usesSQLite: Bool) throws {
+    #expect(try warnings(35, 36, "", usesSQLite: usesSQLite).contains("VACUUM") == usesSQLite)
+  }
+
+  private func warnings(_ from: Int, _ to: Int, _ line: String, usesSQLite: Bool) throws -> String {
+    let inventory = try K3sCaseCluster("server master-1 server\n\(line)").inventory
+    let spec = try #require(inventory.cluster)
+    return UpgradeWarnings(
+      cluster: try K3sCluster(spec, inventory: inventory, managed: []),
+      from: K3sVersion(major: 1, minor: from, patch: 0, build: 1),
+      to: K3sVersion(major: 1, minor: to, patch: 0, build: 1), usesSQLite: usesSQLite, reports: []
+    ).all.map(\.summary).joined(separator: "\n")
+  }
+
+  @Test("queries the API only before an upgrade", arguments: [("36.6", true), ("37.2", false)])
+  func fact(installed: String, queries: Bool) throws {
+    let host = try ShellHost()
+    try host.program("systemctl", "true")
+    try host.program(
+      "k3s",
+      """
+      case "$*" in
+      --version) echo 'k3s version v1.\(installed)+k3s1 (abc)' ;;
+      *customresourcedefinitions*) echo 'gateway-api envoy/eg' ;;
+      *helmchartconfigs*) echo '  kubernetesIngressNginx:' ;;
+      esac
+      """)
+    let report = try host.ask(
+      DeprecatedAPIs.fact(K3sVersion(major: 1, minor: 37, patch: 2, build: 1)))
+    #expect(report.usesTraefikNginxProvider == queries)
+    #expect((report.gatewayAPIOwner == "envoy/eg") == queries)
+    #expect(try host.calls.joined().contains("kubectl") == queries)
+  }
+}

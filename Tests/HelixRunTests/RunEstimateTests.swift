@@ -1,0 +1,79 @@
+@testable import HelixCLI
+import HelixModel
+import HelixPlan
+@testable import HelixRun
+import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("the estimated duration of a plan")
+struct RunEstimateTests {
+  private let folder: ScratchFolder
+  private let rollout: ExampleRollout
+
+  init() throws { (folder, rollout) = (try ScratchFolder(), try ExampleRollout(nodes: 7)) }
+
+  private func store(_ record: String, second: Int = 0) throws {
+    try folder.write(record, to: "runs/20261121T05450\(second)Z-1.jsonl")
+  }
+
+  private func estimate(_ plan: Plan, parallelism: Int = 10) -> RunEstimate {
+    RunEstimate(plan, parallelism: parallelism, records: folder.path)
+  }
+
+  @Test("reports that it uses default step times if there are no run records")
+  func defaults() {
+    #expect(
+      EstimateText.line(estimate(rollout.plan), of: rollout.plan)
+        == "Estimate: 7 restarts, 2 canary watches of 60 s, about 5 min (default step times).")
+    let empty = Plan(changes: [], graph: .empty)
+    #expect(EstimateText.line(estimate(empty), of: empty) == nil)
+  }
+
+  @Test(
+    "uses the critical path, the newest run's step times and the parallelism limit"
+  )
+  func earlierRuns() throws {
+    let record = try ExampleRollout.record(rollout.events())
+    try store(record.replacing("\"seconds\":20", with: "\"seconds\":500"))
+    try store(record, second: 1)
+    try store("not a record\n", second: 2)
+    // 1 s for a file, 5 × 20 s for restarts (three servers, the canary agent, the rest), 2 × 60 s for watches.
+    #expect(estimate(rollout.plan).seconds == 221)
+    #expect(estimate(rollout.plan).basis == .earlierRuns)
+    #expect(estimate(rollout.plan, parallelism: 1).seconds == 267)
+    // With 24 nodes, the first restart waits for 20 files, and the other agents take two batches.
+    #expect(estimate(try ExampleRollout(nodes: 24).plan).seconds == 242)
+  }
+
+  @Test("ignores failed steps, and runs of other clusters or older versions")
+  func ignored() throws {
+    let record = try ExampleRollout.record(rollout.events())
+    try store(record.replacing("\"cluster\":\"home\"", with: "\"cluster\":\"office\""))
+    try store(record.replacing("\"after\":", with: "\"unknown\":"), second: 1)
+    #expect(estimate(rollout.plan).basis == .defaults)
+    try store(try ExampleRollout.record(rollout.events(.rollback)), second: 2)
+    #expect(estimate(rollout.plan).basis == .both)
+    #expect(estimate(rollout.plan).seconds == 271)
+  }
+
+  @Test("a saved plan is the same after a run has been recorded, and can still be applied")
+  func savedPlan() throws {
+    try folder.write("all: { hosts: { unused: } }", to: "inventory/hosts.yaml")
+    for name in ["one", "two"] {
+      try folder.write(
+        "- { hosts: localhost, gather_facts: false, tasks: [copy: { dest: \(folder.file(name)), content: x }] }",
+        to: "\(name).yaml")
+    }
+    func helix(_ arguments: String...) throws -> String {
+      let ran = try run(helixInfra, arguments, in: .init(filePath: folder.path))
+      try #require(ran.status == 0, "\(ran.all)")
+      return ran.output
+    }
+    #expect(try helix("plan", "one.yaml", "--out", "before").contains("(default step times)"))
+    _ = try helix("apply", "two.yaml", "--auto-approve")
+    #expect(try helix("plan", "one.yaml", "--out", "after").contains("(from earlier runs)"))
+    #expect(folder.text(of: "before") == folder.text(of: "after"))
+    _ = try helix("apply", "before", "--auto-approve")
+  }
+}

@@ -1,0 +1,74 @@
+import Foundation
+@testable import HelixApp
+@testable import HelixCLI
+import HelixModel
+import HelixPlan
+import HelixRun
+import ResourceTestSupport
+import TestSupport
+import Testing
+
+/// Each call costs a real server 0.1 to 0.3 s of CPU time.
+@Suite("the number of kubectl calls")
+struct KubectlCallsTests {
+  @Test("a plan of the example makes at most three calls on each server")
+  func plan() throws {
+    let request = PlanRequest(
+      inventory: releasedExample.appending(path: "inventory").path,
+      playbooks: [releasedExample.appending(path: "playbooks/site.yaml").path])
+    let requests = try Project.load(request, catalogue: .all, reader: DiskSourceReader()).desired
+      .requiredFacts
+    for server: HostName in ["master-1", "master-2", "master-3"] {
+      let calls = try calls(for: try #require(requests[server]))
+      #expect((1...3).contains(calls.count), "\(calls)")
+    }
+  }
+
+  @Test("status makes one call on each server, and at most six more on one of them")
+  func status() throws {
+    let rounds = try fixture("snapshot-too-old").observe().rounds
+    let counts = try ["master-1", "master-2", "master-3"].map { (server: HostName) in
+      try rounds.compactMap { $0[server] }.flatMap(calls).count
+    }
+    #expect(counts == [7, 1, 1])
+  }
+
+  @Test("status runs at most two commands on each host", arguments: StatusCase.all)
+  func executions(_ fixture: StatusCase) throws {
+    let hosts = try fixture.observe().rounds.flatMap(\.keys)
+    #expect(hosts.allSatisfy { host in hosts.count { $0 == host } <= 2 })
+  }
+
+  private func fixture(_ name: String) throws -> StatusCase {
+    try #require(StatusCase.all.first { $0.testDescription == name })
+  }
+
+  /// Runs the facts that use kubectl on a server that has Flux, charts, UpgradePlans and a failed pod of a Job.
+  private func calls(for requests: [FactRequest]) throws -> [String] {
+    let root = try ScratchFolder()
+    try root.program(
+      "#!/bin/sh\nprintf '%s\\n' Id=k3s.service ActiveState=active ''\n", "bin/systemctl")
+    try root.program(
+      """
+      #!/bin/sh
+      [ "$1" = kubectl ] || exit 0
+      printf '%.70s\\n' "$*" | head -n 1 >>\(root.file("calls"))
+      case "$*" in
+      *readyz*) printf ok ;;
+      *api-resources*) printf '%s\\n' helmreleases.helm.toolkit.fluxcd.io helmcharts.helm.cattle.io \\
+        plans.upgrade.cattle.io ;;
+      *' pods '*wide*) echo 'shop backup-x 0/1 Error 0 3m 10.42.1.9 worker-1 <none> <none> backup' ;;
+      esac
+      """, "usr/local/bin/k3s")
+    let script = ObservationScript(
+      requests.filter { ($0.together ?? $0.command).contains("kubectl ") }, nonce: "nonce")
+    let text = String(
+      decoding: script.text(key: SecretValue("key"), now: 0).reveal(), as: UTF8.self)
+    let relocated = ["/etc/rancher", "/usr/local/bin", "/var/lib"].reduce(text) {
+      $0.replacing($1, with: root.path + $1)
+    }
+    let ran = try run(script: "PATH=\(root.path)/bin:$PATH\n\(relocated)")
+    _ = try script.answers(in: ran.output)
+    return root.text(of: "calls").split(separator: "\n").map(String.init)
+  }
+}

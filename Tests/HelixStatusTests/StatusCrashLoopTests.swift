@@ -1,0 +1,54 @@
+import Foundation
+@testable import HelixCLI
+import HelixModel
+@testable import HelixStatus
+import ResourceTestSupport
+import Testing
+
+@Suite("status of nodes in a crash loop")
+struct StatusCrashLoopTests {
+  private let report: StatusReport
+
+  init() throws {
+    let folder = StatusCase.root.appending(path: "crash-loop")
+    report = try StatusCase(folder: folder).report()
+  }
+
+  @Test("reports a crash loop with its fatal log line, whether the unit is starting or active")
+  func problems() {
+    let loops = report.problems.filter { $0.summary.hasPrefix("k3s is in a crash loop on ") }
+    #expect(loops.map(\.severity) == [.error, .error])
+    #expect(
+      loops.map(\.reason) == [
+        #"apiserver failed to start; last exit: level=fatal msg="apiserver exited: unknown plugin""#,
+        #"last exit: level=fatal msg="something new""#,
+      ])
+    #expect(loops.first?.remedy?.contains("kube-apiserver-arg") == true)
+    #expect(loops.last?.remedy == "check the logs: helix-infra logs worker-1")
+  }
+
+  @Test("shows the state as crash loop, not as starting or exited")
+  func text() {
+    let text = StatusText().render(report)
+    let rows = text.split(separator: "\n").filter {
+      $0.hasPrefix("  ") && $0.contains("crash loop")
+    }
+    #expect(rows.count == 2, "\(text)")
+    #expect(!text.contains("starting") && !text.contains("exited unexpectedly"), "\(text)")
+  }
+
+  @Test("suggests --lost if one of five servers is down")
+  func deadServerOfFive() throws {
+    let folder = StatusCase.root.appending(path: "one-of-five-down")
+    let remedies = try StatusCase(folder: folder).report().problems.compactMap(\.remedy)
+    #expect(
+      remedies.contains { $0.hasSuffix(": helix-infra apply --lost master-2") }, "\(remedies)")
+  }
+
+  @Test("the fix for a full disk examines the file system of the k3s data")
+  func fullDisk() throws {
+    let remedy = try #require(report.problems.first { $0.summary.hasPrefix("low disk") }?.remedy)
+    let script = shellQuoted("du -ahx -d 4 '/srv/k3s data' | sort -h | tail -n 20")
+    #expect(remedy.hasSuffix(": helix-infra exec --become worker-1 -- \(script)"))
+  }
+}

@@ -1,0 +1,91 @@
+import HelixCluster
+import HelixModel
+import HelixPlan
+import HelixRollout
+import HelixSpec
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("canaries of an upgrade by the controller")
+struct UpgradeCanaryTests {
+  private static let old = "v1.30.14+k3s2"
+  private static let new = "v1.31.14+k3s1"
+
+  /// Plans three servers and three agents, of which the first `upgraded` run the new version.
+  private func planned(upgraded: Int = 0, _ lines: String...) throws -> Plan {
+    let names = ["master-1", "master-2", "master-3", "worker-1", "worker-2", "worker-3"]
+    let nodes = names.enumerated().map { index, name -> String in
+      let version = index < upgraded ? Self.new : Self.old
+      let isOff = lines.contains("# \(name) is off")
+      return "node \(name) \(version)\(index < 3 ? " server" : "")\(isOff ? " off" : "")"
+    }
+    let settings: [String] = [
+      "version \(Self.new)", "agents concurrency=2", "plan server-plan \(Self.new)",
+      "plan agent-plan \(Self.new)",
+    ]
+    let fixture = UpgradeCase(
+      name: "canary", text: (settings + nodes + lines).joined(separator: "\n"))
+    return try Planner.plan(
+      fixture.desired(), observation: fixture.observation(), fingerprints: PlainFingerprints())
+  }
+
+  private func id(_ node: String, _ step: String) -> String {
+    "\(node)/upgrade-plan:\(node.hasPrefix("master") ? "servers" : "agents")#\(step)"
+  }
+
+  @Test("watches and checks the first server and the first agent before it releases others")
+  func canaries() throws {
+    let plan = try planned("check test -e /srv/shop")
+    let watched = plan.graph.steps.filter { $0.watch == 60 }
+    #expect(watched.map(\.host) == ["master-1", "worker-1"])
+    #expect(watched.allSatisfy { $0.instructions[0].script?.contains("/srv/shop") == true })
+    #expect(try plan.runs(id("master-2", "upgrade"), after: id("master-1", "verify")))
+    #expect(try plan.runs(id("worker-1", "upgrade"), after: id("master-3", "components")))
+    #expect(try plan.runs(id("worker-3", "upgrade"), after: id("worker-1", "verify")))
+    #expect(try !plan.runs(id("worker-3", "upgrade"), after: id("worker-2", "upgrade")))
+  }
+
+  @Test("warns that containers restart and that there is no rollback, and reports the version")
+  func announcements() throws {
+    let plan = try planned()
+    let disruptions = plan.changes.compactMap(\.disruption)
+    #expect(disruptions.count == 2)
+    for text in disruptions {
+      #expect(text.contains("every container") && text.contains("does not roll back"))
+    }
+    #expect(plan.notes.goals.compactMap(\.reached) == ["Upgraded to \(Self.new)."])
+    #expect(try planned(upgraded: 6).notes.goals.isEmpty)
+  }
+
+  @Test("repeats failed checks before it releases another node, and on the last node")
+  func repeats() throws {
+    let first = try planned(upgraded: 1, "components-unchecked master-1")
+    #expect(try first.runs(id("master-2", "upgrade"), after: id("master-1", "components")))
+    let crashed = try planned(upgraded: 3, "unverified worker-1 \(Self.old)", "# worker-1 is off")
+    #expect(try crashed.runs(id("worker-2", "upgrade"), after: id("worker-1", "verify")))
+    let last = try planned(upgraded: 6, "unverified worker-3 \(Self.old)")
+    #expect(try last.requireStep(id("worker-3", "verify")).watch == 60)
+    #expect(last.notes.goals.compactMap(\.reached) == ["Upgraded to \(Self.new)."])
+  }
+
+  @Test("a cancelled upgrade leaves nothing to verify")
+  func cancelled() throws {
+    #expect(try planned(upgraded: 6, "unverified worker-1 \(Self.new)").graph.steps.isEmpty)
+  }
+
+  @Test("a failed check stays pending on the host until it passes")
+  func pendingOnHost() throws {
+    var scenario = try RestartScenario()
+    scenario.node.cluster.rollout.checks = [HookCommand("grep -q old \(K3sPaths.config)")]
+    let canary = UpgradeVerification(node: scenario.node, version: K3sVersion(Self.old), watch: 5)
+    #expect(try scenario.run(canary.instruction(.record)).status == 0)
+    try scenario.host.write("new\n", to: RestartScenario.config)
+    #expect(try scenario.run(canary.instruction(.verify)).status == 1)
+    #expect(try scenario.run(canary.instruction(.repeatCheck)).status == 1)
+    #expect(try scenario.host.ask(UpgradeVerification.fact) == Self.old)
+    try scenario.host.write("old\n", to: RestartScenario.config)
+    #expect(try scenario.run(canary.instruction(.repeatCheck)).status == 0)
+    #expect(try scenario.host.ask(UpgradeVerification.fact) == nil)
+  }
+}

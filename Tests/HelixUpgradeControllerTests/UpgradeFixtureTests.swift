@@ -1,0 +1,99 @@
+import Foundation
+import HelixModel
+import HelixPlan
+@testable import HelixUpgradeController
+@testable import ResourceTestSupport
+import TestSupport
+import Testing
+
+@Suite("upgrades through the controller")
+struct UpgradeFixtureTests {
+  private func plan(_ fixture: UpgradeCase) throws -> Plan {
+    let desired = try fixture.desired()
+    var observation = try fixture.observation()
+    for artifact in desired.artifacts(observation, fingerprints: PlainFingerprints()) {
+      observation.checksums[artifact] = "sha256-of-\(artifact.release)"
+    }
+    let plan = try Planner.plan(
+      desired, observation: observation, fingerprints: PlainFingerprints())
+    // The k3s role's changes are omitted, because they have their own fixtures.
+    return Plan(
+      changes: plan.changes.filter { !$0.address.kind.hasPrefix("k3s-") },
+      graph: try StepGraph(
+        plan.graph.steps.filter { !$0.id.address.kind.hasPrefix("k3s-") }.map { step in
+          var step = step
+          step.after.removeAll { $0.address.kind.hasPrefix("k3s-") }
+          step.follows.removeAll { $0.address.kind.hasPrefix("k3s-") }
+          return step
+        }), warnings: plan.warnings)
+  }
+
+  @Test("each fixture produces its recorded plan", arguments: UpgradeCase.all)
+  func recordedPlan(_ fixture: UpgradeCase) throws {
+    let plan = try plan(fixture)
+    let isUnchanged = plan.changes.allSatisfy { $0.action == .none && $0.status == .planned }
+    let filtered = Plan(
+      changes: plan.changes.filter { $0.address.kind != "object" || $0.action != .none },
+      graph: plan.graph, warnings: plan.warnings)
+    try expectRecorded(
+      fixtureText(of: filtered) + (isUnchanged ? "no changes\n" : ""),
+      at: fixture.folder.appending(path: "plan.txt"))
+    let refused = fixture.folder.appending(path: "refused.txt")
+    if plan.refusals.isEmpty {
+      #expect(!FileManager.default.fileExists(atPath: refused.path), "nothing was refused")
+    } else {
+      try expectRecorded(fixtureText(of: plan.refusals), at: refused)
+    }
+    let steps = fixture.folder.appending(path: "steps.json")
+    if FileManager.default.fileExists(atPath: steps.path) {
+      try expectRecorded(json(plan.graph), at: steps)
+    }
+  }
+
+  @Test("each fixture produces its recorded status", arguments: UpgradeCase.all)
+  func recordedStatus(_ fixture: UpgradeCase) throws {
+    let file = fixture.folder.appending(path: "status.txt")
+    guard case .answered(let status) = try fixture.status() else {
+      return try expectRecorded("no server answered\n", at: file)
+    }
+    let rows = status.nodes.map { row in
+      [
+        row.node, row.from, row.to ?? "-", row.isReady ? "ready" : "not ready",
+        row.cordoned ?? "-", row.mark, row.job ?? "-", row.reason ?? "-",
+      ].joined(separator: " | ")
+    }
+    let problems = status.problems.map { "\($0.severity.rawValue): " + fixtureText(of: [$0]) }
+    try expectRecorded(
+      (["\(status.state.rawValue), \(status.hop) of \(status.wanted)"] + rows + problems)
+        .joined(separator: "\n") + "\n", at: file)
+  }
+
+  @Test("every script of every plan is POSIX sh")
+  func scriptsParse() throws {
+    let scripts = try UpgradeCase.all.flatMap { fixture in
+      try plan(fixture).graph.steps.flatMap(\.instructions).compactMap(\.script)
+    }
+    let facts = UpgradeStatus.requests.map(\.command) + [UpgradeDiagnosis.diagnosis.script]
+    #expect(try syntaxErrors(scripts + facts) == "")
+  }
+
+  @Test("the same facts produce a byte-identical plan", arguments: sampled(UpgradeCase.all))
+  func deterministicPlan(_ fixture: UpgradeCase) throws {
+    #expect(try json(plan(fixture)) == json(plan(fixture)))
+  }
+
+  @Test("finds the fixtures")
+  func cases() throws {
+    #expect(UpgradeCase.all.count >= 15)
+    let names = try FileManager.default.contentsOfDirectory(
+      atPath: fixtureDirectory(of: "HelixUpgradeControllerTests").appending(path: "system-upgrade")
+        .path)
+    #expect(UpgradeCase.all.map(\.name) == names.sorted(), "every fixture loads")
+  }
+
+  private func json(_ value: some Encodable) throws -> String {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
+    return String(decoding: try encoder.encode(value), as: UTF8.self) + "\n"
+  }
+}
