@@ -137,8 +137,7 @@ let package = Package(
       ], hasScripts: true),
     module(
       "HelixManifests", in: "Features",
-      ["HelixCluster", "HelixK3s", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"],
-      hasScripts: true),
+      ["HelixCluster", "HelixKubernetes", "HelixModel", "HelixPlan", "HelixSpec"], hasScripts: true),
     module(
       "HelixOSUpdate", in: "Features",
       [
@@ -157,7 +156,7 @@ let package = Package(
     module(
       "HelixUpgradeController", in: "Features",
       [
-        "HelixCluster", "HelixK3s", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan",
+        "HelixCluster", "HelixKubernetes", "HelixManifests", "HelixModel", "HelixPlan",
         "HelixPreflight", "HelixRollout", "HelixSpec",
       ], hasScripts: true),
 

@@ -1,3 +1,4 @@
+import HelixKubernetes
 import Foundation
 import HelixK3s
 import HelixModel

@@ -1,5 +1,4 @@
 import HelixCluster
-import HelixK3s
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
@@ -15,7 +14,7 @@ package enum ManifestsRole: BuiltInRole {
     guard let manifests = spec.manifests else { throw Diagnostics(noManifestsError(call)) }
     if !manifests.buildErrors.isEmpty { throw Diagnostics(manifests.buildErrors) }
     let cluster = try K3sCluster(
-      spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
+      spec, inventory: inventory, managed: Set(call.earlier[RoleSpec.k3s.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
     let overallOrder = ApplyOrder(manifests.objects)
     let record = AppliedObjectsConfigMap(

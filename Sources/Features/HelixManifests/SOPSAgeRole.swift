@@ -1,5 +1,4 @@
 import HelixCluster
-import HelixK3s
 package import HelixModel
 package import HelixPlan
 package import HelixSpec
@@ -22,7 +21,7 @@ package enum SOPSAgeRole: BuiltInRole {
       throw Diagnostics(missing("secrets.bootstrap", call))
     }
     let cluster = try K3sCluster(
-      spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
+      spec, inventory: inventory, managed: Set(call.earlier[RoleSpec.k3s.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
     let keys = identities(bootstrap)
     var resources = namespaces(of: [keys] + bootstrap.manifests, api)

@@ -1,5 +1,4 @@
 import HelixCluster
-import HelixK3s
 import HelixModel
 import HelixPlan
 import HelixRollout

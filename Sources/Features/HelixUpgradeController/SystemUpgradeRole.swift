@@ -1,5 +1,4 @@
 import HelixCluster
-import HelixK3s
 package import HelixModel
 package import HelixPlan
 import HelixRollout
@@ -23,13 +22,13 @@ package enum SystemUpgradeRole: BuiltInRole {
       throw Diagnostics(
         Diagnostic(
           "role \(role.name) cannot be used with upgrade.strategy: ssh",
-          reason: "with that strategy, the role \(K3sRole.role.name) upgrades the nodes",
+          reason: "with that strategy, the role \(RoleSpec.k3s.name) upgrades the nodes",
           remedy:
             "set upgrade.strategy: controller in cluster.yaml, or remove the role from the playbook",
           at: call.location))
     }
     let cluster = try K3sCluster(
-      spec, inventory: inventory, managed: Set(call.earlier[K3sRole.role.name] ?? []))
+      spec, inventory: inventory, managed: Set(call.earlier[RoleSpec.k3s.name] ?? []))
     let api = ClusterAPI(cluster: cluster)
     let (objects, release) = try controller(upgrade)
     return ControllerUpgrade(api: api, spec: upgrade, objects: objects, release: release).resources

@@ -1,4 +1,3 @@
-import HelixK3s
 import HelixKubernetes
 import HelixModel
 import HelixSpec

@@ -1,5 +1,4 @@
 import HelixCluster
-import HelixK3s
 import HelixKubernetes
 import HelixModel
 import HelixPlan

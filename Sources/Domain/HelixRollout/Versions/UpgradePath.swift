@@ -242,3 +242,14 @@ extension UpgradePath {
       at: wanted.location)
   }
 }
+
+extension UpgradePath.Hop {
+  /// Returns the goal of the hop, which is reached once the given resources are applied.
+  package func goal(resources: [ResourceAddress]) -> Goal {
+    let position = isLast ? "" : " (\(description))"
+    return Goal(
+      resources: resources, reached: "Upgraded to \(to)\(position).",
+      next: remainingVersions.first.map { "Run apply again to upgrade to \($0)." },
+      incomplete: "The upgrade to \(to)\(position) is incomplete.")
+  }
+}

@@ -40,3 +40,25 @@ struct RemainingUpgrades: Resource {
     }
   }
 }
+
+extension RemainingUpgrades {
+  func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
+    let round = try UpgradeRound.read(cluster, &facts)
+    guard let hop = round.hop else { return nil }
+    let clusterState = try ClusterState.read(cluster, &facts)
+    let behind = cluster.members.filter { member in
+      round.changes[member.host] != nil
+        || clusterState.nodes[member.nodeName]?.version.map { $0 < hop.to } == true
+    }
+    guard !behind.isEmpty else { return nil }
+    let checks = cluster.managedServers.map {
+      ResourceAddress(host: $0.host, kind: ComponentCheck.kind)
+    }
+    var goal = hop.goal(resources: behind.map { ClusterState.service($0.host) } + checks)
+    // A node that is behind although its service needs no change is not upgraded by this run.
+    if behind.contains(where: { facts.changing(ClusterState.service($0.host)) == nil }) {
+      goal.isAttainable = false
+    }
+    return goal
+  }
+}

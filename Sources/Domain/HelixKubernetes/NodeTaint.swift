@@ -1,0 +1,66 @@
+package import HelixModel
+
+/// A taint on a node, or one that is declared in k3s's config.
+package struct NodeTaint: Sendable, Hashable, Comparable {
+  package var key: String
+  package var value: String
+  package var effect: String
+
+  package init(key: String, value: String, effect: String) {
+    self.key = key
+    self.value = value
+    self.effect = effect
+  }
+
+  /// Whether Kubernetes adds and removes the taint itself.
+  ///
+  /// The controller's jobs already tolerate a cordon, and should wait on an unhealthy node.
+  package var isTransient: Bool { key.hasPrefix("node.kubernetes.io/") }
+
+  /// Returns tolerations for the taints that an operator has set, one per key and effect.
+  ///
+  /// They match any value, so that a different value on another server does not block its upgrade.
+  package static func tolerations(of taints: [NodeTaint]) -> [ManifestValue] {
+    var seen: Set<[String]> = []
+    return taints.sorted().filter {
+      !$0.isTransient && $0.effect != "PreferNoSchedule"
+        && seen.insert([$0.key, $0.effect]).inserted
+    }.map { taint in
+      ["key": .text(taint.key), "operator": "Exists", "effect": .text(taint.effect)]
+    }
+  }
+
+  /// Returns whether a toleration matches the taint.
+  package func isTolerated(by toleration: YAMLNode) -> Bool {
+    guard let fields = toleration.mapping else { return false }
+    if let effect = fields["effect"]?.text, !effect.isEmpty, effect != self.effect { return false }
+    let key = fields["key"]?.text ?? ""
+    if fields["operator"]?.text == "Exists" { return key.isEmpty || key == self.key }
+    return key == self.key && (fields["value"]?.scalarText ?? "") == value
+  }
+
+  package var description: String { "\(key)\(value.isEmpty ? "" : "=\(value)"):\(effect)" }
+
+  package static func < (left: NodeTaint, right: NodeTaint) -> Bool {
+    (left.key, left.effect, left.value) < (right.key, right.effect, right.value)
+  }
+}
+
+extension NodeTaint {
+  /// Parses `key=value:effect`, the format of k3s's `node-taint`.
+  package init?(flag: String) {
+    guard let colon = flag.lastIndex(of: ":") else { return nil }
+    let keyAndValue = flag[..<colon].split(separator: "=", maxSplits: 1).map(String.init)
+    guard let key = keyAndValue.first, !key.isEmpty else { return nil }
+    self.init(
+      key: key, value: keyAndValue.count > 1 ? keyAndValue[1] : "",
+      effect: String(flag[flag.index(after: colon)...]))
+  }
+
+  package init?(_ node: YAMLNode) {
+    guard let fields = node.mapping, let key = fields["key"]?.text,
+      let effect = fields["effect"]?.text
+    else { return nil }
+    self.init(key: key, value: fields["value"]?.text ?? "", effect: effect)
+  }
+}
