@@ -57,6 +57,17 @@ struct PasswordTests {
       ])
   }
 
+  @Test("prompts once for a command that connects several times")
+  func repeatedConnections() async throws {
+    var options = ConnectionSettings()
+    options.askBecomePass = true
+    let answers = ScriptedPrompter("first", "second")
+    for copy in [options, options] {
+      let hosts = try await copy.addingPasswords(to: [host("web-1")], asking: answers)
+      #expect(hosts.map(\.connection.becomeMethod.password) == [SecretValue("first")])
+    }
+  }
+
   @Test(
     "an empty sudo password defaults to the login password, and an empty login password is unset")
   func empty() async throws {

@@ -16,6 +16,7 @@ package struct ConnectionSettings: Sendable {
   package var confirm: (@Sendable (_ notice: Diagnostic, _ question: String) async -> Bool)?
   /// The sudo password state, shared by all copies because a command such as a failover connects several times.
   let sudoPasswords = SudoPasswords()
+  fileprivate let typedPasswords: TypedPasswords = TypedPasswords()
 
   package init() {}
 }
@@ -46,8 +47,11 @@ extension ConnectionSettings {
   private func answer(
     to question: String, from prompter: any Prompter
   ) async throws(Diagnostic) -> SecretValue {
+    if let known = await typedPasswords.byQuestion[question] { return known }
     do {
-      return try await prompter.ask(question)
+      let password = try await prompter.ask(question)
+      await typedPasswords.store(password, for: question)
+      return password
     } catch {
       switch error {
       case .unavailable:
@@ -59,6 +63,13 @@ extension ConnectionSettings {
       }
     }
   }
+}
+
+/// The passwords that the user has typed, so that a command that connects several times prompts only once.
+private actor TypedPasswords {
+  private(set) var byQuestion: [String: SecretValue] = [:]
+
+  func store(_ password: SecretValue, for question: String) { byQuestion[question] = password }
 }
 
 extension SecretValue {
