@@ -1,3 +1,4 @@
+import HelixPlan
 import HelixModel
 import HelixSpec
 
@@ -29,7 +30,9 @@ protocol SitePlatform {
   var readinessChecks: [() async throws -> Void] { get }
 
   /// Returns the target's machines, and the state of its cluster if AWS manages the control plane.
-  func cloudState() async throws -> (machines: TargetMachines, cluster: EKSState?)
+  func cloudState() async throws -> (machines: TargetMachines, cluster: ManagedClusterState?)
+  /// Adds the number of machines and the platform's problems to the result of `failover status`.
+  func addState(_ observation: Observation, to status: inout TargetStatus) async throws
   /// Returns the addresses that receive the target's traffic.
   func addresses() async throws -> [String]
 
@@ -37,6 +40,13 @@ protocol SitePlatform {
   func terminateMachines(in move: FailoverSites) async throws
   /// Starts an isolated copy of the cluster, and restores its data.
   func startDrill(_ snapshot: ClusterRecord.Snapshot, in move: FailoverSites) async throws
+}
+
+/// The state of a cluster whose control plane is managed by AWS, and cannot be examined over SSH.
+struct ManagedClusterState {
+  let siteState: ClusterRecord.SiteState
+  /// Whether nodes are running the workloads of a failover.
+  let isServing: Bool
 }
 
 extension Site {

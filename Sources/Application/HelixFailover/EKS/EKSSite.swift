@@ -20,9 +20,18 @@ struct EKSSite: SitePlatform {
 
   func state() async throws -> EKSState { try await home.read(target.eksState, of: target) }
 
-  func cloudState() async throws -> (machines: TargetMachines, cluster: EKSState?) {
+  func cloudState() async throws -> (machines: TargetMachines, cluster: ManagedClusterState?) {
     let state = try await state()
-    return (state.machines, state)
+    let isServing = state.use == .restored && state.nodes > 0
+    return (state.machines, ManagedClusterState(siteState: state.siteState, isServing: isServing))
+  }
+
+  func addState(_ observation: Observation, to status: inout TargetStatus) async throws {
+    status.machines = try await addresses().count
+    // An older CLI or a missing permission must not make the target look unready.
+    if let warning = try? await home.read(target.eksSupport, of: target) {
+      status.problems.append(warning)
+    }
   }
 
   func addresses() async throws -> [String] { try await state().addresses }

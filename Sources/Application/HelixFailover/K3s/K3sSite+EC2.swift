@@ -1,3 +1,4 @@
+import HelixPlan
 import HelixModel
 
 /// The machines of an EC2 target.
@@ -13,8 +14,14 @@ extension K3sSite {
     try await home.read(target.machinesFact, of: target)
   }
 
-  func cloudState() async throws -> (machines: TargetMachines, cluster: EKSState?) {
+  func cloudState() async throws -> (machines: TargetMachines, cluster: ManagedClusterState?) {
     (try await listMachines(), nil)
+  }
+
+  func addState(_ observation: Observation, to status: inout TargetStatus) throws {
+    let target = status.target
+    status.problems += target.k3sObstacles(home.inventory)
+    status.machines = try target.machines(observation).all.count
   }
 
   /// Returns the addresses of the fixed agents, or of the servers if there is no agent.

@@ -10,7 +10,7 @@ package struct SiteSurvey {
   /// The machines of each target; errors are thrown on use, so that one region's outage does not block other targets.
   let machines: [SiteName: Result<TargetMachines, Diagnostic>]
   /// The EKS targets that could be examined.
-  var clusters: [SiteName: EKSState] = [:]
+  var clusters: [SiteName: ManagedClusterState] = [:]
   package let evidence: RecordEvidence
   /// The record, or the reason why it cannot be trusted.
   let record: Result<ClusterRecord, Diagnostic>
@@ -68,7 +68,7 @@ package struct SiteSurvey {
   func straySites(by record: ClusterRecord) -> [SiteName] {
     ([SiteName.home] + machines.keys.sorted()).filter { site in
       let runs =
-        clusters[site].map { $0.use == .restored && $0.nodes > 0 } ?? report(of: site)?.runsK3s
+        clusters[site]?.isServing ?? report(of: site)?.runsK3s
       return site != record.place && site != record.drill && runs == true
     }
   }
@@ -88,7 +88,7 @@ extension SiteSurvey {
     var generations = [seenAtHome]
     var machines: [SiteName: Result<TargetMachines, Diagnostic>] = [:]
     var targets: [SiteName: StatusReport] = [:]
-    var clusters: [SiteName: EKSState] = [:]
+    var clusters: [SiteName: ManagedClusterState] = [:]
     for target in file.targets {
       let found: TargetMachines
       do {

@@ -60,23 +60,14 @@ package struct TargetStatus {
     stack = state.description
     if let problem = state.problem { problems.append(problem) }
     problems += try target.dnsObstacles(observation)
-    switch target.target.platform {
-    case .ec2:
-      problems += target.k3sObstacles(home.inventory)
-      machines = try target.machines(observation).all.count
-    case .eks:
-      machines = try await home.read(target.eksState, of: target).addresses.count
-      // An older CLI or a missing permission must not make the target look unready.
-      if let warning = try? await home.read(target.eksSupport, of: target) {
-        problems.append(warning)
-      }
-    case .ecs:
-      let services = try await home.read(target.ecsState, of: target)
-      (machines, lastServiceDrill) = (services.tasks, services.lastDrill)
-      addresses = services.addresses
-      problems +=
-        target.sharedPorts + [target.unfinishedDrill(services, .warning)].compactMap(\.self)
+    guard target.target.platform == .ecs else {
+      return try await home.platform(of: target.name).addState(observation, to: &self)
     }
+    let services = try await home.read(target.ecsState, of: target)
+    (machines, lastServiceDrill) = (services.tasks, services.lastDrill)
+    addresses = services.addresses
+    problems +=
+      target.sharedPorts + [target.unfinishedDrill(services, .warning)].compactMap(\.self)
   }
 
   private mutating func checkSnapshot(_ home: Site, _ record: ClusterRecord?, now: Int) throws {
