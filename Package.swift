@@ -258,7 +258,8 @@ let package = Package(
       "HelixFailoverTests",
       [
         "HelixApp", "HelixCluster", "HelixFailover", "HelixKubernetes", "HelixModel", "HelixPlan",
-        "HelixRun", "HelixSpec", "HelixStatus", "ResourceTestSupport", "TestSupport",
+        "HelixRun", "HelixSecrets", "HelixSpec", "HelixStatus", "ResourceTestSupport",
+        "TestSupport",
       ]),
     tests(
       "HelixHostTests",

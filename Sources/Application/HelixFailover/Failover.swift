@@ -85,7 +85,15 @@ package struct Failover: TargetFailover {
   ///
   /// Failing over from a healthy primary site requires `isPlanned`.
   package func move(to destination: SiteName, isPlanned: Bool) async throws {
-    let (situation, isRepaired) = try await repairedSituation()
+    try await CommandRecorder().run(settings) {
+      try await move(to: destination, isPlanned: isPlanned, $0)
+    }
+  }
+
+  private func move(to destination: SiteName, isPlanned: Bool, _ recorder: CommandRecorder)
+    async throws
+  {
+    let (situation, isRepaired) = try await repairedSituation(recorder)
     let isSettled = situation.record.place == destination && situation.record.destination == nil
     // At a target, the move also writes the hosts file and the kubeconfig.
     if isRepaired, isSettled, destination == .home { return }
@@ -95,8 +103,9 @@ package struct Failover: TargetFailover {
     let name = self.name
     let direction =
       destination == .home ? "from \(name) back to the primary site" : "to \(name)"
-    let phases = try await withHeldRecord(situation.stored, "Move cluster \(cluster) \(direction)?")
-    {
+    let phases = try await withHeldRecord(
+      situation.stored, recorder, "Move cluster \(cluster) \(direction)?"
+    ) {
       $0.destination = destination
       $0.target = name
       $0.isPlanned = isPlanned ? true : nil
@@ -115,7 +124,11 @@ package struct Failover: TargetFailover {
 
   /// Starts a copy of the cluster next to the running one, then deletes it.
   package func drill() async throws {
-    let situation = try await repairedSituation().situation
+    try await CommandRecorder().run(settings) { try await drill($0) }
+  }
+
+  private func drill(_ recorder: CommandRecorder) async throws {
+    let situation = try await repairedSituation(recorder).situation
     guard situation.record.allowsDrill else {
       throw Failure(.refused, inUseRefusal(situation.record))
     }
@@ -141,7 +154,7 @@ package struct Failover: TargetFailover {
     ui.report(coverage?.warnings ?? [])
     let name = self.name
     let phases = try await withHeldRecord(
-      situation.stored,
+      situation.stored, recorder,
       "Start a temporary copy of cluster \(cluster) at \(name), and delete it after the drill?"
     ) {
       $0.drill = name
@@ -152,8 +165,9 @@ package struct Failover: TargetFailover {
   }
 
   /// Reads the situation, after repairing the record if `--place` asks for that.
-  private func repairedSituation() async throws -> (situation: FailoverSituation, isRepaired: Bool)
-  {
+  private func repairedSituation(_ recorder: CommandRecorder) async throws -> (
+    situation: FailoverSituation, isRepaired: Bool
+  ) {
     let survey = try await SiteSurvey(home, file)
     guard let repair = try repair(survey) else { return (try situation(survey), false) }
     let site = repair.replacement.record.place
@@ -162,7 +176,7 @@ package struct Failover: TargetFailover {
       try survey.writeHostsFile(of: target, home)
     }
     _ = try await withHeldRecord(
-      repair.replacement, "Make \(site) the active site of cluster \(cluster)?",
+      repair.replacement, recorder, "Make \(site) the active site of cluster \(cluster)?",
       repairing: repair
     ) { _ in
     } _: { move, _ in
@@ -203,7 +217,8 @@ package struct Failover: TargetFailover {
 
   /// Asks for approval, acquires the record in the version that the operator has seen, and runs `work`.
   private func withHeldRecord(
-    _ stored: StoredRecord, _ question: String, repairing repair: RecordRepair? = nil,
+    _ stored: StoredRecord, _ recorder: CommandRecorder, _ question: String,
+    repairing repair: RecordRepair? = nil,
     _ edit: @Sendable (inout ClusterRecord) -> Void,
     _ work: (ClusterMove<FailoverSites>, FailoverSites) async throws -> Void
   ) async throws -> FailoverNotice.Phases {
@@ -216,8 +231,8 @@ package struct Failover: TargetFailover {
     let held = try await HeldRecord(taking: stored, for: .current("failover"), store, edit)
     let isDrill = await held.record.drill == name
     do {
-      let sites = try FailoverSites(self, held, started: started)
-      try await sites.runner.recordingResult { try await work(ClusterMove(sites, held), sites) }
+      let sites = try FailoverSites(self, held, recorder, started: started)
+      try await work(ClusterMove(sites, held), sites)
       return sites.runner.phases
     } catch {
       await held.release()

@@ -98,8 +98,9 @@ struct ServiceFailover: TargetFailover {
       try await ui.awaitApproval(
         of: question, typing: name.rawValue, otherwise: "use --auto-approve")
     }
-    let services = try ECSServices(home, target, activeTarget: site, ui)
-    try await services.runner.recordingResult { try await ServiceMove(services).run(command) }
+    let recorder = CommandRecorder()
+    let services = try ECSServices(home, target, activeTarget: site, ui, recorder)
+    try await recorder.run(home.settings) { _ in try await ServiceMove(services).run(command) }
     let addresses = (try? await home.read(target.ecsState, of: target).addresses) ?? []
     ui.show(.servicesMoved(target: name, command, addresses: addresses, services.runner.phases))
   }
@@ -118,12 +119,12 @@ private struct ECSServices: TargetServices {
 
   init(
     _ home: Site, _ target: FailoverTarget, activeTarget: FailoverTarget?,
-    _ ui: any FailoverInterface
+    _ ui: any FailoverInterface, _ recorder: CommandRecorder
   ) throws {
     self.home = home
     self.target = target
     self.activeTarget = activeTarget
-    runner = try PhaseRunner(home.settings, ui)
+    runner = try PhaseRunner(home.settings, ui, recorder)
   }
 
   private func state() async throws -> ECSState { try await home.read(target.ecsState, of: target) }

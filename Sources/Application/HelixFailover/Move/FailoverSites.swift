@@ -15,14 +15,17 @@ final class FailoverSites: ClusterSites {
   let held: HeldRecord
   let runner: PhaseRunner
 
-  init(_ failover: Failover, _ held: HeldRecord, started: ContinuousClock.Instant) throws {
+  init(
+    _ failover: Failover, _ held: HeldRecord, _ recorder: CommandRecorder,
+    started: ContinuousClock.Instant
+  ) throws {
     home = failover.home
     target = failover.target
     choices = failover.choices
     ui = failover.ui
     snapshots = failover.snapshots
     self.held = held
-    runner = try PhaseRunner(home.settings, ui, started: started)
+    runner = try PhaseRunner(home.settings, ui, recorder, started: started)
     runner.permit = { try await held.check() }
   }
 

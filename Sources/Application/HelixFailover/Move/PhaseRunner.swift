@@ -16,12 +16,13 @@ final class PhaseRunner {
   var permit: @Sendable () async throws -> Void = {}
 
   init(
-    _ settings: RunSettings, _ ui: any FailoverInterface, started: ContinuousClock.Instant = .now
+    _ settings: RunSettings, _ ui: any FailoverInterface, _ recorder: CommandRecorder,
+    started: ContinuousClock.Instant = .now
   ) throws {
     self.settings = settings
     self.ui = ui
     self.started = started
-    record = try RunRecord(hasPhases: true)
+    record = try recorder.openRecord()
   }
 
   /// Discards the recorded durations, and restarts the timer.
@@ -31,26 +32,6 @@ final class PhaseRunner {
   var phases: FailoverNotice.Phases {
     let elapsed = Int((ContinuousClock.now - started).components.seconds)
     return completed + [("checks between phases", completed.reduce(elapsed) { $0 - $1.seconds })]
-  }
-
-  /// Runs all phases of a command, and adds its result to the run record.
-  func recordingResult(_ phases: () async throws -> Void) async throws {
-    do {
-      try await phases()
-      await recordResult(.done)
-    } catch {
-      let isInterrupted = Failure(classifying: error)?.status == .interrupted
-      await recordResult(isInterrupted ? .interrupted : .failed)
-      throw error
-    }
-  }
-
-  private func recordResult(_ verdict: RunSummary.Verdict) async {
-    await record.endPhases(verdict)
-    for path in await record.sharedInventories.sorted() {
-      // The hosts file of a target is deleted with its machines.
-      try? await Site(path, settings).storeSummary(of: record)
-    }
   }
 
   /// Applies an operation at a site; nil applies the role.

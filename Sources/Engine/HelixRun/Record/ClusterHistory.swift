@@ -79,7 +79,8 @@ package struct ClusterHistory: Sendable {
     guard !copies.isEmpty else { return reading }
     // A server may have missed the later phases of a run, or its result.
     let runs = Dictionary(copies.joined().map { ($0.id, $0.run) }) { first, second in
-      second.end != nil || second.seconds > first.seconds ? second : first
+      (second.seconds, second.end == nil ? 0 : 1) > (first.seconds, first.end == nil ? 0 : 1)
+        ? second : first
     }
     reading.runs = runs.sorted { ($0.value.started, $0.key) < ($1.value.started, $1.key) }
       .map(\.value)

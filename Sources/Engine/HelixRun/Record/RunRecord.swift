@@ -105,7 +105,7 @@ package actor RunRecord: EventSink {
     if excerpt.start == nil { _ = unlink(path) }
     guard var end = lastPhase else { return }
     // The result of a phase with a failed step is more specific.
-    if verdict == .done || end.steps["failed"] == nil { end.verdict = verdict }
+    if verdict != .failed || end.steps["failed"] == nil { end.verdict = verdict }
     // Readers sum the durations of all end events, so this one must add nothing.
     end.seconds = 0
     append(.runEnded(end))

@@ -1,0 +1,39 @@
+import HelixApp
+import HelixRun
+
+/// Provides one run record for all phases of a failover command, including the repair of the cluster record.
+final class CommandRecorder {
+  private let folder: String
+  private var record: RunRecord?
+
+  init(in folder: String = StateFolder.path) { self.folder = folder }
+
+  /// Returns the run record, and creates it on first use, so that an unapproved command leaves no file.
+  func openRecord() throws -> RunRecord {
+    let opened = try record ?? RunRecord(in: folder, hasPhases: true)
+    record = opened
+    return opened
+  }
+
+  /// Runs the whole command, and then stores its result in the run record and on the servers.
+  func run(_ settings: RunSettings, _ command: (CommandRecorder) async throws -> Void) async throws
+  {
+    do {
+      try await command(self)
+      await store(.done, settings)
+    } catch {
+      let isInterrupted = Failure(classifying: error)?.status == .interrupted
+      await store(isInterrupted ? .interrupted : .failed, settings)
+      throw error
+    }
+  }
+
+  private func store(_ verdict: RunSummary.Verdict, _ settings: RunSettings) async {
+    guard let record else { return }
+    await record.endPhases(verdict)
+    for path in await record.sharedInventories.sorted() {
+      // Skip a target whose hosts file was deleted with its machines.
+      try? await Site(path, settings).storeSummary(of: record)
+    }
+  }
+}
