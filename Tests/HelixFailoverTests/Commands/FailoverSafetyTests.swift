@@ -13,7 +13,7 @@ struct FailoverSafetyTests {
 
   private func expect(
     _ result: ProcessResult, _ status: Int32, _ texts: String...,
-    sourceLocation: SourceLocation = #_sourceLocation
+    sourceLocation: Testing.SourceLocation = #_sourceLocation
   ) {
     #expect(
       result.status == status && texts.allSatisfy(result.all.contains),
