@@ -4,7 +4,7 @@ import Testing
 @Suite("duration formatting")
 struct DurationTextTests {
   @Test(
-    "switches units at the boundaries of each form",
+    "switches units at the thresholds of each format",
     arguments: [
       (0, "0 s|0 s|0s"), (59, "59 s|59 s|59s"), (60, "60 s|1 min|1m"), (65, "65 s|1 min|1m05s"),
       (120, "2 min|2 min|2m"), (3659, "60 min|1 h 0 min|1h"), (7199, "119 min|1 h 59 min|1h59m"),
@@ -16,7 +16,7 @@ struct DurationTextTests {
       "\(text.oneUnit(upTo: .days))|\(text.twoUnits(upTo: .days))|\(text.compact)" == expected)
   }
 
-  @Test("uses no unit above the largest one requested")
+  @Test("respects the largest allowed unit")
   func largestUnit() {
     let text = DurationText(seconds: 172_860)
     #expect(text.oneUnit() == "48 h" && text.twoUnits(upTo: .hours) == "48 h 1 min")

@@ -44,7 +44,7 @@ struct FilledTextTests {
     #expect(TemplateText("a b").coded(.decodedFromBase64) == nil)
   }
 
-  @Test("errors about secrets never contain a value")
+  @Test("error messages never contain a secret's value")
   func problems() {
     for text: TemplateText in [
       "\(secret: SecretName("nobody"))", "\(secret: SecretName("bytes").coded(.decodedFromBase64))",

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("script files")
 struct ScriptTests {
-  @Test("inputs, arguments and libraries replace their lines, and comments are dropped")
+  @Test("substitutes inputs, arguments and libraries, and removes comments")
   func rendering() {
     let library = ScriptLibrary("greet.sh", Array("# Greets.\ngreet() { echo hello; }\n".utf8))
     let source = """

@@ -70,7 +70,7 @@ struct CodingTests {
   }
 
   @Test(
-    "encodes a provider instruction under the provider's name, and decodes only known providers")
+    "encodes and decodes a provider instruction under the provider's name")
   func providerInstruction() throws {
     let instruction = Instruction.provider(AnyProviderChange(Resize(size: 2)))
     let json = try JSONEncoder().encode(instruction)

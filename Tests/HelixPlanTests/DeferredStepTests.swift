@@ -4,7 +4,7 @@ import Testing
 
 @Suite("steps that wait for a deferred change")
 struct DeferredStepTests {
-  @Test("a change is deferred when one of its steps waits for a step that is not planned")
+  @Test("defers a change whose step depends on a deferred step")
   func defers() throws {
     let first = StubResource.address("a/first")
     let second = StubResource.address("b/second")

@@ -11,7 +11,7 @@ struct PlainFingerprinter: Fingerprinter {
   func digest(of bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
 }
 
-/// A resource whose comparison result the test defines.
+/// A resource with a configurable comparison result.
 struct StubResource: Resource {
   var address: ResourceAddress
   var after: [ResourceAddress] = []

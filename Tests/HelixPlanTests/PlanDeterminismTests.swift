@@ -6,7 +6,7 @@ import Testing
 
 @Suite("plan determinism")
 struct PlanDeterminismTests {
-  /// Returns random resources on random hosts, each depending on some earlier ones.
+  /// Returns random resources on random hosts, with random dependencies on earlier resources.
   private func stages(_ generator: inout SeededGenerator) -> [[[StubResource]]] {
     var names: [String] = []
     func randomResource() -> StubResource {

@@ -13,7 +13,7 @@ struct PlannerTests {
       ])
   }
 
-  @Test("an unchanged task passes its dependencies on to the next task")
+  @Test("keeps tasks in order across an unchanged task")
   func unchangedIsTransparent() throws {
     let result = try plan([[[.new("a/file:1")], [.unchanged("a/file:2")], [.new("a/file:3")]]])
     #expect(dependencyLines(result) == ["a/file:1#make", "a/file:3#make < a/file:1#make"])
@@ -47,7 +47,7 @@ struct PlannerTests {
     #expect(why.reason == "it depends on a/file:1: a is not reachable")
   }
 
-  @Test("dependents of a refused change are not in the graph, and the refusal is reported once")
+  @Test("defers the dependents of a refused change and reports the refusal once")
   func refusalsBlock() throws {
     let refusing = StubResource(address: StubResource.address("a/k3s")) { _ in
       .refused(Diagnostic("two clusters"))
@@ -60,7 +60,7 @@ struct PlannerTests {
     #expect(result.deferred.count == 2)
   }
 
-  @Test("an invalid fact refuses the change and names the host")
+  @Test("refuses a change if a fact cannot be parsed, and names the host")
   func unreadableFactRefuses() throws {
     let fact = Fact<Int>(
       "count", command: "echo",
@@ -82,7 +82,7 @@ struct PlannerTests {
     #expect(result.refusals.first?.place == .host("a", address: nil))
   }
 
-  @Test("a change records every fact it relied on, including shared views")
+  @Test("records facts read through a shared view on every change")
   func usedFactsAreRecorded() throws {
     struct View: Sendable {}
     let fact = Fact<String>(
@@ -110,7 +110,7 @@ struct PlannerTests {
     #expect(result.changes.map(\.relied) == [expected, expected])
   }
 
-  @Test("a resource that is declared twice is an error that names it")
+  @Test("reports a duplicate resource by address")
   func duplicatesAreErrors() {
     #expect {
       try plan([[[.new("a/file:1")], [.new("a/file:1")]]])

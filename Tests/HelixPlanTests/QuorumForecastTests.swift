@@ -4,7 +4,7 @@ import Testing
 
 @Suite("the quorum forecast")
 struct QuorumForecastTests {
-  /// Returns a tracker for `count` servers, of which those in `down` are unhealthy.
+  /// Returns a tracker for `count` servers, with the servers in `down` unhealthy.
   private static func votes(_ count: Int, down: Set<Int>) -> QuorumTracker {
     let hosts = (1...count).map { HostName("m\($0)") }
     var tracker = QuorumTracker(seats: hosts.map { .init(host: $0, node: $0.rawValue) })
@@ -81,7 +81,7 @@ struct QuorumForecastTests {
   }
 
   @Test(
-    "counts a member as healthy if an earlier or parallel step recovers it, but not a later one")
+    "allows a restart only if the failed member can be recovered first")
   func recoveredMember() throws {
     let votes = Self.votes(3, down: [3])
     let start = change("m3/start", brings: "m3", votes: votes)
@@ -91,7 +91,7 @@ struct QuorumForecastTests {
     #expect(try plan([[[restart(1, votes)]], [[start]]]).refusals.count == 1)
   }
 
-  @Test("restarts unhealthy members first, so that the healthy ones can restart safely")
+  @Test("restarts unhealthy members before healthy members")
   func repairsFirst() throws {
     let votes = Self.votes(5, down: [4, 5])
     let repairs = ["m4/restart", "m5/restart"]
@@ -139,7 +139,7 @@ struct QuorumForecastTests {
     #expect(try plan([[[allowed, restart(1, healthy)]]]).graph.steps.count == 2)
   }
 
-  @Test("allows a restart with one member, or with two once the unhealthy member is repaired")
+  @Test("allows restarts in a cluster of one or two members unless a peer stays unhealthy")
   func fewVoters() throws {
     let single = Self.votes(1, down: [])
     #expect(try plan([[[restart(1, single)]]]).refusals.isEmpty)
@@ -156,7 +156,7 @@ struct QuorumForecastTests {
     #expect(try plan([[[restart(1, votes), forget, join]]]).refusals.isEmpty)
   }
 
-  @Test("a step that needs quorum is refused when no resource reports the voters")
+  @Test("refuses a step that affects quorum if the voting members are unknown")
   func unknownQuorum() throws {
     let withoutQuorum = change("m1/restart", spends: .voter("m1"), brings: "m1", votes: nil)
     let result = try plan([[[withoutQuorum], [.new("m1/other")]]])

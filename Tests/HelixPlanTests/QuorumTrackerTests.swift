@@ -69,7 +69,7 @@ struct QuorumTrackerTests {
         ))
   }
 
-  @Test("with at most two members, restarts one at a time and only while the other is healthy")
+  @Test("with one or two members, grants a restart only if no peer is down or restarting")
   func fewVoters() {
     #expect(isGranted(tracker(1, statuses(1)).decide(claim(1), held: [])))
     #expect(isGranted(tracker(1, statuses(1, down: [1])).decide(claim(1), held: [])))
@@ -92,7 +92,7 @@ struct QuorumTrackerTests {
     #expect(!isGranted(unreachable.decide(claim(1), held: [])))
   }
 
-  @Test("changes membership only if no other step runs and all other members are healthy voters")
+  @Test("grants a membership change only while the cluster is healthy and idle")
   func membership() {
     let join = QuorumTracker.Claim(.membership, subject: host(4))
     func joins(_ statuses: [HostName: EtcdStatus], held: [QuorumTracker.GrantedClaim] = []) -> Bool
@@ -108,7 +108,7 @@ struct QuorumTrackerTests {
     #expect(!isGranted(tracker(4, statuses(4)).decide(claim(1), held: [.init(join)])))
   }
 
-  @Test("removes a failed member while another is down, as long as etcd has quorum")
+  @Test("allows removing one of two failed members while etcd has quorum")
   func removal() {
     let removal = QuorumTracker.Claim(.removal, subject: host(5))
     #expect(isGranted(tracker(5, statuses(5, down: [4, 5])).decide(removal, held: [])))
@@ -129,7 +129,7 @@ struct QuorumTrackerTests {
         == .refused("no server's API is responding, so etcd quorum cannot be checked"))
   }
 
-  @Test("holds a failed step's claim until its member is stably healthy")
+  @Test("keeps a failed step's claim until the server is consistently healthy")
   func failedClaim() {
     var tracker = tracker(3, statuses(3), at: [.zero, .seconds(30), .seconds(60)])
     tracker.resetHistory(host(2))
@@ -152,7 +152,7 @@ struct QuorumTrackerTests {
     #expect(unreachable.blockingReason(to: claim(2)) == nil)
   }
 
-  @Test("without a member list, assumes that every server that may have etcd data votes")
+  @Test("without a member list, counts every possible etcd server as a voter")
   func withoutMemberList() {
     var reports = statuses(3, down: [3])
     for host in reports.keys { reports[host]?.voters = nil }
@@ -192,7 +192,7 @@ struct QuorumTrackerTests {
 
   private let three = ["m1-00000001": true, "m2-00000002": true, "m3-00000003": true]
 
-  @Test("voters come from etcd's member list, or from the nodes when there is none")
+  @Test("reads voters from etcd's member list, falling back to the Kubernetes nodes")
   func memberLists() {
     // A node can keep its voter condition after removal from etcd, and a voter may have no node.
     var reports = withMemberList(statuses(3), three, on: [1, 2, 3])
@@ -235,7 +235,7 @@ struct QuorumTrackerTests {
     reset[host(1)]?.members = ["m1-00000001": true]
     #expect(tracker(3, reset).votes.splitBrain == ["m1", "m2"])
     #expect(!isGranted(tracker(3, reset).decide(claim(3), held: [])))
-    // Without member lists, two leaders indicate a split brain. An unhealthy one may just be a stale leader.
+    // Without member lists, two healthy leaders indicate a split brain. An unhealthy leader may just be stale.
     var leaders = statuses(3)
     leaders[host(1)]?.isLeader = true
     #expect(tracker(3, leaders).votes.splitBrain == nil)
@@ -257,7 +257,7 @@ struct QuorumTrackerTests {
     #expect(isGranted(tracker(3, reports, at: times).decide(claim(3), held: [])))
   }
 
-  @Test("a voter that an upgrade job may restart is not counted as healthy")
+  @Test("counts a voter as unhealthy while an upgrade job may restart it")
   func upgradeJob() {
     var reports = statuses(3)
     reports[host(1)]?.upgrading = ["m2", "w1"]
@@ -268,7 +268,7 @@ struct QuorumTrackerTests {
       return
     }
     #expect(message.contains("m2, which an upgrade job may restart"))
-    // The server is running, so the advice to recover it would not help.
+    // The fix must refer to the upgrade job, because the server is running and needs no recovery.
     #expect(tracker.remedy.hasSuffix(": helix-infra upgrade status"))
     #expect(self.tracker(3, self.statuses(3, down: [2])).remedy.hasPrefix("recover the unhealthy"))
     #expect(tracker.blockingReason(to: claim(1)) != nil)

@@ -68,7 +68,7 @@ struct RolloutOrderTests {
   }
 
   @Test(
-    "changes the first healthy host as the canary, then the others up to the concurrency limit",
+    "changes the canary first, then the remaining hosts within the concurrency limit",
     arguments: 1...60)
   func canaryThenConcurrency(_ seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)
@@ -110,7 +110,7 @@ struct RolloutOrderTests {
     return false
   }
 
-  @Test("retries a rolled-back change on the same canary, and defers it in an unattended run")
+  @Test("retries a rolled-back change on the same canary, but only in an interactive run")
   func retryAfterRollback() throws {
     var hosts = (0..<4).map { Host(name: "host-\($0)", isHealthy: true) }
     hosts[2].wasRolledBack = true

@@ -45,7 +45,7 @@ struct StepGraphTests {
     }
   }
 
-  @Test("reports a cycle starting at its smallest step ID, without its dependents")
+  @Test("reports only the steps in a cycle, starting at the smallest ID")
   func cycles() {
     #expect {
       try StepGraph([

@@ -34,7 +34,7 @@ struct VariableTests {
     #expect(try render(" {{ a }}", pairs) == .text(" 6443"))
   }
 
-  @Test("only the part of a mapping that is used is rendered")
+  @Test("renders only the accessed entries of a mapping")
   func lazy() throws {
     let place = SourceLocation(file: Self.file, line: 9, column: 1)
     let inner = Mapping([

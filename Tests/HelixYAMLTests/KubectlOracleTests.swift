@@ -19,7 +19,7 @@ struct KubectlOracleTests {
     return try #require(try JSONReader.read(json.output).mapping?["spec"]?.list)
   }
 
-  /// Checks that kubectl parses the manifest and the JSON that helix-infra sends to the same values.
+  /// Checks that kubectl reads the same values from the original manifest and from helix-infra's JSON.
   private func compare(_ text: String, _ items: [String]) throws {
     let document = try #require(try YAMLReader.readManifests(text, file: "a").documents.first)
     let (ours, theirs) = (try spec(of: JSONText.write(document)), try spec(of: text))
@@ -41,7 +41,7 @@ struct KubectlOracleTests {
       return (0..<Int.random(in: 1...4, using: &random))
         .map { _ in pieces.randomElement(using: &random) ?? "" }.joined()
     }.uniqued().filter { $0 != "-" && !$0.hasSuffix(":") }
-    // kubectl rejects these values and keys.
+    // Exclude the values and keys that kubectl rejects.
     let values = scalars.filter { ![".inf", "+.inf", "-.inf", ".nan"].contains($0.lowercased()) }
     let keys = scalars.filter { !["~", "Null"].contains($0) && $0.count < 18 }
     try compare(values + keys.map { "\($0): a" })
@@ -61,7 +61,7 @@ struct KubectlOracleTests {
     ])
   }
 
-  @Test("JSON keeps the characters that YAML folds or rejects")
+  @Test("preserves characters in JSON manifests that YAML would fold or reject")
   func json() throws {
     let items = ["\"a\u{85}b\"", "\"a \u{2028} b\"", "\"\u{7F}\"", #""\ud83d\ude00""#, "1e3"]
     let head = #"{"apiVersion":"example.org/v1","kind":"Test","metadata":{"name":"a"},"spec":"#

@@ -5,7 +5,9 @@ import Yams
 
 @testable import HelixYAML
 
-/// Checks the custom YAML parser, which exists to record exact byte ranges, against libyaml.
+/// Compares the custom YAML parser with libyaml.
+///
+/// The custom parser exists to record exact byte ranges.
 @Suite("Comparison with libyaml")
 struct YAMLOracleTests {
   @Test("parses generated documents like libyaml", arguments: 0..<tries(30))
@@ -58,7 +60,7 @@ struct YAMLOracleTests {
     do throws(ParseError) {
       let (tree, padded) = try YAMLParser.parse(Array(text.utf8))
       guard let roots else {
-        // The duplicate key check is an addition by Yams, not part of libyaml's grammar.
+        // Ignore duplicate key errors, which come from Yams and not from libyaml's grammar.
         if problem.contains("duplicat") { return }
         Issue.record("\(name): parsed, but libyaml reports \(problem)\n\(text.debugDescription)")
         return
@@ -66,7 +68,7 @@ struct YAMLOracleTests {
       let oracle = roots.map(Self.outline).joined(separator: "\n---\n")
       let outline = Outline(tree: tree, text: padded, bytes: Array(text.utf8))
       let ours = tree.documents.map { outline.outline($0.root) }.joined(separator: "\n---\n")
-      // Unlike editors, libyaml counts a lone CR as a new line, so locations would differ.
+      // Skip the location comparison if there is a lone CR. Unlike editors, libyaml counts it as a line break.
       let hasLoneCR = text.replacing("\r\n", with: "").utf8.contains(0x0D)
       if Self.withoutLocations(oracle, hasLoneCR) != Self.withoutLocations(ours, hasLoneCR) {
         Issue.record("\(name):\n\(ours)\nbut libyaml:\n\(oracle)\n\(text.debugDescription)")

@@ -56,7 +56,7 @@ struct YAMLReaderTests {
     #expect(inner.value.location == SourceLocation(file: "a.yaml", line: 4, column: 9, length: 2))
   }
 
-  @Test("explicit keys override merged keys, and earlier merge sources override later sources")
+  @Test("prefers explicit keys over merged keys, and earlier merge sources over later sources")
   func mergeKeys() throws {
     let read = try entries(
       "x: &x {a: 1, b: 1}\ny: &y {b: 2, c: 2}\nz:\n  <<: [*x, *y]\n  a: 3\n")

@@ -1,4 +1,4 @@
-// What Swift's Glibc module does not show.
+// Declarations missing from Swift's Glibc module.
 #pragma once
 #ifdef __linux__
 extern int posix_spawn_file_actions_addclosefrom_np(void *actions, int from);

@@ -68,7 +68,7 @@ package enum Base64 {
     let end = text.count - padding
     guard end % 4 != 1 else { return nil }
     var (position, count) = (0, 0)
-    // An invalid character maps to 255. ORing all values detects one without a branch in the loop.
+    // OR all decoded values to detect an invalid character, which maps to 255, without branching in the loop.
     var combinedBits: UInt8 = 0
     return values.withUnsafeBufferPointer { values in
       func value(_ offset: Int) -> Int {

@@ -1,7 +1,7 @@
 /// A day of the Gregorian calendar.
 ///
-/// The conversions use years that begin in March, so that the leap day comes last, and 400-year eras, which all have
-/// the same number of days.
+/// The conversions start each year in March, so that the leap day comes last. They group years into 400-year eras,
+/// because every era has the same number of days.
 package struct CalendarDate: Hashable, Sendable {
   package let year, month, day: Int
 

@@ -27,7 +27,7 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   /// Whether delegating the play to `ansible-playbook` avoids the problem.
   package enum Delegation: Hashable, Sendable {
     case never, always
-    /// Only if Ansible also runs earlier plays, which may define the missing variable.
+    /// Delegation helps only if Ansible also runs the earlier plays, which may define the missing variable.
     case afterOthers
   }
 
@@ -40,13 +40,19 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
   package var remedy: String?
   package var place: Place?
   package var evidence: Evidence?
-  /// Used only while playbooks are parsed; not stored.
+  /// Whether delegating to Ansible avoids the problem.
+  ///
+  /// This property is used only while parsing playbooks and is not encoded.
   package var delegation = Delegation.never
-  /// Whether host key verification, login or sudo failed, which does not indicate a lost host; not stored.
+  /// Whether host key verification, login or sudo failed.
+  ///
+  /// Such a failure does not mean that the host is lost. This property is not encoded.
   package var isAccessDenied = false
-  /// The entries of a list below the summary; not stored.
+  /// The list items to print below the summary (not encoded).
   package var items: [String] = []
-  /// Whether an earlier message has reported the problem, so that the console omits this one; not stored.
+  /// Whether an earlier message already reported the problem (not encoded).
+  ///
+  /// If true, the console omits this diagnostic.
   package var isReported: Bool = false
 
   private enum CodingKeys: CodingKey { case severity, summary, reason, remedy, place, evidence }
@@ -73,7 +79,7 @@ package struct Diagnostic: Error, Hashable, Sendable, Codable {
 }
 
 extension Diagnostic {
-  /// Returns a copy marked as a problem that delegation to `ansible-playbook` avoids.
+  /// Returns a copy marked as avoidable by delegating the play to `ansible-playbook`.
   package func delegated(_ delegation: Delegation = .always) -> Diagnostic {
     var diagnostic = self
     diagnostic.delegation = delegation
@@ -145,7 +151,7 @@ extension Diagnostic.Place: EnumCodable {
 
 /// A position in a text file.
 package struct SourceLocation: Hashable, Sendable, Codable {
-  /// The path as the user wrote or would write it, never made absolute.
+  /// The path in the form used by the user, never converted to an absolute path.
   package let file: String
   /// The line number, starting at 1.
   package let line: Int

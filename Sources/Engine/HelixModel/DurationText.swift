@@ -1,4 +1,4 @@
-/// A duration, in the forms in which messages, tables and reports show it.
+/// Formats a duration for messages, tables and reports.
 package struct DurationText: Sendable {
   /// A unit of time; the raw value is its length in seconds.
   package enum Unit: Int, CaseIterable, Sendable {
@@ -25,7 +25,9 @@ package struct DurationText: Sendable {
 
   package init(seconds: Int) { self.seconds = seconds }
 
-  /// Rounds down to whole seconds, and clamps the value, because an edited run record may have any number.
+  /// Creates a duration rounded down to whole seconds.
+  ///
+  /// The value is clamped, because a manually edited run record may contain any number.
   package init(clamping seconds: Double) { self.seconds = Int(min(max(0, seconds), 1e9)) }
 
   package init(_ duration: Duration) {
@@ -33,12 +35,14 @@ package struct DurationText: Sendable {
     milliseconds = Int(duration.components.attoseconds / 1_000_000_000_000_000)
   }
 
-  /// Returns the duration in the largest unit that fits twice: `90 s`, `2 min`, `30 h`.
+  /// Formats the duration in the largest unit that gives a value of at least 2: `90 s`, `2 min`, `30 h`.
   package func oneUnit(upTo largest: Unit = .hours) -> String {
     Self.text(seconds, in: unit(fitting: 2, upTo: largest))
   }
 
-  /// Returns the duration with a second unit after hours or days: `45 s`, `3 min`, `2 h 5 min`.
+  /// Formats the duration with up to two units: `45 s`, `3 min`, `2 h 5 min`.
+  ///
+  /// Only hours and days are followed by a smaller unit.
   package func twoUnits(upTo largest: Unit) -> String {
     let unit = unit(fitting: 1, upTo: largest)
     let first = Self.text(seconds, in: unit)

@@ -73,6 +73,6 @@ extension StringCodable {
 }
 
 extension CodingUserInfoKey {
-  /// The key of a dictionary that maps ambiguous strings to the `StringCodable` values that they decode to.
+  /// The `userInfo` key for a table that resolves ambiguous strings to `StringCodable` values.
   package static let knownValues: CodingUserInfoKey? = CodingUserInfoKey(rawValue: "known values")
 }

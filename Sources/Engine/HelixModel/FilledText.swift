@@ -1,7 +1,9 @@
 /// A `TemplateText` whose secrets and learned values are resolved, ready to be written.
 package struct FilledText: Sendable {
   package var value: SecretValue
-  /// The first learned value that is not known yet; `value` omits such parts.
+  /// The name of the first learned value that is still unknown.
+  ///
+  /// Unknown values are omitted from `value`.
   package var missing: LearnedName?
 }
 
@@ -125,7 +127,9 @@ extension SecretName.Coding {
     return quoted
   }
 
-  /// Returns a double-quoted YAML scalar; JSON quoting would escape an emoji as a surrogate pair, which YAML rejects.
+  /// Returns a double-quoted YAML scalar.
+  ///
+  /// JSON quoting is unsuitable: it escapes an emoji as a surrogate pair, which YAML rejects.
   private static func quotedForYAML(_ text: String) -> String {
     var quoted = "\""
     for scalar in text.unicodeScalars {

@@ -2,7 +2,9 @@
 package struct Host: Sendable {
   package let name: HostName
   package var connection: Connection
-  /// Errors from rendering the connection variables, which are reported only if a run connects to the host.
+  /// Errors from rendering the connection variables.
+  ///
+  /// They are reported only if a run connects to the host.
   package var connectionProblems: [Diagnostic] = []
   /// Every group the host is in, ancestors included, sorted.
   package var groups: [String]
@@ -42,7 +44,7 @@ package struct Connection: Sendable, Hashable {
   package var leadingSSHArguments: [Located<String>] = []
   /// Options from `ansible_ssh_common_args` and `ansible_ssh_extra_args`; the variables above override them.
   package var sshArguments: [Located<String>]
-  /// The user that `ansible_become` and `ansible_become_user` select.
+  /// The user to run commands as, from `ansible_become` and `ansible_become_user`.
   package var become: Become
   /// The privilege escalation method for commands that run as another user.
   package var becomeMethod: BecomeMethod
@@ -113,7 +115,7 @@ package struct BecomeMethod: Sendable, Hashable {
   }
 
   package var method: Method
-  /// `ansible_become_user`: the default user when escalation is requested without one.
+  /// `ansible_become_user`: the default target user for privilege escalation.
   package var user: Become
   /// `ansible_become_password`; nil means that the program must not prompt for a password.
   package var password: SecretValue?

@@ -53,7 +53,7 @@ package struct JSONParser {
     self.numbers = numbers
   }
 
-  /// Returns the next token; after a complete document, the first token of the next document.
+  /// Returns the next token, continuing into the next document if the current document is complete.
   package mutating func next() throws(Failure) -> Token {
     skipWhitespace()
     guard let closing = open.last else { return try value() }

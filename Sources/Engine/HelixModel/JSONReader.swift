@@ -1,4 +1,6 @@
-/// Reads the JSON that an API or a program prints; errors have no source location.
+/// Parses JSON output from an API or a program.
+///
+/// Its errors have no source location.
 package struct JSONReader {
   /// The nesting limit, which exceeds the depth of any Kubernetes object.
   private static let maximumDepth = 200

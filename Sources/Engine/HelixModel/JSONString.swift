@@ -87,7 +87,7 @@ package enum JSONString {
       case "\n": result += Array(#"\n"#.utf8)
       case "\r": result += Array(#"\r"#.utf8)
       case "\t": result += Array(#"\t"#.utf8)
-      // YAML requires escapes for U+FFFE and U+FFFF, and JSON does not; neither format gives them a meaning.
+      // Also escape the noncharacters U+FFFE and U+FFFF. JSON allows them unescaped, but YAML does not.
       case "\0"..."\u{1F}", "\u{7F}"..."\u{9F}", "\u{2028}", "\u{2029}", "\u{FEFF}",
         "\u{FFFE}"..."\u{FFFF}":
         let digits = String(scalar.value, radix: 16)

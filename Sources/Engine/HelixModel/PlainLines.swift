@@ -1,6 +1,7 @@
 /// Splits a program's output into lines without escapes, control characters or trailing blank lines.
 ///
-/// It never truncates, because part of a secret cannot be redacted: see `RedactedOutput` in HelixRun.
+/// The output is never truncated here, because a partial secret could not be redacted. See `RedactedOutput` in
+/// HelixRun.
 package func plainLines(_ text: String) -> [String] {
   var lines = withoutEscapes(text)
     .split(separator: "\n", omittingEmptySubsequences: false)
@@ -9,7 +10,9 @@ package func plainLines(_ text: String) -> [String] {
   return lines
 }
 
-/// Removes terminal escape sequences and control characters; the carriage returns of progress bars become newlines.
+/// Removes terminal escape sequences and control characters.
+///
+/// Carriage returns, as printed by progress bars, become newlines.
 private func withoutEscapes(_ text: String) -> String {
   var plain = String.UnicodeScalarView()
   var scalars = text.unicodeScalars.makeIterator()

@@ -7,9 +7,11 @@ package struct HostName: Hashable, Sendable, Codable, RawRepresentable {
 
   /// The machine helix-infra itself runs on, reached through a local shell.
   package static let controller = HostName("localhost")
-  /// The local machine when it runs Ansible, which gets the user's full environment.
+  /// The pseudo-host for running Ansible locally, with the user's full environment.
   package static let ansible = HostName("ansible-playbook")
-  /// The local machine when it runs commands from the inventory; the space prevents a clash with a real host name.
+  /// The pseudo-host for running the inventory's commands locally.
+  ///
+  /// The name contains a space, so it cannot clash with a real host name.
   package static let thisMachine = HostName("this machine")
 }
 
@@ -32,9 +34,9 @@ package struct ResourceAddress: Hashable, Sendable {
   }
 
   package let scope: Scope
-  /// The resource type, as the catalogue names it.
+  /// The resource type's name in the catalogue.
   package let kind: String
-  /// The name among the resources of the same type and scope; empty for a singleton.
+  /// The name that distinguishes resources of the same type and scope; empty for a singleton.
   package let name: String
 
   package init(_ scope: Scope, kind: String, name: String = "") {

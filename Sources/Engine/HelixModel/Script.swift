@@ -9,7 +9,7 @@
 /// | `. library.sh` | the rendered library |
 /// | `# comment`, also indented | nothing |
 ///
-/// Comments are removed, so editing one changes neither saved plans nor the files on hosts.
+/// Comments are removed, so editing a comment does not change saved plans or the files on hosts.
 ///
 /// - Precondition: The script declares exactly the given inputs and libraries.
 package func renderScript(
@@ -42,7 +42,9 @@ package func renderScript(
   return lines.joined(separator: "\n")
 }
 
-/// Shell functions that scripts share; a short inline script interpolates them.
+/// A library of shell functions shared between scripts.
+///
+/// Short inline scripts include a library through string interpolation.
 package struct ScriptLibrary: Sendable, CustomStringConvertible {
   /// The file name by which scripts include the library.
   let name: String
@@ -82,7 +84,9 @@ extension HostName: ScriptInput {
 
 private let argumentsLine = #"set -- "$@""#
 
-/// `#!` is not a comment, so that a script that is installed as a file keeps its first line.
+/// Returns whether the line is a comment.
+///
+/// A `#!` line does not count, because scripts installed as files need it.
 private func isComment(_ line: ArraySlice<UInt8>) -> Bool {
   let text = line.drop { $0 == UInt8(ascii: " ") }
   return text.starts(with: "# ".utf8) || text.elementsEqual("#".utf8)

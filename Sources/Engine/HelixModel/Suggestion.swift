@@ -24,14 +24,18 @@ package func correction(of name: String, among known: some Sequence<String>) -> 
   nearestName(to: name, among: known).map { "did you mean \"\($0)\"?" }
 }
 
-/// Returns a hint for an unknown name: the closest known name, or else all known names if there are few.
+/// Returns a hint that suggests the closest known name.
+///
+/// If no name is close, the hint lists all known names, provided there are at most 12.
 package func suggestion(for name: String, among known: some Collection<String>) -> String? {
   if let nearest = correction(of: name, among: known) { return nearest }
   guard !known.isEmpty, known.count <= 12 else { return nil }
   return "use one of: " + known.sorted().joined(separator: ", ")
 }
 
-/// Returns the Levenshtein distance, or stops early with `mostEdits + 1` once the distance exceeds that limit.
+/// Returns the Levenshtein distance.
+///
+/// Stops early and returns `maximumEditDistance + 1` if the distance is certain to exceed that limit.
 private func editDistance(_ left: [UInt8], _ right: [UInt8]) -> Int {
   var previous = Array(0...right.count)
   var current = previous

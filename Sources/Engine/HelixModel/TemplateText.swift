@@ -26,7 +26,7 @@ package struct SecretName: Hashable, Sendable, Codable, RawRepresentable {
   }
 }
 
-/// The name of a learned value: one that is unknown at plan time, and that a step reads during apply.
+/// The name of a learned value, which is unknown at plan time and is read by a step during apply.
 package struct LearnedName: Hashable, Sendable, Codable, RawRepresentable {
   package let rawValue: String
   package init(rawValue: String) { self.rawValue = rawValue }
@@ -113,7 +113,9 @@ package struct TemplateText: Hashable, Sendable {
     TemplateText(parts: parts + other.parts)
   }
 
-  /// Returns the template with a coding applied; nil if it is literal text that is invalid for the coding.
+  /// Returns the template with a coding applied.
+  ///
+  /// Returns nil if the template is literal text and the coding rejects that text.
   package func coded(_ coding: SecretName.Coding) -> TemplateText? {
     if let plain { return coding.applied(to: plain).map { TemplateText($0) } }
     if parts.count == 1, case .secret(let name) = parts[0] {

@@ -113,7 +113,7 @@ package struct Mapping: Sendable {
     package var key: String
     package var keyLocation: SourceLocation
     package var value: YAMLNode
-    /// The value of an unquoted key that Python parses as a non-string, such as a number or Boolean.
+    /// The typed value of an unquoted key, if Python parses the key as a number, Boolean or other non-string.
     package var plainKey: Value?
 
     package init(key: String, keyLocation: SourceLocation, value: YAMLNode) {
@@ -124,7 +124,9 @@ package struct Mapping: Sendable {
   }
 
   package private(set) var entries: [Entry] = []
-  /// An ansible-vault variables file that was not decrypted, and so may define any key that is missing here.
+  /// The path of an ansible-vault variables file that was not decrypted.
+  ///
+  /// A key missing from this mapping may be defined in that file.
   package var undecryptedFile: String?
   private var positions: [ExactText: Int] = [:]
 

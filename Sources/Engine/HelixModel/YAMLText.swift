@@ -1,4 +1,6 @@
-/// Returns a k3s configuration value as a YAML scalar; k3s converts numbers and Booleans back to strings.
+/// Formats a k3s configuration value as a YAML scalar.
+///
+/// Numbers and Booleans are left unquoted, because k3s converts them back to strings.
 package func yamlScalar(_ word: String) -> String {
   let isSafe = isPlainNumber(word) || isDottedQuad(word) || ["true", "false"].contains(word)
   return isSafe ? word : yamlText(word)
@@ -24,7 +26,9 @@ package func isPrintable(_ text: String) -> Bool {
   }
 }
 
-/// Returns whether the text is a short number without a leading zero, which YAML 1.1 would read as octal.
+/// Returns whether the text is a short number without a leading zero.
+///
+/// YAML 1.1 reads a number with a leading zero as octal.
 private func isPlainNumber(_ text: String) -> Bool {
   text.utf8.count < 10 && UInt(text)?.description == text
 }

@@ -4,19 +4,24 @@ package import HelixModel
 package struct Dependency: Sendable, Hashable {
   /// The condition that the target must meet.
   package enum Condition: Sendable, Hashable {
-    /// The target reaches its desired state; if it is deferred, refused or fails, the dependent is skipped.
-    /// The target must be declared before the dependent.
+    /// The target must reach its desired state first.
+    ///
+    /// If the target is deferred, is refused or fails, the dependent is skipped. The target must be declared before the
+    /// dependent.
     case succeeded
-    /// The target's steps have succeeded, if the plan changes it. A deferred or refused target does not block the
-    /// dependent. The target may be declared later.
+    /// If the plan changes the target, the target's steps must succeed first.
+    ///
+    /// A deferred or refused target does not block the dependent. The target may be declared later.
     case succeededIfChanged
-    /// The target's steps have succeeded, even if its change is detached.
+    /// The target's steps must succeed first, even if the target's change sets `isDetached`.
     case succeededIfDetached
     /// The target's steps have finished, successfully or not. Cleanup steps use this.
     case finished
-    /// The target is neither deferred nor refused. It runs later and completes the dependent's change.
+    /// The target must not be deferred or refused, because it runs later to complete the dependent's change.
     case planned
-    /// No ordering; `--target` also selects the target, because the facts may reveal a dependency on it.
+    /// Selecting the dependent with `--target` also selects this target, without imposing an order.
+    ///
+    /// Use this if the facts may later reveal a real dependency.
     case selected
   }
 

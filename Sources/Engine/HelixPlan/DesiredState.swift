@@ -40,7 +40,9 @@ package struct DesiredState: Sendable {
   }
 }
 
-/// The resources of one play, whose steps start only after the previous stage has finished.
+/// The resources of one play.
+///
+/// A stage's steps start only after the previous stage has finished.
 package struct Stage: Sendable {
   package var title: String
   package var items: [Item]
@@ -50,7 +52,9 @@ package struct Stage: Sendable {
     self.items = items
   }
 
-  /// The resources of one task or role; on each host, they depend on that host's previous item.
+  /// The resources of one task or role.
+  ///
+  /// Each resource depends on the previous item on the same host.
   package struct Item: Sendable {
     package var resources: [any Resource]
 
@@ -61,7 +65,7 @@ package struct Stage: Sendable {
 extension DesiredState {
   /// Returns only the resources whose address matches a glob, and their transitive dependencies.
   ///
-  /// - Throws: a diagnostic for each glob that matches nothing, which suggests the closest address.
+  /// - Throws: a diagnostic suggesting the closest address for each glob without a match.
   package func targeting(_ globs: [String]) throws(Diagnostics) -> DesiredState {
     guard !globs.isEmpty else { return self }
     let known = Dictionary(

@@ -2,7 +2,7 @@ package import HelixModel
 
 /// The purpose of a run, such as a rotation, with the final output message for each possible result.
 package struct Goal: Sendable {
-  /// The resources whose changes reach the goal; nil for all resources of the plan.
+  /// The resources that must change to reach the goal; nil means all resources in the plan.
   package var resources: [ResourceAddress]?
   /// The message if all of the goal's changes were applied; nil if there is nothing to report.
   package var reached: String?
@@ -14,10 +14,10 @@ package struct Goal: Sendable {
   package var notStarted: NotStarted?
   /// Whether the changes of this plan are sufficient to reach the goal.
   package var isAttainable = true
-  /// Whether the command could not do what was requested, even if no step fails.
+  /// Whether the command counts as failed even if no step fails, because it cannot do what was requested.
   package var isFailure = false
 
-  /// The message for a run that attempted no step that matches `isFirstStep`.
+  /// The message to show if the run never attempted a step matching `isFirstStep`.
   package struct NotStarted: Sendable {
     package let sentence: String
     package let isFirstStep: @Sendable (StepID) -> Bool
@@ -39,7 +39,9 @@ package struct Goal: Sendable {
     self.notStarted = notStarted
   }
 
-  /// Returns the goal of a command that finds nothing to do, whatever else the run changes.
+  /// Returns the goal for a command that has nothing to do.
+  ///
+  /// The goal counts as reached regardless of the run's other changes.
   package static func unneeded(_ sentence: String, next: String? = nil) -> Goal {
     Goal(resources: [], reached: sentence, next: next, incomplete: nil)
   }

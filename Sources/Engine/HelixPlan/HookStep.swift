@@ -2,9 +2,11 @@ package import HelixModel
 
 /// A step that runs one command of a rollout hook.
 ///
-/// It is recognized by its ID, so this also works for the saved plans of earlier versions.
+/// Hook steps are recognized by ID, so they are also found in plans saved by earlier versions.
 package struct HookStep: Hashable, Sendable, CustomStringConvertible {
-  /// The point at which a hook runs; the raw value is its key in cluster.yaml and its resource type.
+  /// The point at which a hook runs.
+  ///
+  /// The raw value is both the key in cluster.yaml and the resource type.
   package enum Phase: String, Sendable {
     case beforeAll = "before-all"
     case before, after
@@ -12,7 +14,7 @@ package struct HookStep: Hashable, Sendable, CustomStringConvertible {
   }
 
   package let phase: Phase
-  /// The node whose change the hook surrounds; nil for the hooks around the whole rollout.
+  /// The node that the hook runs for; nil for `before-all` and `after-all` hooks.
   package let host: HostName?
 
   private static let commandPrefix = "run-"
@@ -30,12 +32,12 @@ package struct HookStep: Hashable, Sendable, CustomStringConvertible {
     StepID(hook, "\(commandPrefix)\(number)")
   }
 
-  /// Returns the ID of the first step of a before hook, which marks its after hook as pending.
+  /// Returns the ID of a `before` hook's first step, which marks the matching `after` hook as pending.
   package static func mark(of hook: ResourceAddress) -> StepID { StepID(hook, "mark") }
 
-  /// Returns the ID of the first step of an after hook, which waits until its nodes are back in service.
+  /// Returns the ID of an `after` hook's first step, which waits until the nodes are back in service.
   ///
-  /// It depends on the mark of the before hook, unless an earlier run has set that mark.
+  /// This step depends on the `before` hook's marker step, unless an earlier run already set the marker.
   package static func check(of hook: ResourceAddress) -> StepID { StepID(hook, "back") }
 
   /// The name of the hook in messages: `after (master-3)`.

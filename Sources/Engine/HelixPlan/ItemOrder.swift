@@ -1,6 +1,6 @@
 import HelixModel
 
-/// The order of an item's resources: as declared, except that each follows its dependencies.
+/// Sorts an item's resources so that dependencies come first, otherwise keeping the declaration order.
 struct ItemOrder {
   private(set) var order: [Int] = []
   private let item: [ResourceComparison]
@@ -27,7 +27,7 @@ struct ItemOrder {
     for address in comparison.dependencies(.succeededIfChanged) {
       if let first = indices[address] { visit(first) }
     }
-    // These targets must be declared earlier.
+    // Follow `succeeded` and `finished` dependencies only backwards, because their targets must be declared earlier.
     for address in comparison.dependencies(.succeeded) + comparison.dependencies(.finished) {
       if let first = indices[address], first < index { visit(first) }
     }

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// The changes that `plan` shows, and the steps with which `apply` makes them.
+/// The changes shown by `plan`, and the steps executed by `apply`.
 package struct Plan: Sendable, Codable {
   /// The version of the saved format; increment it for changes that older versions would misread.
   package static let currentFormat = 2
@@ -9,10 +9,10 @@ package struct Plan: Sendable, Codable {
   /// One entry per resource, in playbook order, including unchanged resources.
   package var changes: [Change]
   package var graph: StepGraph
-  /// The check that runs before each step that may affect etcd quorum; nil if there is no such step.
+  /// The check to run before any step that may affect etcd quorum; nil if there is no such step.
   package var quorum: QuorumCheck?
   package var warnings: [Diagnostic]
-  /// The name of the inventory's cluster; nil if it has none, and in the plans of older versions.
+  /// The cluster name; nil if the inventory has no cluster or an older version saved the plan.
   package var cluster: String?
   package var notes = PlanNotes()
 
@@ -69,7 +69,9 @@ extension Plan {
     changes.filter { if case .deferred = $0.status { true } else { false } }
   }
 
-  /// The scopes with deferred changes; a scope that is only blocked by dependencies has no reason.
+  /// The scopes with deferred changes.
+  ///
+  /// A scope's `reason` is nil if the scope is blocked only by dependencies.
   package var deferredScopes: [DeferredScope] {
     var reasons: [String: String] = [:]
     var hosts: [String] = []

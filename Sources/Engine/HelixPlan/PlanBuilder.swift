@@ -13,7 +13,7 @@ struct ResourceComparison {
     if case .change(let change) = outcome { change } else { nil }
   }
 
-  /// Returns the targets of the resource's dependencies, followed by those of its change.
+  /// Returns the dependency targets of the resource and then of its change.
   func dependencies(_ condition: Dependency.Condition) -> [ResourceAddress] {
     resource.dependencies.targets(condition) + (change?.dependencies.targets(condition) ?? [])
   }
@@ -37,23 +37,23 @@ struct PlanBuilder {
   private(set) var steps: [Step] = []
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
-  /// The refusals from the quorum forecast, in addition to those that resources return themselves.
+  /// The refusals from the quorum forecast, excluding refusals returned by the resources.
   private let refusals: [ResourceAddress: Diagnostic]
-  /// The steps after which each resource added so far is in its desired state.
+  /// For each resource added so far, the steps that must finish before it reaches its desired state.
   private var finalSteps: [ResourceAddress: [StepID]] = [:]
   /// The last steps of detached changes.
   private var detached: [ResourceAddress: [StepID]] = [:]
-  /// The resource type that each hook surrounds.
+  /// The resource type that triggers each hook.
   private var hooks: [ResourceAddress: String] = [:]
   /// The resources that will not reach their desired state in this plan, with the cause.
   private var blocked: [ResourceAddress: Blocker] = [:]
-  /// The reasons that changes of the current item are blocked, computed before the changes are added.
+  /// The reason for each blocked change in the current item, computed before the changes are added.
   private var blockingReasons: [ResourceAddress: Diagnostic] = [:]
   /// Whether the plan is applied without interactive approval.
   private let isUnattended: Bool
   /// The resources of the latest item on each host.
   private var previousItem: [HostName: [ResourceAddress]] = [:]
-  /// The hosts with a step that can defer their change during the run.
+  /// The hosts whose changes may be deferred at run time.
   private var deferrableHosts: Set<HostName?> = []
 
   private struct Blocker {
@@ -89,7 +89,7 @@ extension PlanBuilder {
     let item = item.inRolloutOrder {
       blockingReasons[$0.address] != nil && $0.change?.confirmationReason == nil
     }
-    // The rollout order passes a host's confirmation reason on to later hosts.
+    // Recompute the reasons, because rollout ordering copies a host's confirmation reason to later hosts.
     if isUnattended { blockingReasons = blockingReasons(in: item) }
     var itemChanges: [Change?] = item.map { _ in nil }
     for index in ItemOrder(of: item).order {
@@ -163,7 +163,7 @@ extension PlanBuilder {
       let blocker = Blocker(cause: next, diagnostic: blockingReason)
       block(&change, .deferred(deferred("it requires", blocker)), blocker)
     } else if let blocker = blocker(among: proposed.steps.flatMap(\.after).map(\.address)) {
-      // A step can depend directly on a step of a blocked change, which is not in the plan.
+      // Defer this change too: one of its steps depends on a step that was blocked and omitted from the plan.
       block(&change, .deferred(deferred("it depends on", blocker)), blocker)
     } else {
       addSteps(proposed, of: resource, into: &change, requiring: waits, afterBarrier: barrier)
@@ -183,7 +183,7 @@ extension PlanBuilder {
     let follows = finalSteps(of: proposed.dependencies.targets(.finished))
     for warning in proposed.warnings + [proposed.confirmationReason].compactMap(\.self)
     where !warnings.contains(warning) { warnings.append(warning) }
-    // A change that is deferred at run time, like one deferred at plan time, must not block later hosts in a rollout.
+    // Tolerate run-time deferrals on earlier rollout hosts. As at plan time, a deferral must not block later hosts.
     let tolerated = (finalSteps[address] ?? []).filter {
       deferrableHosts.contains($0.address.host) && !finalSteps(of: required).contains($0)
     }
@@ -195,7 +195,7 @@ extension PlanBuilder {
         if let barrier { step.follows.append(barrier) }
         step.follows += follows.filter { !step.after.contains($0) }
       }
-      // This step can succeed even though a tolerated dependency was deferred, so that dependency is not implied by it.
+      // Do not count tolerated dependencies as awaited, because this step can succeed even if they were deferred.
       let mayBeDeferred = step.toleratesDeferralOf ?? []
       awaited.formUnion(step.after.filter { !mayBeDeferred.contains($0) })
       if step.mayDefer { deferrableHosts.insert(address.host) }
@@ -256,12 +256,12 @@ extension PlanBuilder {
     return after
   }
 
-  /// Returns the reason for each change of an item that is blocked, directly or through its dependencies.
+  /// Returns the reason for each blocked change in an item, including changes blocked by a dependency.
   private func blockingReasons(in item: [ResourceComparison]) -> [ResourceAddress: Diagnostic] {
     var found: [ResourceAddress: Diagnostic] = [:]
     for comparison in item { found[comparison.address] = blockingReason(to: comparison) }
     var known = -1
-    // Dependencies point in both directions, so one pass is not enough.
+    // Repeat until nothing new is found, because a dependency can point to an earlier or a later resource.
     while found.count > known {
       known = found.count
       for comparison in item where found[comparison.address] == nil {
@@ -275,7 +275,7 @@ extension PlanBuilder {
     return found
   }
 
-  /// Returns the reason that a change is blocked, ignoring its dependencies; nil if it is not.
+  /// Returns the reason that a change is blocked, ignoring its dependencies; nil if it can run.
   private func blockingReason(to comparison: ResourceComparison) -> Diagnostic? {
     if let refusal = refusals[comparison.address] { return refusal }
     return switch comparison.outcome {

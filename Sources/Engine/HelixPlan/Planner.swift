@@ -2,11 +2,11 @@ package import HelixModel
 
 /// Computes a plan from the desired state and the observed facts; the same input always produces an identical plan.
 ///
-/// Every resource is compared once. The steps are then simulated against etcd's current voting members. A change with a
-/// step that could never run without losing quorum is refused, and the plan is rebuilt without it.
+/// Every resource is compared once. The steps are then simulated against etcd's current voting members. If a step could
+/// never run without losing quorum, its change is refused and the plan is rebuilt.
 package struct Planner {
   private var facts: FactReader
-  /// The etcd quorum, as reported by the first resource with a step that affects it.
+  /// The etcd quorum, loaded from the first resource whose steps affect quorum.
   private var quorum: Quorum?
   private var notes = PlanNotes()
 
@@ -83,7 +83,9 @@ extension Planner {
       isDiscovered: isDiscovered)
   }
 
-  /// Loads the quorum for the first change that affects it, and refuses the change if the quorum is unknown.
+  /// Loads the quorum state if this change is the first to affect quorum.
+  ///
+  /// Refuses the change if the state cannot be loaded.
   private mutating func requiringQuorum(_ outcome: ComparisonOutcome, of resource: any Resource)
     -> ComparisonOutcome
   {
@@ -103,7 +105,9 @@ extension Planner {
         remedy: "report this as a bug in helix-infra", at: .resource(resource.address)))
   }
 
-  /// Returns the resources that `resource` discovers, ignoring errors, which its comparison has already reported.
+  /// Returns the resources discovered by `resource`.
+  ///
+  /// Errors are ignored, because the comparison has already reported them.
   private mutating func discovered(by resource: any Resource) -> [any Resource] {
     let found = (try? resource.discovered(&facts)) ?? []
     _ = facts.takeUsedFacts()

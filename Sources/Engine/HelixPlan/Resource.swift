@@ -8,9 +8,11 @@ package protocol Resource: Sendable {
   var address: ResourceAddress { get }
   /// The source location of the declaration.
   var location: SourceLocation? { get }
-  /// The dependencies that are known without facts: only `succeeded` and `selected` apply here.
+  /// The dependencies known before facts are gathered.
+  ///
+  /// Only the `succeeded` and `selected` conditions are supported here.
   var dependencies: [Dependency] { get }
-  /// Whether a refusal defers only this resource and its dependents instead of refusing the plan.
+  /// Whether a refusal only defers this resource and its dependents, instead of blocking the whole plan.
   var isRefusalLocal: Bool { get }
   /// The facts to gather before the comparison.
   var requiredFacts: [FactQuery] { get }
@@ -26,11 +28,13 @@ package protocol Resource: Sendable {
   ///
   /// - Throws: a `Diagnostic` when a fact cannot be read; the change is then refused.
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome
-  /// Returns undeclared resources that the facts reveal on hosts.
+  /// Returns resources found on hosts but not declared in the project.
   ///
-  /// They follow this resource in the plan, and may read only its facts.
+  /// Discovered resources follow this resource in the plan. They may read only this resource's `requiredFacts`.
   func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource]
-  /// Returns the outcome if the resource's host is unreachable; the default is to defer the resource.
+  /// Decides what to do with the resource when its host is unreachable.
+  ///
+  /// By default, the resource is deferred.
   ///
   /// - Throws: a `Diagnostic` when a fact cannot be read; the change is then refused.
   func outcome(
@@ -40,7 +44,7 @@ package protocol Resource: Sendable {
   ///
   /// - Throws: a `Diagnostic` when a fact cannot be read; there is then no goal.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal?
-  /// Returns whether the change only accompanies another change, and so is not drift.
+  /// Returns whether the change is triggered only by another change, and so does not count as drift.
   func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool
 }
 

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// A change to make and the steps that make it.
+/// A proposed change to a resource, with the steps that apply it.
 package struct ResourceChange: Sendable {
   /// The relation of a hook to its rollout.
   package enum Hook: Sendable, Hashable {
@@ -14,9 +14,9 @@ package struct ResourceChange: Sendable {
   package var fields: [FieldChange]
   package var reason: String
   package var disruption: String?
-  /// The name under which several changes are shown as one: `system-upgrade-controller`.
+  /// The group name for displaying related changes as a single entry, such as `system-upgrade-controller`.
   package var bundle: String?
-  /// Dependencies that follow from the facts, in addition to those of the resource.
+  /// Dependencies derived from the facts, in addition to the resource's declared dependencies.
   package var dependencies: [Dependency]
   /// The host's position in a rollout; nil if all hosts change at once.
   package var rollout: RolloutPosition?
@@ -24,16 +24,20 @@ package struct ResourceChange: Sendable {
   package var canarySteps: [Step]?
   /// Additional fields to show if the host is the canary.
   package var canaryFields: [FieldChange] = []
-  /// The role of the change as a hook; nil for other changes.
+  /// The kind of rollout hook; nil if the change is not a hook.
   package var hook: Hook?
-  /// Whether dependents run without waiting for the steps, unless they use `succeededIfDetached`.
+  /// Whether dependents may start without waiting for this change's steps.
+  ///
+  /// Dependents that use `succeededIfDetached` still wait.
   package var isDetached = false
   /// The reason this change needs interactive approval.
   package var confirmationReason: Diagnostic?
   package var warnings: [Diagnostic]
   /// Whether the change takes effect only after its service restarts.
   package var needsRestart: Bool
-  /// The steps that make the change, which refer to each other by ID.
+  /// The steps that apply the change.
+  ///
+  /// Steps refer to each other by ID.
   package var steps: [Step]
 
   package init(

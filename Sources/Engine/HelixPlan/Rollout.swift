@@ -2,8 +2,8 @@ import HelixModel
 
 /// The position of a host in a rollout, which changes a group of hosts gradually.
 ///
-/// The first healthy host of a group is its canary: all later hosts wait for it. If it may be deferred during the
-/// run, the next healthy host is a canary too.
+/// The first healthy host of a group is the canary, and all later hosts wait for it. If the canary's change may be
+/// deferred at run time, the next healthy host is also a canary.
 package struct RolloutPosition: Sendable, Hashable {
   /// The name of the group of hosts that roll out together, such as servers or agents.
   package var group: String
@@ -23,7 +23,7 @@ package struct RolloutPosition: Sendable, Hashable {
 }
 
 extension [ResourceComparison] {
-  /// Makes the changes of each host depend on those of earlier hosts that are not skipped.
+  /// Adds dependencies so that each host waits for earlier hosts in the rollout, ignoring skipped changes.
   func inRolloutOrder(isSkipped: (ResourceComparison) -> Bool) -> [ResourceComparison] {
     var hosts: [String: [HostName: HostChanges]] = [:]
     for comparison in self where !isSkipped(comparison) {
@@ -39,7 +39,7 @@ extension [ResourceComparison] {
       guard var change = comparison.change, let position = change.rollout,
         let host = comparison.address.host, let group = groups[position.group]
       else { return comparison }
-      // A cleanup change already depends on the changes that it cleans up, and needs no rollout dependencies.
+      // Add no rollout dependencies to a cleanup change, which already waits for the changes it cleans up.
       if change.dependencies.targets(.finished).isEmpty {
         let earlier = group.changes(before: host, concurrency: position.concurrency)
         change.dependencies += Dependency.on(
@@ -67,7 +67,7 @@ private struct HostChanges {
 
   init(_ position: RolloutPosition) { self.position = position }
 
-  /// The changes that no other change of the host depends on.
+  /// The host's final changes, which have no dependents on the same host.
   var last: [ResourceAddress] { changes.filter { !awaited.contains($0) } }
 
   mutating func add(_ comparison: ResourceComparison) {
@@ -89,7 +89,7 @@ private struct RolloutGroup {
     var order = changes.sorted {
       ($0.value.position.index, $0.key) < ($1.value.position.index, $1.key)
     }
-    // A change that was rolled back is retried on the same host.
+    // If a host's change was rolled back, make that host the canary, so that the change is retried there.
     if let first = order.firstIndex(where: { $0.value.position.isHealthy }),
       let retried = order.firstIndex(where: {
         $0.value.position.isHealthy && $0.value.confirmationReason != nil
@@ -110,7 +110,7 @@ private struct RolloutGroup {
 
   /// Returns the changes that a host waits for.
   ///
-  /// Some are redundant, so that the host does not start early if an earlier host turns out to be skipped.
+  /// The list includes redundant dependencies, so that the host does not start early if an earlier host is skipped.
   func changes(before host: HostName, concurrency: Int) -> [ResourceAddress] {
     guard let index = indices[host], index > 0, concurrency < .max else { return [] }
     let nearest = index - concurrency
@@ -121,7 +121,9 @@ private struct RolloutGroup {
     return waits.flatMap { hosts[$0].last }
   }
 
-  /// Returns the first confirmation reason of an earlier host, which also applies to all later hosts.
+  /// Returns the first confirmation reason among the earlier hosts.
+  ///
+  /// If one host needs confirmation, all later hosts need it too.
   func confirmationReason(before host: HostName, concurrency: Int) -> Diagnostic? {
     guard let index = indices[host], concurrency < .max else { return nil }
     return hosts[..<index].compactMap(\.confirmationReason).first

@@ -1,7 +1,7 @@
 import Glibc
 import HelixModel
 
-/// The directory that `~` means in paths on this machine: `$HOME`, as in a shell.
+/// The local home directory, taken from `$HOME` as a shell does when it expands `~`.
 ///
 /// Foundation's `NSHomeDirectory` prefers the user database, and would disagree with local scripts.
 package enum HomeDirectory {

@@ -23,7 +23,7 @@ package enum LocalFile {
     let size = fstat(descriptor, &status) == 0 ? Int(status.st_size) : 0
     guard size <= limit else { throw SystemError(code: EFBIG) }
     var bytes: [UInt8] = []
-    // Use one byte more than the file size, so that the first read reaches end of file.
+    // Make the buffer one byte larger than the file, so that the first read reaches end of file.
     var buffer = [UInt8](repeating: 0, count: max(4096, min(size + 1, 1 << 20)))
     bytes.reserveCapacity(size)
     while true {
@@ -198,7 +198,7 @@ package struct FileStamp: Hashable, Sendable {
 
   package var text: String { numbers.map(String.init).joined(separator: " ") }
 
-  /// Returns nil if the file does not exist.
+  /// Reads a file's metadata; returns nil if the file does not exist.
   package init?(_ path: String) {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }

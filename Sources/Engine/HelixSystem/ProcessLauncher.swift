@@ -41,7 +41,8 @@ package struct ProcessLauncher {
 
   /// Spawns the process and returns its PID; the caller must reap it.
   package func run() throws(SystemError) -> Int32 {
-    // An ignored SIGCHLD is inherited, and makes the kernel discard exit statuses: wait(2), NOTES.
+    // Reset SIGCHLD in case the parent ignored it, which would make the kernel discard exit statuses. See wait(2),
+    // NOTES.
     signal(SIGCHLD, SIG_DFL)
     var actions = fileActions()
     defer { posix_spawn_file_actions_destroy(&actions) }
@@ -67,7 +68,7 @@ package struct ProcessLauncher {
       case .nothing: posix_spawn_file_actions_addopen(&actions, number, "/dev/null", O_RDWR, 0)
       }
     }
-    // Close descriptors inherited from our parent; the ones that we open are already close-on-exec.
+    // Close descriptors inherited from our parent. Descriptors opened by this process are already close-on-exec.
     posix_spawn_file_actions_addclosefrom_np(&actions, Int32(streams.count))
     return actions
   }
@@ -75,7 +76,7 @@ package struct ProcessLauncher {
   private func attributes() -> posix_spawnattr_t {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
-    // Reset the signal mask, because our threads block signals and the child would inherit that.
+    // Reset the signal mask, so that the child does not inherit the signals blocked by our threads.
     var signals = sigset_t()
     sigemptyset(&signals)
     posix_spawnattr_setsigmask(&attributes, &signals)

@@ -186,7 +186,9 @@ private struct Streams: ~Copyable {
     return waitpid(process, &status, WNOHANG) == process ? exitStatus(status) : nil
   }
 
-  /// Terminates the program with SIGTERM and then SIGKILL, including its process group if it has its own session.
+  /// Terminates the program with SIGTERM and then SIGKILL.
+  ///
+  /// If the program runs in a separate session, its whole process group is terminated.
   func terminate(_ hasOwnSession: Bool, _ failure: Program.Failure) -> Program.Failure {
     let target = hasOwnSession ? -process : process
     let deadline = ContinuousClock.now + Self.terminationTimeout
@@ -207,7 +209,9 @@ private struct OutputPipe {
   private(set) var bytes: [UInt8] = []
   var limit = Int.max
 
-  /// Creates the pipe and returns its write end; unlike a socket, a pipe lets the program open /dev/stdout.
+  /// Creates the pipe and returns its write end.
+  ///
+  /// A socket would not work, because the program could not open /dev/stdout.
   mutating func open() throws(SystemError) -> Int32 {
     var ends: [Int32] = [-1, -1]
     guard pipe(&ends) == 0 else { throw .current }

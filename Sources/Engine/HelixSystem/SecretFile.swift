@@ -2,7 +2,9 @@ import FoundationEssentials
 import Glibc
 package import HelixModel
 
-/// A temporary file that passes a secret to a program; an environment variable would leak to the program's children.
+/// A temporary file for passing a secret to a program.
+///
+/// An environment variable would leak the secret to the program's child processes.
 ///
 /// Only the owner can read the file. It is stored in memory if possible, and is deleted when this object is released.
 package final class SecretFile: Sendable {

@@ -7,7 +7,7 @@ package final class RE2Pattern: Sendable {
   /// The pattern as it was written.
   package let text: String
   private let isAnchored: Bool
-  // Immutable after init, and RE2 supports concurrent matching.
+  // Safe to share: the expression is immutable after init, and RE2 supports concurrent matching.
   private nonisolated(unsafe) let expression: OpaquePointer
 
   /// Compiles a pattern; with `isAnchored`, it matches only at the start of the input.

@@ -10,14 +10,16 @@ package struct Template: Sendable {
     case output(Expression)
   }
 
-  /// More tokens than this in one expression could exhaust the stack.
+  /// The maximum number of tokens in one expression, to prevent stack overflow.
   private static let maxTokens = 1000
 
   let source: TemplateSource
   let parts: [Part]
   /// The variables that the template references.
   let variables: Set<String>
-  /// The warnings about unmatched tags, which are not errors because released versions accept them.
+  /// Warnings about unmatched tags.
+  ///
+  /// Unmatched tags are not errors, because released versions accept them.
   let warnings: [Diagnostic]
   /// The number of trailing newlines, all of which Ansible preserves.
   private let trailingNewlineCount: Int
@@ -31,7 +33,7 @@ package struct Template: Sendable {
     let source = TemplateSource(text: text, origin: origin)
     let scalars = Array(text.unicodeScalars)
     self.source = source
-    // Ansible does not pass a text without template syntax to Jinja2, so its CR LF line ends are kept.
+    // Keep text without template syntax unchanged, including CR LF. Ansible does not pass such text to Jinja2.
     guard TemplatedNode.mayBeTemplate(text) || text.hasPrefix("#jinja2:") else {
       (self.parts, variables, trailingNewlineCount) = ([.text(text)], [], 0)
       warnings = []
@@ -65,7 +67,7 @@ package struct Template: Sendable {
         remedy: "remove the tag, or add its opening statement",
         at: source.location(of: tag.span), severity: .warning)
     }
-    // A template without output evaluates to none, to which Ansible adds no line ends.
+    // Restore no newlines for a template without output. Ansible evaluates it to None and adds no newlines.
     trailingNewlineCount = parts.isEmpty ? 0 : scalars.reversed().prefix { $0 == "\n" }.count
     variables = Set(
       parts.flatMap { part -> [String] in

@@ -64,7 +64,7 @@ package enum GoNumber {
     return value
   }
 
-  /// `FormatFloat` with the format `g` and the fewest digits, which `fmt.Sprint` also uses.
+  /// Formats a number like Go's `fmt.Sprint`, which uses `FormatFloat` with format `g` and the fewest digits.
   package static func formatted(_ number: some BinaryFloatingPoint) -> String {
     guard number.isFinite else { return number.isNaN ? "NaN" : number < 0 ? "-Inf" : "+Inf" }
     let text = "\(number)"

@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// Resolves scalars as kubectl does: with go-yaml v2 (resolve.go), and then to JSON (sigs.k8s.io/yaml).
+/// Resolves scalars like kubectl, which parses with go-yaml v2 (resolve.go) and converts to JSON (sigs.k8s.io/yaml).
 ///
 /// Unlike in Ansible, `22:30` is a string, `1e3` and `0o17` are numbers, and `y` and `n` are Booleans.
 enum KubectlScalar {
@@ -12,7 +12,7 @@ enum KubectlScalar {
     if let integer = GoNumber.integer(digits) { return .integer(Int(integer)) }
     if let unsigned = GoNumber.unsigned(digits) { return .number(Double(unsigned)) }
     if let float = GoNumber.float(digits) { return .number(float) }
-    // go-yaml accepts a sign after this prefix.
+    // Handle "0b" separately, because go-yaml accepts a sign after that prefix.
     guard digits.hasPrefix("0b"), let binary = Int(digits.dropFirst(2), radix: 2) else {
       return .text(text)
     }
@@ -32,7 +32,7 @@ enum KubectlScalar {
     return table
   }()
 
-  /// Returns the JSON key for a scalar; nil for null, which has none.
+  /// Converts a scalar to a JSON key; returns nil for null.
   static func key(for value: Value) -> String? {
     switch value {
     case .text(let text): text
@@ -63,7 +63,7 @@ enum KubectlScalar {
     }
   }
 
-  /// Returns the warning for a value that cannot reach the cluster unchanged.
+  /// Returns a warning if Kubernetes would reject or alter the value.
   static func warning(about value: Value, at place: SourceLocation) -> Diagnostic? {
     if case .number(let number) = value, !number.isFinite {
       return Diagnostic(

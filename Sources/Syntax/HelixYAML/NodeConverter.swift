@@ -17,7 +17,7 @@ struct NodeConverter {
   /// A file without aliases has fewer values than characters, so it never reaches the limit.
   private let maxNodes: Int
   private var count = 0
-  /// The number of lists and mappings around the current node, including those reached through aliases.
+  /// The nesting depth of the current node, including levels added by aliases.
   private var depth = 0
   private var exceedsLimit = false
   private(set) var problems: [Diagnostic] = []
@@ -296,7 +296,7 @@ extension NodeConverter {
     var value = manifestValue(index, text)
     if let warning = KubectlScalar.warning(about: value, at: place) { warnings.append(warning) }
     if case .text = value { return YAMLNode(value, at: place) }
-    // kubectl sends 1e3 as 1000. It does the same for 1.0, which keeps its form because stored digests include it.
+    // Convert 1e3 to 1000, as kubectl does. kubectl also converts 1.0, but doing so here would change stored digests.
     if case .number(let number) = value, !text.contains("."), number.magnitude < 1e15,
       let integer = Int(exactly: number)
     {

@@ -70,7 +70,9 @@ package struct LocationCursor {
     return SourceLocation(file: file, line: line, column: column)
   }
 
-  /// Rewinds to an offset on the current line, or to the start of the earlier line that contains it.
+  /// Moves the cursor back to an offset.
+  ///
+  /// If the offset is on an earlier line, the cursor moves to the start of that line.
   private mutating func rewind(to wanted: Int) {
     var hasLeftLine = false
     while offset > wanted || hasLeftLine && offset > 0 && bytes[offset - 1] != 0x0A {

@@ -57,7 +57,7 @@ enum PlainScalar {
     if body[..<point].contains(":") {
       return sexagesimal(body).map { Double(sign) * $0 }
     }
-    // A sign needs a digit before the point: "-.5" is text.
+    // A signed number needs a digit before the decimal point, so "-.5" is a string.
     guard text == body || point != body.startIndex else { return nil }
     return decimalFraction(body, point: point).map { Double(sign) * $0 }
   }

@@ -31,7 +31,7 @@ package struct TextNode: Sendable {
 
 /// The rarely used properties of a `TextNode`, stored separately.
 package struct TextNodeExtras: Sendable {
-  /// The byte range of the tag, and its expanded name; nil if the node has no tag.
+  /// The byte range of the tag; nil if the node has no tag.
   package var tag: Range<Int>?
   package var expandedTag: String?
   package var anchor: String?
@@ -66,8 +66,8 @@ package struct TextTree: Sendable {
 
 /// The memory and nesting limits for parsing.
 ///
-/// Input that consists only of tiny values would need many times its size in memory. Real secret files need a few
-/// times their size, and stay within the limits.
+/// The memory limit rejects input made up of tiny values, whose tree would be many times larger than the input. Real
+/// secret files need only a few times their size.
 package enum TextLimit {
   /// The maximum nesting depth of maps and lists, far above that of real files.
   package static let depth = 300

@@ -18,10 +18,10 @@ package enum YAMLReader {
     ).documents
   }
 
-  /// The route by which a manifest reaches kubectl.
+  /// Whether a manifest comes from a plain or an encrypted file.
   package enum ManifestSource: Sendable {
     case plain
-    /// Decrypted by `sops decrypt`, which quotes the keys that kubectl would convert.
+    /// The manifest is decrypted by `sops decrypt`, which quotes ambiguous keys, so kubectl does not convert them.
     case encrypted
   }
 
@@ -31,7 +31,8 @@ package enum YAMLReader {
   package static func readManifests(
     _ text: String, file: String, source: ManifestSource = .plain
   ) throws(Diagnostics) -> (documents: [YAMLNode], warnings: [Diagnostic]) {
-    // kubectl terminates the last line, which may belong to a block scalar (k8s.io/apimachinery, `LineReader`).
+    // Add a final newline as kubectl does, because it affects a trailing block scalar (k8s.io/apimachinery,
+    // `LineReader`).
     let (documents, warnings) = try convert(
       text.hasSuffix("\n") ? text : text + "\n", file: file, .kubectl(source))
     return (documents.filter { source == .encrypted || $0.value != .null }, warnings)

@@ -30,7 +30,9 @@ extension YAMLScanner {
     lineHasContent = false
   }
 
-  /// Whether the current position, which must start a line, has `---` or `...`.
+  /// Whether the current line starts with `---` or `...`.
+  ///
+  /// The scanner must be at the start of the line.
   var isDocumentMark: Bool {
     let byte = text[position]
     return (byte == UInt8(ascii: "-") || byte == UInt8(ascii: "."))

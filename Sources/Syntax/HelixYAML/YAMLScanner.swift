@@ -1,7 +1,7 @@
 /// Tokenizes YAML by the rules of libyaml.
 ///
-/// SOPS uses go-yaml, a port of libyaml, and this scanner must agree with it on which text is a key. Unlike a libyaml
-/// binding, the scanner records the exact byte range of every token and comment.
+/// This scanner must identify the same keys as go-yaml, the libyaml port used by SOPS. Unlike a libyaml binding, it
+/// records the exact byte range of every token and comment.
 struct YAMLScanner {
   /// The input, padded with NUL bytes so that lookahead needs no bounds checks; valid input contains no NUL.
   let text: [UInt8]
@@ -9,7 +9,7 @@ struct YAMLScanner {
   var position = 0
   var lineStart = 0
   var line = 0
-  /// Whether a token was taken from the current line.
+  /// Whether a token has been scanned on the current line.
   var lineHasContent = false
 
   var tokens: [YAMLToken] = []

@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixRun
 
-@Suite("a background step that is running with another script")
+@Suite("a background step left running by an earlier version")
 struct EarlierLaunchTests {
   /// The script in the fixture, which runs until the test writes `exit-status`.
   private static let releasedScript = """
@@ -36,7 +36,7 @@ struct EarlierLaunchTests {
         failures: [81: Diagnostic("the change was rolled back")]))
   }
 
-  /// Returns when the run has reported the earlier launch and polled the host.
+  /// Waits until the run has reported the earlier launch and polled the host.
   private func waitUntilAttached(_ run: TestRun, to machine: FakeHost) async {
     #expect(
       await eventually {
@@ -45,7 +45,7 @@ struct EarlierLaunchTests {
       })
   }
 
-  @Test("waits for a step of a released version, then runs its own script", arguments: [0, 7])
+  @Test("waits for an earlier version's script before running the new script", arguments: [0, 7])
   func waits(status: Int) async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
@@ -63,7 +63,7 @@ struct EarlierLaunchTests {
       ])
   }
 
-  @Test("sets a variable for the new script after waiting, so that the work is not repeated")
+  @Test("sets a flag for the new script after waiting for an earlier launch")
   func reportsWait() async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
@@ -78,7 +78,7 @@ struct EarlierLaunchTests {
     #expect(machine.text(of: "state/events") == Self.ended + "true\nno\n")
   }
 
-  @Test("uses the result of a released version if the script is the same")
+  @Test("reuses an earlier launch's result if the script is identical")
   func sameScript() async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
@@ -90,7 +90,7 @@ struct EarlierLaunchTests {
     #expect(machine.text(of: "state/events") == Self.ended)
   }
 
-  @Test("does not retry a change that the other script rolls back")
+  @Test("does not retry a change rolled back by the earlier launch")
   func rolledBack() async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
@@ -106,7 +106,7 @@ struct EarlierLaunchTests {
     #expect(machine.text(of: "state/events") == Self.ended + "new\n")
   }
 
-  @Test("starts nothing after a timeout, and does not reuse the other script's success")
+  @Test("after timing out on the earlier launch, runs the new script on the next attempt")
   func timeout() async throws {
     let scratch = try ScratchFolder()
     let machine = try await hostWithReleasedStep(in: scratch)
@@ -126,7 +126,7 @@ struct EarlierLaunchTests {
   }
 
   @Test(
-    "waits only for the same step, even if another has the same slug",
+    "does not wait for a different step with the same slug",
     arguments: [("only", true), ("ONLY", false), ("only-2", false)])
   func otherSteps(name: String, isAwaited: Bool) async throws {
     let scratch = try ScratchFolder()

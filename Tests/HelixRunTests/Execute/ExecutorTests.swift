@@ -22,7 +22,7 @@ struct ExecutorTests {
       shells: [ScriptedShell("web-1", [("do-a;", slow)])], clock: clock, parallelism: 1)
   }
 
-  @Test("skips only the dependents of a failed step, and records it as the cause")
+  @Test("skips only the dependents of a failed step")
   func failureAndSkip() async throws {
     let run = TestRun(shells: [ScriptedShell("web-1", [("do-b;", fails), ("do-", succeeds)])])
     let summary = try await run.apply([
@@ -41,7 +41,7 @@ struct ExecutorTests {
     #expect(run.log.stepOutcomes.count == 6)
   }
 
-  @Test("a failure reports the host, the command, its last lines, the reason and a fix")
+  @Test("a step failure includes the host, command, output and fix")
   func diagnostic() async throws {
     let run = TestRun(shells: [ScriptedShell("web-1", [("do-b;", fails)])])
     let summary = try await run.apply([step("b")])
@@ -55,7 +55,7 @@ struct ExecutorTests {
           evidence: .init(command: "run do-b;", status: 7, lastLines: ["one", "no space left"])))
   }
 
-  @Test("the steps of an unreachable host fail with the connection's error")
+  @Test("fails a step on an unknown host and suggests a similar name")
   func unreachable() async throws {
     let run = TestRun(shells: [ScriptedShell("web-2")])
     let summary = try await run.apply([step("a")])
@@ -92,7 +92,7 @@ struct ExecutorTests {
     #expect(gauge.peak > (limit == 1 ? 0 : 1))
   }
 
-  @Test("steps that need quorum run one by one, on any graph", arguments: 1...20)
+  @Test("runs quorum-affecting steps one at a time on random graphs", arguments: 1...20)
   func quorum(seed: UInt64) async throws {
     var generator = SeededGenerator(seed: seed)
     let gauge = ConcurrencyCounter()
@@ -141,7 +141,7 @@ struct ExecutorTests {
     #expect(shell.commands.first?.timeout == .seconds(30))
   }
 
-  @Test("after one Ctrl-C running steps finish and no other starts")
+  @Test("the first Ctrl-C lets running steps finish and starts no new steps")
   func stop() async throws {
     let stop = StopRequest()
     let shell = ScriptedShell(
@@ -161,7 +161,7 @@ struct ExecutorTests {
     #expect(run.log.startedSteps == [id("a").description])
   }
 
-  @Test("after a second Ctrl-C running steps are interrupted")
+  @Test("a second Ctrl-C interrupts running steps")
   func stopAtOnce() async throws {
     let clock = ManualClock()
     let stop = StopRequest()
@@ -177,7 +177,7 @@ struct ExecutorTests {
     #expect(try await applying.value.stepResults.map(\.outcome) == [.interrupted, .notStarted])
   }
 
-  @Test("after one Ctrl-C a running step keeps its full timeout")
+  @Test("the first Ctrl-C does not shorten a running step's timeout")
   func stopKeepsTimeout() async throws {
     let clock = ManualClock()
     let stop = StopRequest()

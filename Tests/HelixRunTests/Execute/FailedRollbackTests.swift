@@ -8,7 +8,7 @@ import Testing
 @Suite("a background step whose rollback fails")
 struct FailedRollbackTests {
   @Test(
-    "diagnoses only the rollback's error, and keeps the fix for a failed rollback",
+    "diagnoses the rollback's error and keeps the recovery advice",
     arguments: [
       ("invalid downgrade", "restored"), ("port in use", "a port is taken; restored"),
       ("> port in use", "restored"),

@@ -79,7 +79,7 @@ struct GraphWalkTests {
     #expect([first, meanwhile, second] == [[id("server-1"), id("agent")], [], [id("server-2")]])
   }
 
-  @Test("after a stop no step starts, and waiting steps end as not started")
+  @Test("starts no further steps after a stop request")
   func stopped() throws {
     var walk = GraphWalk(try StepGraph([step("a"), step("b", after: ["a"])]))
     let begun = walk.begin(atMost: 1).started

@@ -22,7 +22,7 @@ struct HookOutputTests {
   }
 
   @Test(
-    "a successful hook reports its lines, without secrets and escape sequences",
+    "reports a successful hook's output without secrets or escape sequences",
     arguments: [false, true])
   func reported(isOnNode: Bool) async throws {
     let scratch = try ScratchFolder()
@@ -35,7 +35,7 @@ struct HookOutputTests {
     #expect(notes == ["before hook: drained", "before hook: with ‹secret token›"])
   }
 
-  @Test("the output of other steps is not reported")
+  @Test("does not report the output of non-hook steps")
   func otherSteps() async throws {
     let scratch = try ScratchFolder()
     let notes = try await notes(
@@ -43,7 +43,7 @@ struct HookOutputTests {
     #expect(notes == [])
   }
 
-  @Test("a note of a background script is reported once, even if other lines follow it")
+  @Test("reports a background script's progress note exactly once")
   func backgroundNote() async throws {
     let scratch = try ScratchFolder()
     let script = "echo '\(Command.notePrefix)warning: ignored'; echo next"
@@ -53,7 +53,7 @@ struct HookOutputTests {
     #expect(notes.filter { $0 != "next" } == ["warning: ignored"])
   }
 
-  @Test("lines that several polls return are reported once")
+  @Test("deduplicates lines returned by successive polls")
   func polls() {
     var reported = ReportedOutput()
     let polls = [[], ["a"], ["a"], ["a", "a", "b"], ["a", "b", "c"], ["x"]]
@@ -61,9 +61,9 @@ struct HookOutputTests {
   }
 }
 
-@Suite("hooks that a run leaves pending")
+@Suite("hooks left pending by a run")
 struct PendingHooksTests {
-  /// Returns the steps of a rollout on one node; each runs a script that is its own ID.
+  /// Returns the steps of a rollout on one node, using each step's ID as its script.
   private func rollout(isResumed: Bool = false) -> [Step] {
     let beforeAll = ResourceAddress(.cluster, kind: "before-all")
     let afterAll = ResourceAddress(.cluster, kind: "after-all")
@@ -109,7 +109,7 @@ struct PendingHooksTests {
   }
 
   @Test(
-    "after a failure, only hooks that are due and incomplete are pending",
+    "after a failure, lists only the hooks that still need to run",
     arguments: [
       ("before-all#mark;", [String]()), ("before:restart#mark;", []), ("test#restart;", []),
       ("after:restart#back;", ["after (web-1)"]), ("after:restart#run-2;", ["after (web-1)"]),
@@ -127,7 +127,7 @@ struct PendingHooksTests {
   }
 
   @Test(
-    "hooks of an earlier run are due even if this run has started nothing",
+    "keeps an earlier run's hooks pending even if no step starts",
     arguments: [false, true])
   func resumed(isResumed: Bool) {
     let pending = HookStep.pending(in: rollout(isResumed: isResumed).map { ($0, .notStarted) })

@@ -8,7 +8,7 @@ import Testing
 
 @Suite("instructions on a real shell")
 struct InstructionTests {
-  @Test("run: a script stops at its first failure and cannot read itself from stdin")
+  @Test("run: stops at the first failed command and provides an empty stdin")
   func run() async throws {
     let scratch = try ScratchFolder()
     let run = TestRun(shells: [SpyShell()])
@@ -67,7 +67,7 @@ struct InstructionTests {
     #expect(!"\(run.log.events)".contains("s3cr3t"))
   }
 
-  @Test("write: after a lost connection the old file stays, without a temporary file")
+  @Test("write: a truncated transfer keeps the old file and leaves no temporary file")
   func truncatedWrite() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old", to: "file")
@@ -86,7 +86,7 @@ struct InstructionTests {
     #expect(scratch.names == ["file"])
   }
 
-  @Test("write: a value that is not known yet is an error")
+  @Test("write: fails if a learned value is still unknown")
   func missingValue() async throws {
     let error = await #expect(throws: Diagnostic.self) {
       try await TestRun(shells: [ScriptedShell()]).perform(
@@ -215,7 +215,7 @@ struct ArtifactInstallTests {
     #expect(try scratch.text(of: "keep/k3s") == "old program\n")
   }
 
-  @Test("a damaged upload is removed, and the old file stays")
+  @Test("removes a corrupt upload and keeps the old file")
   func damaged() async throws {
     let scratch = try ScratchFolder()
     try scratch.write("old program\n", to: "bin/k3s")
@@ -237,7 +237,7 @@ struct ArtifactInstallTests {
   }
 
   @Test(
-    "a running program keeps its old file",
+    "replaces a file without affecting processes that have it open",
     .needsRootOrUserNamespace)
   func running() async throws {
     let scratch = try ScratchFolder()
@@ -251,7 +251,7 @@ struct ArtifactInstallTests {
     #expect(try scratch.text(of: "bin/k3s") == "new program\n")
   }
 
-  @Test("progress is reported per percent, and recorded per ten percent")
+  @Test("reports progress every 1% and records it every 10%")
   func progress() async throws {
     let scratch = try ScratchFolder()
     let shell = ProgressReportingShell(steps: (0...400).map { $0 * 5 })
@@ -269,7 +269,9 @@ struct ArtifactInstallTests {
   }
 }
 
-/// A shell on which every command succeeds, and whose uploads report the given byte counts as progress.
+/// A stub shell whose uploads report the given byte counts as progress.
+///
+/// Every command succeeds.
 private struct ProgressReportingShell: Shell {
   let host: HostName = "web-1"
   let steps: [Int]

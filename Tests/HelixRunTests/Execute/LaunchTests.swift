@@ -49,7 +49,7 @@ struct LaunchTests {
     #expect(machine.commands.allSatisfy { $0.line == "sh -s" })
   }
 
-  @Test("a failure reports the exit status and last output, and the next run starts over")
+  @Test("reports a failed script's status and output, and reruns it next time")
   func fails() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -64,7 +64,7 @@ struct LaunchTests {
     }
   }
 
-  @Test("a known cause in a note is reported, but is not the cause of a later failure")
+  @Test("does not attribute a failure to a known error from an earlier progress note")
   func possibleCause() async throws {
     let scratch = try ScratchFolder()
     let diagnosis = TimeoutDiagnosis(
@@ -82,7 +82,7 @@ struct LaunchTests {
     #expect(error?.summary == "pods were evicted" && error?.reason == nil)
   }
 
-  @Test("two runs of the same step start it once, and both get its result")
+  @Test("starts a step only once for two concurrent runs")
   func concurrentRuns() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -108,7 +108,7 @@ struct LaunchTests {
   }
 
   @Test(
-    "keeps running after a disconnect, and the next run reuses the result if it is kept",
+    "after a disconnect, the next run reuses the result only with keepsResult",
     arguments: [true, false])
   func disconnected(_ keepsResult: Bool) async throws {
     let scratch = try ScratchFolder()
@@ -193,7 +193,7 @@ struct LaunchTests {
     #expect(try scratch.text(of: "count") == "x\nx\nx\n")
   }
 
-  @Test("a step that a reboot interrupts is started again")
+  @Test("restarts a step interrupted by a reboot")
   func rebootedMeanwhile() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -217,7 +217,7 @@ struct LaunchTests {
     #expect(try scratch.text(of: "count") == "x\nx\n")
   }
 
-  @Test("a step that was stopped on the host is an error with its last output")
+  @Test("fails if the step is killed on the host")
   func killed() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -288,7 +288,7 @@ struct LaunchTests {
     #expect(await eventually { (try? scratch.text(of: "done")) == "" })
   }
 
-  @Test("only the newest records and those of running steps are kept")
+  @Test("prunes old step records")
   func pruned() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)

@@ -78,7 +78,7 @@ struct QuorumSchedulingTests {
   }
 
   @Test(
-    "events report the members that are healthy, and those that a step can stop",
+    "step events include the counts of healthy and changing members",
     arguments: [(0, 3), (BackgroundScript.rolledBackStatus, 3), (1, 2)])
   func memberCounts(status: Int, healthyAfterwards: Int) async throws {
     let shells = servers(3, [("do-m1;", { _ in CommandOutput(status: status) })])
@@ -123,7 +123,7 @@ struct QuorumSchedulingTests {
     #expect(verdicts == [true, false])
   }
 
-  @Test("a step reports why it waits for a server to recover, while other steps continue")
+  @Test("runs other steps while a restart waits for a server to recover")
   func waitsUntilBack() async throws {
     let queryCount = Atomic(0)
     let shells = servers(
@@ -141,7 +141,7 @@ struct QuorumSchedulingTests {
     )
   }
 
-  @Test("a step that waited too long fails with the reason, and its dependents are skipped")
+  @Test("fails a step after the quorum timeout and skips its dependents")
   func quorumTimeout() async throws {
     let run = TestRun(shells: servers(3, down: { [2] }), clock: NoTimeoutClock())
     var next = step("next", after: ["m1"])
@@ -157,7 +157,7 @@ struct QuorumSchedulingTests {
     #expect(run.log.startedSteps.isEmpty)
   }
 
-  @Test("after one Ctrl-C a step that waits for quorum is not started, and the run ends at once")
+  @Test("Ctrl-C immediately ends a run that is only waiting for quorum")
   func stop() async throws {
     let clock = ManualClock()
     let stop = StopRequest()
@@ -175,7 +175,9 @@ struct QuorumSchedulingTests {
     #expect(failure(summary, "m1")?.reason?.contains("not healthy: m3") == true)
   }
 
-  /// A restart that fails on the first of three servers while the third goes down; its rollback is another restart.
+  /// A scenario with three servers, in which server 1 fails to restart while server 3 goes down.
+  ///
+  /// The rollback restarts server 1 again.
   private struct FailingRestart {
     let run: TestRun
     let step: Step

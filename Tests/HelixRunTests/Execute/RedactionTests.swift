@@ -10,7 +10,7 @@ struct RedactionTests {
   private static let canary = "c4n4ry/7f3a+9b=!"
 
   @Test(
-    "keeps a secret out of events, the record, the summary and argv, even if a host prints it",
+    "never leaks a secret, even if a host prints it",
     .needsRootOrUserNamespace
   )
   func canary() async throws {
@@ -101,7 +101,7 @@ struct RedactionTests {
     }
   }
 
-  @Test("encoded text with a secret in it is redacted as a whole", .needsRootOrUserNamespace)
+  @Test("redacts the whole encoded value if it contains a secret", .needsRootOrUserNamespace)
   func composite() async throws {
     let scratch = try ScratchFolder()
     let run = TestRun(shells: [SpyShell()], secrets: FixedSecrets(values: ["token": "ab"]))

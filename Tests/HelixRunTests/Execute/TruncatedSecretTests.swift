@@ -54,7 +54,7 @@ struct TruncatedSecretTests {
     #expect(lines == ["invalid token ‹secret token›"])
   }
 
-  @Test("output is still limited to the last 20 lines of 400 characters")
+  @Test("limits output to the last 20 lines, with 400 characters each")
   func limits() async throws {
     let text = (1...50).map { "\($0)\n" }.joined() + String(repeating: "x", count: 401)
     let output = CommandOutput(status: 1, errors: text)
@@ -82,7 +82,7 @@ struct TruncatedSecretTests {
     #expect(lines == ["got ‹secret token›"])
   }
 
-  @Test("drops a line that the connection's byte limit cut inside a secret")
+  @Test("drops a truncated last line, which may contain part of a secret")
   func byteLimit() async throws {
     let output = CommandOutput(status: 1, output: "first\ntoken c4n4ry-01", isTruncated: true)
     let (lines, _) = try await apply(.run(script: "it"), on: shell(output))

@@ -15,7 +15,7 @@ struct UndoTests {
     return step
   }
 
-  @Test("runs and reports the undo instructions in order, and the step stays failed")
+  @Test("runs the undo instructions in order and still reports the step as failed")
   func rolledBack() async throws {
     let shell = ScriptedShell("web-1", [("do-a;", fails), ("undo-", succeeds)])
     let run = TestRun(shells: [shell])

@@ -110,7 +110,7 @@ struct WaitTests {
             lastLines: ["token mismatch", "dial: connection refused", "something else"])))
   }
 
-  @Test("the script of a diagnosis gets its subject as arguments")
+  @Test("passes arguments to a diagnosis script as positional parameters")
   func subject() {
     #expect(joining.script(of: nil) == "read-journal;")
     #expect(
@@ -120,7 +120,7 @@ struct WaitTests {
         """#)
   }
 
-  @Test("the diagnosis runs on the subject of the wait")
+  @Test("runs the diagnosis with the wait's arguments")
   func diagnosesSubject() async throws {
     let run = TestRun(
       shells: [
@@ -152,7 +152,7 @@ struct WaitTests {
     #expect(error?.remedy != nil)
   }
 
-  @Test("a fatal cause seen twice in a row ends the wait early")
+  @Test("stops waiting after the same fatal error is diagnosed twice in a row")
   func fatal() async throws {
     let journal = CommandOutput(status: 0, output: "level=fatal token mismatch\n")
     let error = await failure(
@@ -231,7 +231,7 @@ struct WaitTests {
       ])
   }
 
-  @Test("an urgent line is reported once, by the first diagnosis, with the host in its fix")
+  @Test("reports an urgent log line immediately and only once")
   func reportsUrgentLine() async throws {
     let answers = [CommandOutput?](repeating: notReady, count: 12)
     let journal = CommandOutput(status: 0, output: "loop: exit\n")

@@ -18,7 +18,9 @@ struct FullDiskTests {
     #expect(diagnostic?.remedy?.hasSuffix("helix-infra exec web-1 -- 'df -h; df -i'") == true)
   }
 
-  @Test("is reported when the lock is taken", arguments: ["lock/highest.new", "lock/holder.new"])
+  @Test(
+    "reports a full disk while acquiring the lock",
+    arguments: ["lock/highest.new", "lock/holder.new"])
   func lock(file: String) async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -31,7 +33,7 @@ struct FullDiskTests {
     expectFullDisk(diagnostics.last)
   }
 
-  @Test("is reported by the first step on a host, which records the run's number")
+  @Test("reports a full disk while writing the fence file")
   func firstStep() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -42,7 +44,7 @@ struct FullDiskTests {
     expectFullDisk(failure(summary, "first"))
   }
 
-  @Test("is not confused with the limit on inotify watches")
+  @Test("does not mistake the inotify watch limit for a full disk")
   func inotify() {
     let line = "Failed to add /run/systemd/ask-password to directory watch: No space left on device"
     #expect(FullDisk.diagnosis([line], on: "web-1") == nil)

@@ -24,7 +24,7 @@ struct LocalShellTests {
     #expect(try await run("kill -9 $$").status == 137)
   }
 
-  @Test("input of any size is written while output is read")
+  @Test("writes large input while reading output")
   func large() async throws {
     let text = String(repeating: "0123456789abcde\n", count: 200_000)
     let output = try await run("cat", input: .text(text))
@@ -56,7 +56,7 @@ struct LocalShellTests {
     #expect(kill(pid, SIGKILL) == 0)
   }
 
-  @Test("after a timeout the command and its children are killed")
+  @Test("kills the command and its children after a timeout")
   func timeout() async throws {
     let scratch = try ScratchFolder()
     let script = "echo $$ >\(scratch("pid")); trap '' TERM; sleep 300; sleep 300"
@@ -195,7 +195,7 @@ struct PlainLinesTests {
     #expect(plainLines(text) == ["red xy", "", "10%", "20%", " z"])
   }
 
-  @Test("nothing is truncated")
+  @Test("does not truncate long output")
   func complete() {
     let lines = (1...50).map { String(repeating: "x", count: 10 * $0) }
     #expect(plainLines(lines.joined(separator: "\n")) == lines)

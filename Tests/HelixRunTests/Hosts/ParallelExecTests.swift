@@ -61,7 +61,7 @@ struct ParallelExecTests {
     #expect(gauge.peak > (parallelism == 1 ? 0 : 1))
   }
 
-  @Test("Ctrl-C cancels running commands, starts no more, and keeps the completed results")
+  @Test("Ctrl-C cancels unfinished commands and keeps completed results")
   func stopped() async {
     let clock = ManualClock()
     let waiting: ScriptedShell.Answer = { _ in

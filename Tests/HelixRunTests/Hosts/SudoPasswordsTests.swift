@@ -10,7 +10,7 @@ struct SudoPasswordsTests {
   private static let escalation = PrivilegeEscalation(
     method: .sudo, user: "root", password: SecretValue("horse"))
 
-  /// Simulates a command on a host whose sudo prompts; returns the problem, if any.
+  /// Simulates a command on a host where sudo asks for a password, and returns any problem.
   private func use(
     _ passwords: SudoPasswords, on host: HostName, check: @escaping SudoPasswords.Check
   ) async throws -> BecomeProblem? {
@@ -21,7 +21,7 @@ struct SudoPasswordsTests {
     return problem
   }
 
-  @Test("a host that is lost during the check does not block the others")
+  @Test("a lost connection during the password check does not block other hosts")
   func lostHost() async throws {
     let passwords = SudoPasswords()
     await #expect(throws: Diagnostic.self) {
@@ -30,7 +30,7 @@ struct SudoPasswordsTests {
     #expect(try await use(passwords, on: "b") { nil } == nil)
   }
 
-  @Test("withholds a rejected password from Ansible, and blocks sudo on the hosts that share it")
+  @Test("prevents Ansible from using a rejected sudo password")
   func ansible() async throws {
     let passwords = SudoPasswords()
     let hosts = zip(["a", "b", "c"] as [HostName], ["horse", "horse", "other"]).map {
@@ -49,7 +49,7 @@ struct SudoPasswordsTests {
     #expect(output.output == "none:a b\n")
   }
 
-  @Test("the local check never lets sudo read the end of its input", arguments: [false, true])
+  @Test("the local password check never sends end-of-file to sudo", arguments: [false, true])
   func localCheck(withholds: Bool) async throws {
     let folder = try TestSupport.ScratchFolder()
     try folder.write("", to: "failures")
@@ -70,7 +70,9 @@ struct SudoPasswordsTests {
     #expect(folder.text(of: "failures") == (withholds ? "" : "\n"))
   }
 
-  /// Errors recorded from sudo 1.9.16 and sudo-rs 0.2.5; sudo-rs messages with the prefix "sudo: " follow 0.2.13.
+  /// Errors recorded from sudo 1.9.16 and sudo-rs 0.2.5.
+  ///
+  /// The sudo-rs messages prefixed with "sudo: " are based on version 0.2.13.
   private static let failures: [(errors: String, hasPassword: Bool, problem: BecomeProblem)] = [
     ("sudo: interactive authentication is required", false, .passwordNeeded),
     ("sudo-rs: PAM error: Permission denied", false, .passwordNeeded),
@@ -93,7 +95,7 @@ struct SudoPasswordsTests {
     ("[sudo: P\n] Password: ", true, .other("exit status 1")),
   ]
 
-  @Test("failures of sudo and sudo-rs are classified without the prompt", arguments: failures)
+  @Test("classifies sudo and sudo-rs errors, ignoring the password prompt", arguments: failures)
   func classification(errors: String, hasPassword: Bool, problem: BecomeProblem) {
     var escalation = Self.escalation
     if !hasPassword { escalation.password = nil }

@@ -35,7 +35,7 @@ struct ClusterLockTests {
     }
   }
 
-  @Test("is stored on every server, with increasing run numbers")
+  @Test("stores the lock on every server with increasing run numbers")
   func holder() async throws {
     let servers = try LockServers(3)
     for number in 1...3 {
@@ -54,7 +54,7 @@ struct ClusterLockTests {
     #expect(servers.machines[2].text(of: "state/fence") == "3 alice on laptop\n")
   }
 
-  @Test("expires based only on the servers' uptime")
+  @Test("uses only server uptime to expire the lock")
   func uptime() async throws {
     let servers = try LockServers(3)
     let first = try await servers.acquire(runIdentity("first"))
@@ -108,7 +108,7 @@ struct ClusterLockTests {
     }
   }
 
-  @Test("restores a server's copy with the same run number after a reboot")
+  @Test("restores the lock on a rebooted server with the same run number")
   func reboot() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -142,7 +142,7 @@ struct ClusterLockTests {
     }
     #expect(refused?.isTaken == true)
     await living.release()
-    // The same PID, first in another PID namespace and then with another start time.
+    // Reuse the same PID, first with another PID namespace and then with another start time.
     let elsewhere = identity("elsewhere", "\(words[0]) pid:[1] 1")
     let far = try await servers.lock(elsewhere).acquire()
     let again = await expectAcquireError {
@@ -177,7 +177,7 @@ struct ClusterLockTests {
     #expect(servers.holders() == [nil, nil, nil])
   }
 
-  @Test("a server whose sudo refuses the password is not reported as unreachable or lost")
+  @Test("reports a rejected sudo password as an access problem, not a lost server")
   func deniedAccess() async throws {
     let servers = try LockServers(1)
     servers.machines[0].deniesAccess = true
@@ -212,7 +212,7 @@ struct ClusterLockTests {
     #expect(warnings.isEmpty)
   }
 
-  @Test("slow servers are not waited for, and are added later")
+  @Test("acquires the lock without waiting for a slow server, and locks that server later")
   func slow() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -223,7 +223,7 @@ struct ClusterLockTests {
     clock.advance(by: .seconds(3))
     let held = try await taking.value
     #expect(servers.holders() == ["first", "first", nil])
-    // The first request read the state, and the second one is the renewal.
+    // Expect two requests: the initial state query and a renewal.
     #expect(await eventually { servers.machines[2].commands.count == 2 })
     servers.machines[2].isHanging = false
     // The renewal that hangs times out, and the next one succeeds.
@@ -236,7 +236,7 @@ struct ClusterLockTests {
     #expect(await held.loss == nil)
   }
 
-  @Test("when a server cannot write, the next one is tried")
+  @Test("tries the next server if a server cannot write the lock file")
   func broken() async throws {
     let servers = try LockServers(3)
     try servers.machines[0].put("", in: "state")
@@ -262,7 +262,7 @@ struct ClusterLockTests {
     #expect(agent.text(of: "state/lock/holder") == nil)
   }
 
-  @Test("releases all copies if the run is cancelled during acquisition", arguments: 1...6)
+  @Test("releases the lock on all servers if acquisition is cancelled", arguments: 1...6)
   func cancelledAcquisition(moment: Int) async throws {
     let servers = try LockServers(3)
     let taking = Task { try await servers.lock(runIdentity("first")).acquire() }

@@ -34,7 +34,7 @@ struct FenceTests {
     #expect(diagnostic?.evidence?.command == "run echo late >>\(scratch("done"))")
   }
 
-  @Test("root checks the fence before a step that runs as another user")
+  @Test("checks the fence as root before running a step as another user")
   func otherUser() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -46,7 +46,7 @@ struct FenceTests {
     #expect(try scratch.text(of: "done") == nil)
   }
 
-  @Test("fences every change, but no query")
+  @Test("checks the fence for changes but not for queries")
   func everyChange() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -79,7 +79,7 @@ struct FenceTests {
     #expect(queries.allSatisfy { $0.effect == .query && !$0.wholeText.contains("helix_fence") })
   }
 
-  @Test("a host that cannot store the run number rejects the command and reports why")
+  @Test("rejects the command if the host cannot store the run number")
   func cannotStoreNumber() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-1", in: scratch)
@@ -120,7 +120,7 @@ struct FenceTests {
     #expect(error?.evidence?.lastLines == ["unset"])
   }
 
-  @Test("a host outside the cluster stores a number for each cluster, and repairs damaged files")
+  @Test("keeps a per-cluster fence file on a host outside the cluster")
   func nonMemberHost() async throws {
     let scratch = try ScratchFolder()
     let machine = try FakeHost("web-2", in: scratch)

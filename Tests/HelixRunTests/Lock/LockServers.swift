@@ -60,7 +60,7 @@ final class LockServers: Sendable {
     for machine in machines { try machine.boot("boot-1", uptime: 1000 + seconds) }
   }
 
-  /// Returns the ID of the run that holds each server's copy.
+  /// Returns the run ID of the lock holder on each server.
   func holders() -> [String?] {
     machines.map { machine in
       machine.text(of: "state/lock/holder")?.split(separator: "\n")

@@ -9,7 +9,7 @@ import Testing
 
 @Suite("losing the lock of a cluster")
 struct LostLockTests {
-  @Test("a run whose lock expired stops and reports the new holder")
+  @Test("stops the run and reports the new holder after the lock expires")
   func stolen() async throws {
     let servers = try LockServers(3)
     let clock = ManualClock()
@@ -108,7 +108,7 @@ struct LostLockTests {
     }
   }
 
-  @Test("detects the loss immediately when a fence rejects a command")
+  @Test("detects a lost lock as soon as a fence rejects a command")
   func refused() async throws {
     let servers = try LockServers(3)
     let held = try await servers.acquire(runIdentity("first"))

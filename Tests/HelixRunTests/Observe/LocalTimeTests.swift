@@ -22,7 +22,7 @@ struct LocalTimeTests {
     func sleep(for duration: Duration) async throws { try await Task.sleep(for: duration) }
   }
 
-  @Test("a fact that uses the time of sending also gets the time of receipt")
+  @Test("appends the receive time to facts that use the send time")
   func interval() async throws {
     let observer = Observer(
       shells: HostShells(

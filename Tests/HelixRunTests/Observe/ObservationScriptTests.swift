@@ -30,7 +30,7 @@ struct ObservationScriptTests {
     return requests.map { answers[$0.id] }
   }
 
-  @Test("a setup runs once, and only its own facts inherit its variables", arguments: shells)
+  @Test("runs a setup snippet once and hides its variables from unrelated facts", arguments: shells)
   func setup(shell: String) async throws {
     let counts = "runs=$((runs + 1)); echo noise; cat"
     let requests = [[counts], [], [counts], ["runs=other; false"], []].enumerated().map {
@@ -92,7 +92,7 @@ struct ObservationScriptTests {
     #expect(try await gatherFacts(["echo so"], in: shell, noise: motd).first??.output == "so\n")
   }
 
-  @Test("a start-up file that reads the script's first line is detected", arguments: shells)
+  @Test("detects when a shell start-up file consumes the script's first line", arguments: shells)
   func firstLineConsumed(shell: String) async throws {
     let script = ObservationScript(
       [FactRequest(id: FactID("a"), command: "echo a")], nonce: "n0nce")
@@ -110,7 +110,7 @@ struct ObservationScriptTests {
     #expect(answers.map { $0?.output } == [text, "two\n"])
   }
 
-  @Test("a broken fact does not affect others", arguments: shells)
+  @Test("a failing fact does not affect other facts", arguments: shells)
   func broken(shell: String) async throws {
     let commands = [
       "echo 'unclosed", "if then fi", "cat; echo read nothing", "echo hidden >&2; kill -9 0x",
@@ -127,7 +127,7 @@ struct ObservationScriptTests {
     #expect(answers[6] == FactAnswer(status: 0, output: "well\n"))
   }
 
-  @Test("a fact with endless output is stopped and named", arguments: shells)
+  @Test("stops a fact with endless output and names it in the error", arguments: shells)
   func endless(shell: String) async throws {
     for endless in ["while :; do echo more; done", "yes"] {
       let error = await #expect(throws: Diagnostic.self) {

@@ -44,7 +44,7 @@ struct ObserverTests {
     #expect(local.commands.map(\.become) == [.never])
   }
 
-  @Test("reports an unreachable host and still queries the others")
+  @Test("reports an unreachable host and still queries the remaining hosts")
   func unreachableHost() async throws {
     let observation = try await observe(["web-1", "web-2"], shells: [SpyShell("web-1")])
     #expect(observation.unreachableReason(of: "web-1") == nil)
@@ -54,7 +54,9 @@ struct ObserverTests {
     #expect(log.events.count == 4)
   }
 
-  @Test("a user other than root gets the key only for a fingerprint", arguments: [false, true])
+  @Test(
+    "sends the fingerprint key to a non-root user only if a fact needs it",
+    arguments: [false, true])
   func keyOfOtherUser(takesFingerprint: Bool) async throws {
     let shell = SpyShell(
       "web-1",
@@ -74,7 +76,7 @@ struct ObserverTests {
     #expect(shell.commands.map { $0.wholeText.contains("secret-key") } == [takesFingerprint])
   }
 
-  @Test("a shell that echoes its script does not reveal the key")
+  @Test("redacts the fingerprint key if the shell echoes the script")
   func keyInErrorOutput() async throws {
     let shell = ScriptedShell(
       "web-1",

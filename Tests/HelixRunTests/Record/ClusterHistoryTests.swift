@@ -21,7 +21,7 @@ final class ClusterHistoryTests {
     }
   }
 
-  /// `FakeHost` relocates this directory.
+  /// The marker file, which `FakeHost` redirects into the scratch directory.
   private static let marker: String = "/var/lib/helix-infra/k3s"
 
   private var history: ClusterHistory {
@@ -49,7 +49,7 @@ final class ClusterHistoryTests {
     }
   }
 
-  @Test("merges the copies of servers that have missed a run or a phase")
+  @Test("merges the histories of servers that missed a run or a phase")
   func merged() async throws {
     let user = "bob'\n$(exit 1) \\n %s"
     await store("1", phase())
@@ -66,7 +66,7 @@ final class ClusterHistoryTests {
   }
 
   @Test(
-    "prefers a copy with the final result over a copy with only the last phase", arguments: [0, 1])
+    "prefers a run's final summary over an interim summary", arguments: [0, 1])
   func finalResult(unreachable: Int) async throws {
     let events = [
       phase()[0], .runEnded(.init(verdict: .done, steps: [:], seconds: 2, isPhase: true)),
@@ -106,7 +106,7 @@ final class ClusterHistoryTests {
     #expect(reading.runs == nil && reading.problems.map(\.severity) == [.error, .error])
   }
 
-  @Test("is bounded, redacted before it is truncated, and readable only by its owner")
+  @Test("stores a redacted, size-limited history readable only by its owner")
   func bounded() async throws {
     try servers[0].put(String(repeating: "damaged\n", count: 300), in: "state/history")
     let line = String(repeating: ".", count: 390) + "hunter2-hunter2"
@@ -127,7 +127,7 @@ final class ClusterHistoryTests {
     #expect(reading.runs?.map(\.failures.count) == [1] && reading.problems.count == 1)
   }
 
-  @Test("is deleted on a server that the run has uninstalled")
+  @Test("deletes the history on an uninstalled server")
   func removed() async {
     await store("1", phase())
     unlink("\(servers[0].folder)/state/k3s")

@@ -99,7 +99,7 @@ struct RunRecordTests {
     #expect(try RunHistory.read(path).lines.map(\.event) == run.log.events)
   }
 
-  @Test("an incomplete last line is ignored, an invalid one in the middle is an error")
+  @Test("ignores an incomplete last line but rejects other invalid lines")
   func truncated() async throws {
     let scratch = try ScratchFolder()
     let record = try RunRecord(in: scratch("state"), clock: ManualClock())
@@ -165,7 +165,7 @@ struct RunRecordTests {
 
 @Suite("the run lock")
 struct RunLockTests {
-  @Test("a second run is refused with the holder's name, and may run when the first has ended")
+  @Test("refuses a second run until the first run releases the lock")
   func second() async throws {
     let scratch = try ScratchFolder()
     let folder = scratch("state")
@@ -208,7 +208,7 @@ struct RunLockTests {
   }
 
   @Test(
-    "a command with phases has no result until it records one",
+    "a multi-phase record has no result until endPhases is called",
     arguments: [RunSummary.Verdict.done, .failed, .interrupted])
   func phases(verdict: RunSummary.Verdict) async throws {
     let scratch = try ScratchFolder()

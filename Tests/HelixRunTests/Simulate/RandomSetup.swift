@@ -9,7 +9,7 @@ enum RandomSetup {
   private static let agents: [HostName] = (1...10).map { HostName("agent-\($0)") }
   private static let ids: [StepID] = (0..<40).map { id("\($0)") }
 
-  /// Returns a random setup; `patience` is the quorum timeout in seconds, or nil for a random timeout.
+  /// Returns a random setup; `timeoutSeconds` is the quorum timeout, or nil for a random timeout.
   static func make(_ random: inout SplitMix64, patience: Int? = nil) -> SimulationSetup {
     let count = random.number(1...7)
     let servers = Array(hosts.prefix(count))

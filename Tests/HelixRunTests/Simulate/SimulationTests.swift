@@ -8,7 +8,7 @@ import Testing
 @Suite("simulated runs")
 struct SimulationTests {
   @Test(
-    "etcd keeps quorum, every run terminates, and no step runs twice or too early",
+    "random runs never violate a safety rule",
     arguments: 0..<tries(20))
   func invariants(batch: Int) {
     for number in 0..<1000 {
@@ -96,7 +96,9 @@ struct SimulationTests {
 }
 
 extension SimulationSetup {
-  /// Whether no step uses `follows`; otherwise a step could run after a refused step and recover a member.
+  /// Whether all dependencies use `after` rather than `follows`.
+  ///
+  /// With `follows`, a step could run after a refused step and recover a member.
   fileprivate var hasOnlyHardDependencies: Bool {
     graph.steps.allSatisfy { $0.follows.isEmpty }
   }

@@ -18,7 +18,9 @@ final class EagerClock: RunClock {
   }
 }
 
-/// A clock that skips sleeps of up to ten seconds and blocks on longer ones, so that timeouts never fire.
+/// A clock on which timeouts never fire.
+///
+/// Sleeps of up to ten seconds return immediately, and longer sleeps block.
 final class NoTimeoutClock: RunClock {
   private let time = Mutex(Duration.zero)
 

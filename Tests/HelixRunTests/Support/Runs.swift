@@ -70,7 +70,9 @@ func failure(_ summary: RunSummary, _ name: String) -> Diagnostic? {
   summary.failures.first { $0.step == id(name) }?.diagnostic
 }
 
-/// Returns a handler that yields the outputs in order and repeats the last; nil simulates a lost connection.
+/// Returns a handler that yields the outputs in order, then repeats the last output.
+///
+/// A nil output simulates a lost connection.
 func respondInOrder(_ outputs: [CommandOutput?]) -> ScriptedShell.Answer {
   let rest = Mutex(outputs)
   return { _ in

@@ -1,4 +1,4 @@
-/// The operations on SSH keys that secret encryption needs.
+/// The SSH key operations needed to encrypt secrets.
 package protocol SSHKeys: Sendable {
   /// Parses a private key without decrypting it.
   func read(_ text: SecretValue) throws(SSHKeyError) -> any ParsedSSHKey
@@ -13,7 +13,9 @@ package protocol ParsedSSHKey: Sendable {
   /// The public key in SSH wire format; nil if it is available only after decryption.
   var publicBlob: [UInt8]? { get }
   var isLocked: Bool { get }
-  /// Returns the decrypted key; key derivation from a passphrase deliberately takes a large fraction of a second.
+  /// Returns the decrypted key.
+  ///
+  /// Deriving a key from a passphrase is deliberately slow and takes a large fraction of a second.
   func key(passphrase: SecretValue?) throws(SSHKeyError) -> any SSHPrivateKey
 }
 

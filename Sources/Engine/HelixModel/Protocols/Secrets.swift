@@ -1,4 +1,4 @@
-/// A secret's bytes, which no description, log or encoder can show by accident.
+/// A wrapper that keeps a secret's bytes out of descriptions, logs and encoded output.
 package struct SecretValue: Sendable, Hashable {
   private let bytes: [UInt8]
 
@@ -67,18 +67,18 @@ package struct IdentityCheck: Hashable, Sendable, Codable {
   package var files = 0
   /// The files that were fully decrypted as a test, one per rule.
   package var decrypted: [String] = []
-  /// The keyed fingerprints of the identities, used to detect which ones a cluster has.
+  /// The keyed fingerprints of the identities, used to detect which identities are installed in a cluster.
   package var fingerprints: Set<String> = []
   /// The age-encrypted files that none of the identities can decrypt.
   package var closedFiles: [String] = []
   /// The errors that would prevent the cluster from decrypting its files with these identities.
   package var problems: [Diagnostic] = []
-  /// The data for per-operator identities; nil if the `secrets.identity` file exists on this machine.
+  /// The public data about per-operator identities; nil if the `secrets.identity` file exists on this machine.
   package var personal: Personal?
 
-  /// The public data needed to check a cluster's identities when operators have different ones.
+  /// The public data needed to check a cluster's identities when each operator has a separate identity.
   package struct Personal: Hashable, Sendable, Codable {
-    /// The source of this machine's identities for the cluster.
+    /// The source from which this machine loaded its identities for the cluster.
     package var source: String?
     /// The encrypted files by recipient, for every public key in the project's rules or files.
     package var files: [String: [String]]
@@ -100,7 +100,7 @@ extension SecretName {
   package static let ageIdentities = SecretName("age identities")
 }
 
-/// Merges one cluster's kubeconfig into a file that may contain others.
+/// Merges one cluster's kubeconfig into a file that may also contain other clusters.
 package protocol KubeconfigMerging: Sendable {
   /// Returns the merged kubeconfig; the entries of other clusters are preserved.
   ///
@@ -115,7 +115,9 @@ extension SecretName {
     self = path.reduce(SecretName(file)) { $0.entry($1) }
   }
 
-  /// A transformation of a value that takes no arguments; the raw value is the name of its template filter.
+  /// A template filter without arguments that can be applied to a secret.
+  ///
+  /// The raw value is the filter's name.
   package enum Coding: String, Hashable, Sendable, Codable, CaseIterable {
     case encodedInBase64 = "b64encode"
     case decodedFromBase64 = "b64decode"

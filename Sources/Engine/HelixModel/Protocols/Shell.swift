@@ -29,8 +29,9 @@ package struct CommandOutput: Sendable, Hashable {
 
 /// Whether a command may change the host.
 package enum CommandEffect: Hashable, Sendable {
-  /// A read-only command that leaves no process running; it may be retried after a lost connection, and may share a
-  /// long-lived shell with other queries.
+  /// A read-only command that leaves no process running.
+  ///
+  /// It may be retried after a lost connection, and may share a long-lived shell with other queries.
   case query
   /// A command that may change the host; it runs at most once, in its own shell.
   case change
@@ -45,7 +46,9 @@ package struct Command: Sendable {
   package var effect: CommandEffect
   /// The time limit for the whole command.
   package var timeout: Duration
-  /// Receives the text after each `helix-note ` that a local command prints while it runs; must not block.
+  /// A callback for progress notes, which a local command prints with the prefix `helix-note `.
+  ///
+  /// The callback receives the text after the prefix and must not block.
   package var note: (@Sendable (String) -> Void)?
   package static let notePrefix = "helix-note "
 
@@ -125,7 +128,9 @@ package protocol ShellProvider: Sendable {
 /// Environment variables that a local child process gets in addition to the inherited ones.
 package struct ExtraEnvironment: Sendable {
   package var variables: [String: String]
-  /// Secrets by variable name; each is written to a file, and the variable is set to the file's path.
+  /// Secrets to pass as files, keyed by variable name.
+  ///
+  /// Each secret is written to a file, and the variable is set to that file's path.
   package var files: [String: SecretValue]
 
   package init(variables: [String: String] = [:], files: [String: SecretValue] = [:]) {

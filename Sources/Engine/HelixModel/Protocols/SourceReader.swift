@@ -86,7 +86,7 @@ extension SourceReader {
     try text(of: path).map { Array($0.utf8) }
   }
 
-  /// The recursion limit, which no intentional directory layout reaches.
+  /// The recursion limit, chosen to exceed any realistic directory depth.
   private var maximumDirectoryDepth: Int { 16 }
 
   /// Lists the files in a directory recursively, in sorted order.
@@ -114,7 +114,7 @@ extension SourceReader {
     var files: [String] = []
     for name in names where !name.hasPrefix(".") {
       let path = folder == "." ? name : "\(folder)/\(name)"
-      // Do not open an entry that the filter rejects both as a file and as a directory; it may be unreadable.
+      // Skip the entry without opening it if the filter rejects it as both file and directory. It may be unreadable.
       let wanted = (file: isWanted(name, false), folder: isWanted(name, true))
       guard wanted.file || wanted.folder else { continue }
       if !wanted.folder {
@@ -138,13 +138,13 @@ package struct VaultSettings: Sendable, Hashable {
   package var identities: [String] = []
   /// `vault_password_file`, which Ansible's commands read from their own configuration.
   package var passwordFile: String?
-  /// The label of a vault ID that specifies none.
+  /// The label used for a vault ID without an explicit label.
   package var defaultLabel = "default"
-  /// `vault_id_match`: whether to try only the passwords whose label matches that of the encrypted value.
+  /// `vault_id_match`: whether to try only passwords with the same label as the encrypted value.
   package var matchesLabels = false
   /// `ask_vault_pass`: whether to prompt for a password.
   package var promptsForPassword = false
-  /// Whether the passwords are only passed to Ansible's commands, and helix-infra itself does not decrypt.
+  /// Whether helix-infra skips decryption and only forwards the passwords to Ansible's commands.
   package var isLocked = false
 
   package init() {}

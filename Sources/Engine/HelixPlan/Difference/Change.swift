@@ -7,9 +7,11 @@ package enum Action: String, Hashable, Sendable, Codable, CaseIterable {
 
 /// One field of a resource that differs from the desired state.
 package struct FieldChange: Hashable, Sendable, Codable {
-  /// The name of a field that records an applied Kubernetes object; a short plan only counts the new ones.
+  /// The field name used to record an applied Kubernetes object.
+  ///
+  /// The short plan output shows only a count of the new objects.
   package static let trackedObject: String = "tracked object"
-  /// The name of a field whose values are fingerprints of content with secrets.
+  /// The field name used when secret content is compared by fingerprint.
   package static let fingerprint: String = "fingerprint"
 
   package var name: String
@@ -19,9 +21,11 @@ package struct FieldChange: Hashable, Sendable, Codable {
   package var after: String?
   /// A unified diff in place of long values.
   package var diff: String?
-  /// True for a file that helix-infra generates or downloads, of which a short plan shows only the name.
+  /// Whether the field describes a file generated or downloaded by helix-infra.
+  ///
+  /// The short plan output shows only the name of such a file.
   package var isGenerated: Bool?
-  /// A description of the difference, which a short plan shows instead of values such as hashes.
+  /// A description of the difference, shown in the short plan output instead of raw values such as hashes.
   package var note: String?
 
   package init(
@@ -91,14 +95,14 @@ package struct Change: Hashable, Sendable, Codable {
   package var reason: String
   /// The impact on users of the host or cluster: `restarts k3s on master-2`.
   package var disruption: String?
-  /// The name under which related changes are shown as one: `system-upgrade-controller`.
+  /// The group name for displaying related changes as a single entry, such as `system-upgrade-controller`.
   package var bundle: String?
   package var status: ChangeStatus
   /// The facts from which the change was computed.
   package var relied: [UsedFact]
   /// The steps that apply the change.
   package var steps: [StepID]
-  /// Whether the project files or the host changed since the last apply; nil if unknown.
+  /// The side that changed since the last apply (project files or host); nil if unknown.
   package var origin: Origin?
 
   /// Whether the resource has a planned, deferred or refused change.
@@ -109,7 +113,9 @@ package struct Change: Hashable, Sendable, Codable {
   }
 
   private enum CodingKeys: String, CodingKey {
-    case address, action, fields, reason, disruption, bundle, relied, steps, origin
+    case address, action, fields, reason, disruption, bundle
+    case relied = "relied"
+    case steps, origin
     case status = "standing"
   }
 

@@ -48,14 +48,18 @@ package struct FactRequest: Hashable, Sendable, Codable {
   package let id: FactID
   /// A read-only POSIX shell script that runs as `user`; see `FactPrelude` for the functions it may call.
   ///
-  /// If `together` is set, this is instead one line of input for that script.
+  /// If `batchScript` is set, the command is instead one line of input for the batch script.
   package let command: String
-  /// A POSIX shell script that answers, in one batch, all of a host's requests that share it.
+  /// A POSIX shell script that answers several requests in one batch.
+  ///
+  /// A host's requests are batched if they have the same script.
   ///
   /// The script reads one line per request: a number, a tab and the `command`. It prints each answer between
   /// `helix_begin NUMBER` and `helix_end NUMBER STATUS`.
   package let together: String?
-  /// Shell snippets, such as libraries, that run once and provide definitions to all commands that list them.
+  /// Shell snippets, such as libraries, whose definitions are shared between commands.
+  ///
+  /// Each snippet runs only once.
   ///
   /// This is only an optimization: the command returns the same answer without them. Copies of a snippet are removed
   /// from the command and from later snippets before they are sent.
@@ -64,6 +68,12 @@ package struct FactRequest: Hashable, Sendable, Codable {
   /// Whether the host still counts as reachable if the command cannot run, for example without sudo.
   package private(set) var isOptional = false
 
+  private enum CodingKeys: String, CodingKey {
+    case id, command
+    case together = "together"
+    case setup, user, isOptional
+  }
+
   package init(id: FactID, command: String, together: String? = nil, setup: [String] = []) {
     self.id = id
     self.command = command
@@ -71,9 +81,11 @@ package struct FactRequest: Hashable, Sendable, Codable {
     self.setup = setup
   }
 
-  /// Returns an optional request that runs the command as `user`; its ID differs unless the user is root.
+  /// Returns an optional request that runs the command as `user`.
+  ///
+  /// For a non-root user, the request gets a user-specific ID.
   package func optional(as user: Become) -> FactRequest {
-    // Another user may have no access to the working directory, which is the login user's home.
+    // Change to /, because another user may have no access to the login user's home directory.
     var request =
       user == .root ? self : FactRequest(id: id.qualified(by: user), command: "cd /\n\(command)")
     request.user = user
@@ -90,7 +102,9 @@ package struct Fact<Value: Sendable>: Sendable {
   package let request: FactRequest
   /// Parses the answer, and throws a `Diagnostic` if it is invalid.
   package let parse: @Sendable (FactAnswer) throws(Diagnostic) -> Value
-  /// Formats the value as one line for display and change detection; equivalent values must have equal summaries.
+  /// Formats the value as one line for display and change detection.
+  ///
+  /// Equivalent values must have equal summaries.
   package let summary: @Sendable (Value) -> String
 
   package init(
@@ -129,13 +143,15 @@ extension UsedFact: Comparable {
   }
 }
 
-/// Shell functions that every fact command may call; the observer sends them ahead of the facts.
+/// Shell functions available to every fact command.
+///
+/// The observer sends these definitions before the commands.
 package enum FactPrelude {
   /// The shell variable that holds the fingerprint key; never exported.
   package static let keyVariable = "HELIX_KEY"
-  /// The shell variable that holds the local time at which the query was sent, in seconds since 1970; empty if unknown.
+  /// The shell variable with the query's send time on the local clock, in Unix seconds; empty if unknown.
   ///
-  /// The answer of a fact that uses it gets one more line: the local time at which the answer was received.
+  /// If a fact uses this variable, the local receive time is appended to its answer as an extra line.
   package static let nowVariable = "HELIX_NOW"
 
   /// Defines `helix_fingerprint`, which prints the keyed fingerprint of its stdin; see `Fingerprinter`.
@@ -190,7 +206,8 @@ package struct Observation: Sendable, Codable {
 extension Observation {
   /// Returns a fact's value without recording it as used; nil if it is missing or invalid.
   ///
-  /// Use this for views of many hosts: if each resource recorded every host's facts, plan size would be quadratic.
+  /// Use this when reading facts from many hosts. If each resource recorded every host's facts, the plan would grow
+  /// quadratically.
   package func value<Value>(of fact: Fact<Value>, on host: HostName) -> Value? {
     answer(fact.request.id, on: host).flatMap { try? fact.parse($0) }
   }

@@ -4,12 +4,14 @@ package import HelixModel
 package struct FactReader: Sendable {
   package let observation: Observation
   package let fingerprints: any Fingerprinter
-  /// The user whose answers `read` returns.
+  /// The user that `read` looks up facts for.
   package var user = Become.root
   private var usedFacts: Set<UsedFact> = []
   private var views: [ViewKey: View] = [:]
   private var viewsHost: HostName?
-  /// A cache of the most recent host's parsed facts; a host's resources are compared consecutively and share facts.
+  /// A cache of parsed facts for the most recent host.
+  ///
+  /// One host is enough, because a host's resources are compared consecutively.
   private var parsedFacts: [FactID: ParsedFact] = [:]
   private var parsedFactsHost: HostName?
   /// The changes planned before the current resource, by host and resource type.
@@ -118,7 +120,9 @@ package struct FactReader: Sendable {
     return check
   }
 
-  /// Returns a view: a value that is derived from facts once and cached for all resources.
+  /// Returns a cached value derived from facts (a view), computing it on first use.
+  ///
+  /// All resources share the cache.
   ///
   /// The cache key is the view's type, plus `address` for a view of a single resource.
   package mutating func shared<Shared: Sendable>(

@@ -2,10 +2,10 @@ package import HelixModel
 
 /// Reads a server's copy of the cluster lock.
 package enum LockQuery {
-  /// The first word of the line with a script's verdict.
+  /// The prefix of the output line that contains a lock script's result.
   static let mark = "helix-lock"
 
-  /// The file in which a host of the cluster stores the highest run number that it has seen.
+  /// The path of the fence file, which stores the highest run number seen by a host.
   package static let fence = "\(HostPaths.state)/fence"
 
   /// Returns a read-only script that prints the lock and its holder.
@@ -13,7 +13,7 @@ package enum LockQuery {
     "\(library(fence: fence))\nhelix_print_lock seen"
   }
 
-  /// A server's copy of the lock, read with other facts.
+  /// The fact that reads a server's copy of the lock.
   package static let fact = Fact<ServerLock>(
     "cluster-lock", command: script(),
     parse: { (answer) throws(Diagnostic) in

@@ -53,7 +53,7 @@ package struct ServerLock: Hashable, Sendable {
     case seen, granted, renewed, removed
     /// Another run holds the lock.
     case held
-    /// The requested run number is not higher than every number that the server has seen.
+    /// The server has already seen the requested run number or a higher number.
     case outnumbered
     /// The lock was not removed, because its holder is not the expected one.
     case changed
@@ -113,7 +113,7 @@ extension [String: String] {
   fileprivate func number(_ key: String) -> Int { self[key].flatMap { Int($0) } ?? 0 }
 }
 
-/// Paths on hosts; the script files contain them literally.
+/// Well-known paths on hosts, which are also hard-coded in the script files.
 package enum HostPaths {
   /// The directory for state that persists across connections; only root can read it.
   package static let state = "/var/lib/helix-infra"
@@ -125,7 +125,7 @@ extension ScriptLibrary {
   package static let bootClock = ScriptLibrary("boot-clock.sh", PackageResources.boot_clock_sh)
 }
 
-/// The identity of a run: stored with every lock it holds and every long step it starts.
+/// The identity of a run, recorded in the run's locks and background steps.
 package struct RunIdentity: Hashable, Sendable, Codable {
   /// A unique ID without whitespace.
   package let id: String
@@ -136,7 +136,7 @@ package struct RunIdentity: Hashable, Sendable, Codable {
   package let command: String
   /// The start time in the format of `UTCTime.text`, for display only.
   package let started: String
-  /// An identifier that distinguishes this process from others that reuse its PID.
+  /// An identifier that distinguishes this process from later processes with the same PID.
   package let process: String
 
   /// The user and host for display: `alice on laptop`.

@@ -89,7 +89,9 @@ extension Instruction: EnumCodable {
   }
 }
 
-/// A script that survives a lost connection; a later request reattaches to it or reads its result.
+/// A script that keeps running if the connection is lost.
+///
+/// A later request reattaches to the script or reads its result.
 package struct BackgroundScript: Hashable, Sendable, Codable {
   /// The display title: `drain worker-1`.
   package var title: String
@@ -97,21 +99,25 @@ package struct BackgroundScript: Hashable, Sendable, Codable {
   package var script: String
   /// The seconds after which the host terminates the script.
   package var timeout: Int
-  /// Whether a recent successful result that no run has collected is reused instead of running the script again.
+  /// Whether to reuse a recent, successful, uncollected result instead of running the script again.
   ///
   /// Leave this false if the effect can be undone in the meantime, as when pods return to a drained node.
   package var keepsResult: Bool
   /// The exit status of a script that has rolled back its change.
   package static let rolledBackStatus = 81
-  /// The exit status that defers a change to a later run; it applies only if it is a key of `failures`.
+  /// The exit status that defers a change to a later run.
+  ///
+  /// It has this effect only if `failures` has an entry for it.
   package static let deferredStatus = 75
-  /// The line of output that separates the failure of a change from the failure of its rollback.
+  /// The heading printed between the output of a failed change and the output of its failed rollback.
   package static let failedRollbackHeading = "after the rollback:"
-  /// The prefix of output lines that quote a user's command, which the diagnosis ignores.
+  /// The prefix of output lines quoted from a user's command.
+  ///
+  /// Failure diagnosis ignores these lines.
   package static let quotePrefix = "> "
   /// The diagnostics for script-specific exit statuses.
   package var failures: [Int: Diagnostic]?
-  /// The catalogue name of the diagnosis that searches the output for the cause of a failure.
+  /// The name of the catalogue diagnosis used to find the cause of a failure in the output.
   package var diagnosis: String?
 
   package init(
@@ -153,7 +159,9 @@ package struct StdinScript: Hashable, Sendable, Codable {
 package struct FileWrite: Hashable, Sendable, Codable {
   package var path: String
   package var content: TemplateText
-  /// Four octal digits; if an existing mode may be kept, a space and a symbolic chmod(1) mode can follow.
+  /// The file mode as four octal digits.
+  ///
+  /// If the existing mode may be kept, the digits can be followed by a space and a symbolic chmod(1) mode.
   package var mode: String
   package var owner: String
   package var group: String
@@ -161,7 +169,9 @@ package struct FileWrite: Hashable, Sendable, Codable {
   package var keeping: [Part]?
   /// A shell command that must accept the new file before it is moved into place; `%s` is the file's path.
   package var validation: String?
-  /// The mode of missing parent directories, which get the file's owner; nil uses `umask`.
+  /// The mode for newly created parent directories; nil uses `umask`.
+  ///
+  /// If this is set, the directories get the same owner as the file.
   package var directoryMode: String?
   /// The umask for missing parent directories; nil means 022.
   package var umask: String?
@@ -219,7 +229,9 @@ package struct ArtifactInstall: Hashable, Sendable, Codable {
   }
 }
 
-/// A local file and its destination on the host, where only root can read it.
+/// A local file to upload to the host.
+///
+/// Only root can read the uploaded copy.
 package struct FileUpload: Hashable, Sendable, Codable {
   package var localPath: String
   package var path: String
@@ -233,7 +245,9 @@ package struct FileUpload: Hashable, Sendable, Codable {
   }
 }
 
-/// A file on the host and its local destination, where only its owner can read it.
+/// A file to download from the host.
+///
+/// Only the owner can read the local copy.
 package struct FileDownload: Hashable, Sendable, Codable {
   /// A read-only POSIX shell script that prints the file's path.
   package var script: String
@@ -256,7 +270,7 @@ package struct Wait: Hashable, Sendable, Codable {
   package var timeout: Int
   /// The polling interval, in seconds.
   package var interval: Int
-  /// The catalogue name of the diagnosis that explains a timeout or detects a fatal error.
+  /// The name of the catalogue diagnosis used to explain a timeout or detect a fatal error.
   package var diagnosis: String?
   /// The positional parameters of the diagnosis script; nil if it needs none.
   package var subject: [String]?
@@ -322,22 +336,24 @@ package struct TimeoutDiagnosis: Hashable, Sendable {
       isFatal = fatal
     }
 
-    /// The placeholder in a remedy for the host on which the line was found.
+    /// The host name placeholder in a remedy, replaced by the host that logged the error.
     package static let host = HostName("HELIX_DIAGNOSED_HOST")
 
-    /// Returns the remedy with the name of the host in its commands.
+    /// Returns the remedy with the host placeholder replaced by the given host name.
     package func remedy(on host: HostName) -> String {
       remedy.replacing(Self.host.rawValue, with: shellQuoted(host.rawValue))
     }
 
-    /// Whether the remedy ends with a command to paste, which nothing may follow.
+    /// Whether the remedy ends with a command to paste, in which case no text may be appended.
     package var endsWithCommand: Bool { remedy.contains(": helix-infra ") }
   }
 
   package var name: String
   /// A POSIX shell script that prints the evidence, newest line last.
   package var script: String
-  /// The errors to search for; the newest matching line is used, with the first error that matches it.
+  /// The errors to search for.
+  ///
+  /// The newest matching line is reported. If several errors match that line, the first error wins.
   package var knownErrors: [KnownError]
   /// The prefix of lines that are reported immediately, because they never occur during a normal start.
   package var urgentPrefix: String?

@@ -24,7 +24,7 @@ package struct AnyProviderChange: Hashable, Sendable {
 }
 
 extension AnyProviderChange {
-  /// Returns the `userInfo` with which a decoder accepts changes of these types.
+  /// Returns the decoder `userInfo` needed to decode changes of the given types.
   package static func userInfo(
     accepting types: [any ProviderChange.Type]
   ) -> [CodingUserInfoKey: any Sendable] {

@@ -17,8 +17,14 @@ package struct QuorumCheck: Hashable, Sendable, Codable {
   package var seats: [Server]
   /// A read-only POSIX shell script that prints one server's view of etcd, which `EtcdStatus` parses.
   package var script: String
-  /// The seconds that a step waits for the check to pass before it is abandoned.
+  /// The maximum time that a step waits for the check to pass, in seconds.
   package var patience: Int
+
+  private enum CodingKeys: String, CodingKey {
+    case seats = "seats"
+    case script
+    case patience = "patience"
+  }
 
   package init(seats: [Server], script: String, patience: Int = 600) {
     self.seats = seats
@@ -48,11 +54,11 @@ package struct EtcdStatus: Hashable, Sendable {
   package var member: String?
   /// The etcd member list, which maps each name to whether the member votes; nil if unavailable.
   package var members: [String: Bool]?
-  /// The voting members known to the local etcd while it has no leader; empty otherwise.
+  /// The voting members known to the local etcd member; empty unless it has no leader.
   package var peers: Set<String> = []
   /// Whether the server's Kubernetes API is ready.
   package var isReady: Bool
-  /// The readiness of each node that the Kubernetes API lists as a voting member; nil if the API does not respond.
+  /// The readiness of each voting member's node, according to the Kubernetes API; nil if the API does not respond.
   package var voters: [String: Bool]?
   /// The voting members that the etcd leader reports as unresponsive.
   package var unhealthy: Set<String> = []

@@ -7,14 +7,16 @@ extension QuorumTracker {
       .decision
   }
 
-  /// Returns the reason that a claim can never be granted while the servers stay as they are; nil if it can be.
+  /// Returns the reason that the servers' current state rules out a claim; nil if the claim can be granted.
   package func blockingReason(to claim: Claim) -> String? {
     let check = ClaimCheck(self, claim, held: []) { !votes.unreachable.contains(node(of: $0)) }
     guard case .refused(let message) = check.decision else { return nil }
     return message
   }
 
-  /// Returns whether a claim could be granted if all servers were healthy; if not, they need not be queried.
+  /// Returns whether a claim could be granted if all servers were healthy.
+  ///
+  /// If the result is false, there is no need to query the servers.
   package func mightGrant(_ claim: Claim, held: [GrantedClaim]) -> Bool {
     var check = ClaimCheck(self, claim, held: held, isStablyUnhealthy: { _ in false })
     check.votes.assumeHealthy(seats.map(\.node))
@@ -29,7 +31,9 @@ extension QuorumTracker {
     return check.decision != .granted
   }
 
-  /// Returns whether a claim is still held; a failed step's claim is released once its server is stably healthy.
+  /// Returns whether a claim is still held.
+  ///
+  /// A failed step keeps its claim until the affected server is consistently healthy.
   private func isStillHeld(_ held: GrantedClaim) -> Bool {
     guard held.state == .failed else { return true }
     guard let subject = held.claim.subject else {
@@ -77,7 +81,7 @@ private struct ClaimCheck {
     if let servers = votes.splitBrain {
       return .refused("\(servers.joined(separator: " and ")) belong to different etcd clusters")
     }
-    // A restart could spread the corruption, or destroy the last good copy.
+    // Refuse all claims if etcd is corrupt. A restart could spread the corruption or destroy the last good copy.
     if votes.isCorrupt {
       return .refused("etcd reports that its data is corrupt (alarm CORRUPT)")
     }
@@ -116,7 +120,7 @@ extension ClaimCheck {
     return .refused("\(healthSummary)\(heldClaimsMessage); \(twoMemberMessage)")
   }
 
-  /// Returns whether an unhealthy member may be restarted although the other servers are not a healthy majority.
+  /// Returns whether an unhealthy member may be restarted even without a healthy majority.
   ///
   /// This is safe if the member has already stopped voting, or if enough other members still vote.
   private func mayRepair(_ host: HostName, _ subjectNode: String) -> Bool {
@@ -152,7 +156,7 @@ extension ClaimCheck {
     return .granted
   }
 
-  /// The decision if etcd has no voting members yet or is not used: steps run one at a time.
+  /// The decision when etcd is unused or has no voting members yet, which allows one step at a time.
   private var decisionWithoutVoters: QuorumTracker.Decision {
     held.isEmpty
       ? .granted
@@ -172,7 +176,7 @@ extension QuorumTracker {
 
   /// The suggested fix when etcd cannot tolerate the loss of another member.
   ///
-  /// A server that an upgrade job may restart is still running, so the advice to recover it would not help.
+  /// If an upgrade job is the cause, the server is still running, so the fix refers to the job instead of recovery.
   package var remedy: String {
     if votes.isCorrupt {
       return

@@ -2,13 +2,15 @@ import HelixModel
 
 /// Simulates a step graph to find the steps that can never pass the quorum check.
 ///
-/// The simulation assumes the best case: steps run one at a time and succeed, and the members are counted again after
-/// each. A step that is still blocked when no other step can start would wait forever in a real run.
+/// The simulation assumes the best case: steps run one at a time and always succeed. Members are recounted after each
+/// step. If a step is still blocked at the end, it would wait forever in a real run.
 package struct QuorumForecast {
   /// A step that can never pass the quorum check.
   package struct Refusal {
     package let step: Step
-    /// The explanation, whose member counts include the members that the plan recovers first.
+    /// The reason for the refusal.
+    ///
+    /// Its member counts include members recovered by earlier steps in the plan.
     package let reason: String
     fileprivate let remedy: String
   }

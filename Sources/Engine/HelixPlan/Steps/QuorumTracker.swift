@@ -40,7 +40,7 @@ package struct QuorumTracker: Sendable {
     }
   }
 
-  /// A claim that has been granted.
+  /// A granted claim, with the state of the step that holds it.
   package struct GrantedClaim: Hashable, Sendable {
     /// The state of the step that holds the claim.
     package enum State: Hashable, Sendable {
@@ -63,15 +63,15 @@ package struct QuorumTracker: Sendable {
   /// Whether a claim is granted.
   package enum Decision: Hashable, Sendable {
     case granted
-    /// The reason, with the number of voters.
+    /// The claim is refused, with a reason that includes the number of voters.
     case refused(String)
   }
 
-  /// The time for which a member's health must stay the same to count as stable.
+  /// The minimum time that a member's health must stay unchanged to count as stable.
   ///
   /// All members briefly look unhealthy during a leader election, and a stopping member briefly still looks healthy.
   static let stabilityPeriod: Duration = .seconds(30)
-  /// The longest gap between the readings of one streak.
+  /// The longest gap between two health readings that still count as consecutive.
   ///
   /// A streak also needs `minimumReadings`, because two readings could coincide with two separate elections.
   private static let maximumReadingGap: Duration = .seconds(60)
@@ -111,7 +111,9 @@ package struct QuorumTracker: Sendable {
     }
   }
 
-  /// Discards the health history of a server that a step has changed, or of all servers if `host` is nil.
+  /// Discards a server's health history after a step has changed the server.
+  ///
+  /// If `host` is nil, discards the history of all servers.
   package mutating func resetHistory(_ host: HostName?) {
     guard let host else { return streaks = [:] }
     streaks[host] = nil

@@ -10,11 +10,13 @@ extension QuorumTracker {
     /// Voters whose etcd or API reports successful quorum reads.
     package fileprivate(set) var voting: Set<String> = []
     package fileprivate(set) var learners: [String] = []
-    /// Servers that have etcd data, or may have it because they are unreachable.
+    /// The servers with etcd data, plus unreachable servers, which may also have data.
     fileprivate(set) var dataHolders: [String] = []
     /// Servers that did not respond.
     fileprivate(set) var unreachable: [String] = []
-    /// Voters that a job in the cluster may stop at any moment; they are not counted as healthy.
+    /// The voters that an in-cluster upgrade job may stop at any moment.
+    ///
+    /// These voters do not count as healthy.
     fileprivate(set) var upgrading: Set<String> = []
     /// Whether any server returned a list of voting members.
     fileprivate(set) var hasMemberList = false
@@ -65,7 +67,7 @@ extension QuorumTracker {
         voting.insert(server.node)
         if status.isReady, status.etcd == .healthy { healthyVoters.insert(server.node) }
       }
-      // A voter that is not in the inventory is not queried, so use the readiness of its node.
+      // Use node readiness for voters outside the inventory, because those voters are not queried directly.
       for (name, isReady) in listed where isReady && names.contains(name) {
         voting.insert(name)
         healthyVoters.insert(name)
@@ -108,7 +110,7 @@ extension QuorumTracker {
       let healthy = seats.filter { server in
         statuses[server.host].map { $0.etcd == .healthy && !$0.isLearner } ?? false
       }
-      // The common case: all healthy servers report the same member list, and are all in it.
+      // Return early in the common case: all healthy servers report the same member list and appear in that list.
       let lists = healthy.compactMap { statuses[$0.host]?.members }
       if lists.count == healthy.count, let list = lists.first,
         lists.dropFirst().allSatisfy({ $0 == list }),

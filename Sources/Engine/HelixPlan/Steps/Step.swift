@@ -29,11 +29,13 @@ extension StepID: StringCodable, Comparable {
   }
 }
 
-/// A user other than root that runs the instructions of a step.
+/// The non-root user that runs a step's instructions.
 package struct StepUser: Hashable, Sendable, Codable {
   /// The name of the user; nil for the login user.
   package var name: String?
-  /// Whether root checks the host's fence first; false if the login user cannot become root.
+  /// Whether to check the host's lock fence as root before each instruction.
+  ///
+  /// This is false if the login user cannot become root.
   package var isFenced: Bool
 
   package init(name: String?, isFenced: Bool) {
@@ -53,7 +55,7 @@ package struct Step: Hashable, Sendable, Codable {
   package var host: HostName?
   /// The steps that must succeed before this step starts.
   package var after: [StepID]
-  /// The steps of `after` that do not block this one if they are deferred during the run.
+  /// The dependencies in `after` that do not block this step if they are deferred at run time.
   package var toleratesDeferralOf: [StepID]?
   /// The steps that must finish, successfully or not, before this step starts.
   package var follows: [StepID]
@@ -66,7 +68,7 @@ package struct Step: Hashable, Sendable, Codable {
   package var spends: QuorumCost?
   /// The server that is a healthy voting member after this step succeeds.
   ///
-  /// If this is nil and `spends` is `membership`, the step removes a member.
+  /// If this is nil and `quorumCost` is `membership`, the step removes a member.
   package var brings: HostName?
   /// The time limit for the whole step, in seconds.
   package var timeout: Int
@@ -76,6 +78,13 @@ package struct Step: Hashable, Sendable, Codable {
   package var user: StepUser?
   /// The seconds for which the step monitors a canary; nil for other steps.
   package var watch: Int?
+
+  private enum CodingKeys: String, CodingKey {
+    case id, title, host, after, toleratesDeferralOf, follows, instructions, undo
+    case spends = "spends"
+    case brings = "brings"
+    case timeout, question, user, watch
+  }
 
   package init(
     _ id: StepID, title: String, host: HostName?, after: [StepID] = [], follows: [StepID] = [],
@@ -102,7 +111,7 @@ package struct Step: Hashable, Sendable, Codable {
     }
   }
 
-  /// Returns the step with the duration of its canary watch; 0 means that it has none.
+  /// Returns a copy that monitors a canary for `seconds`; 0 means no monitoring.
   package func watching(for seconds: Int) -> Step {
     var step = self
     step.watch = seconds > 0 ? seconds : nil

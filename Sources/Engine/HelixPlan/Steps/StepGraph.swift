@@ -7,7 +7,7 @@ package struct StepGraph: Hashable, Sendable {
 
   package static let empty = StepGraph(ordered: [])
 
-  /// - Throws: a diagnostic for each duplicate step and missing dependency, or else for each cycle.
+  /// - Throws: a diagnostic for each duplicate step, missing dependency or cycle. Cycles are checked last.
   package init(_ steps: [Step]) throws(Diagnostics) {
     let problems = Self.duplicates(in: steps) + Self.missingDependencies(in: steps)
     guard problems.isEmpty else { throw Diagnostics(problems) }
@@ -65,7 +65,9 @@ extension StepGraph {
     return (ready.map { steps[$0] }, stuck.map { steps[$0] })
   }
 
-  /// Returns one diagnostic per cycle, listed from its smallest step ID so that the message is deterministic.
+  /// Returns one diagnostic per cycle.
+  ///
+  /// Each cycle is listed starting at its smallest step ID, so that the message is deterministic.
   private static func cycles(in stuck: [Step]) -> [Diagnostic] {
     let byID = Dictionary(stuck.map { ($0.id, $0) }, uniquingKeysWith: { first, _ in first })
     var visited: Set<StepID> = []

@@ -1,6 +1,6 @@
 package import HelixPlan
 
-/// The expected duration of a plan: its critical path under the scheduler's limit on parallel steps.
+/// The expected duration of a plan, based on its critical path and the parallelism limit.
 ///
 /// It is computed when a plan is shown, so it is never part of a saved plan.
 package struct RunEstimate: Sendable {
@@ -37,7 +37,9 @@ package struct RunEstimate: Sendable {
   /// Returns the expected duration of a step in seconds.
   package func seconds(of step: StepID) -> Double { durations[step] ?? 0 }
 
-  /// Returns the seconds until the run ends; `running` has the elapsed seconds of each running step.
+  /// Returns the estimated seconds until the run ends.
+  ///
+  /// `running` maps each running step to its elapsed seconds.
   package func remaining(ended: Set<StepID>, running: [StepID: Double]) -> Double {
     graph.duration(parallelism) { step in
       ended.contains(step.id) ? 0 : max(0, seconds(of: step.id) - (running[step.id] ?? 0))
@@ -46,7 +48,7 @@ package struct RunEstimate: Sendable {
 }
 
 extension StepGraph {
-  /// Returns the seconds that the executor's scheduler needs if every step succeeds.
+  /// Returns the simulated duration of the graph in seconds, assuming that every step succeeds.
   fileprivate func duration(_ parallelism: Int, _ seconds: (Step) -> Double) -> Double {
     var walk = GraphWalk(self)
     var now = 0.0

@@ -3,7 +3,7 @@ import HelixPlan
 
 /// The expected durations of steps, from a cluster's earlier runs or from defaults.
 struct StepTimes {
-  /// Identifies the steps that do the same work on different hosts.
+  /// A key that groups equivalent steps on different hosts.
   private struct Work: Hashable {
     let type: String
     /// The name of the resource; nil for any resource of the type.
@@ -29,7 +29,9 @@ struct StepTimes {
   /// The number of records, newest first, that are searched for durations.
   private static let maxRecords = 20
 
-  /// The mean duration in seconds, excluding canary watches, from the newest run that did the work.
+  /// The mean duration in seconds of each kind of step, excluding canary monitoring.
+  ///
+  /// Each mean comes from the newest run with such a step.
   private var means: [Work: Double] = [:]
 
   init() {}
@@ -44,7 +46,7 @@ struct StepTimes {
     }
   }
 
-  /// Adds the durations of a run's successful steps, unless a run that was added earlier has them.
+  /// Adds the durations of a run's successful steps, without overwriting known durations.
   mutating func learn(from events: [Event], cluster: String?) {
     var isSameCluster = false
     var running: [StepID: Event.StepStarted] = [:]
@@ -68,12 +70,14 @@ struct StepTimes {
     means.merge(samples.mapValues { $0.reduce(0, +) / Double($0.count) }) { newer, _ in newer }
   }
 
-  /// Returns the seconds that earlier runs needed for a step, without its canary watch; nil if none had such a step.
+  /// Returns a step's duration in earlier runs, in seconds; nil if no run had such a step.
+  ///
+  /// The duration excludes canary monitoring.
   func measured(_ step: Step) -> Double? {
     means[Work(step)] ?? means[Work(step).ofAnyResource]
   }
 
-  /// Returns the seconds that a step is assumed to need, without its canary watch.
+  /// Returns the default estimate for a step in seconds, excluding canary monitoring.
   static func assumed(_ step: Step) -> Double {
     step.instructions.reduce(0) { sum, instruction in
       switch instruction {

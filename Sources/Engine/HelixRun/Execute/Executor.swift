@@ -8,7 +8,9 @@ package struct Executor: Sendable {
   private let confidential: [SecretName]
   private let events: any EventSink
 
-  /// Creates an executor; `confidential` lists secrets to redact in addition to those that the plan uses.
+  /// Creates an executor.
+  ///
+  /// `confidential` lists extra secrets to redact, besides the secrets used by the plan.
   package init(
     context: RunContext, parallelism: Int, confidential: [SecretName] = [], events: any EventSink
   ) {

@@ -68,7 +68,7 @@ extension InstructionRunner {
 }
 
 extension InstructionRunner {
-  /// The number of bytes to download per command; a command's output is buffered in memory.
+  /// The number of bytes to download per command, limited because command output is buffered in memory.
   private static let chunkSize = 2 << 20
 
   /// Downloads a file from the host in chunks, and removes the partial file on failure.
@@ -85,7 +85,7 @@ extension InstructionRunner {
       "\(folder)/\(name)", LocalFile.temporaryPath(of: "\(folder)/\(name)", "new")
     )
     do {
-      // The file may contain secrets, and the directory may be inside a Git repository.
+      // Make Git ignore a newly created directory, because the download may contain secrets.
       if try LocalFile.createFolder(folder) { try LocalFile.ignoreInGit(folder) }
       try LocalFile.create(temporaryPath, [])
       var offset = 0
@@ -118,7 +118,7 @@ extension InstructionRunner {
 
   private func readChunk(of path: String, at offset: Int) async throws -> [UInt8] {
     let number = offset / Self.chunkSize
-    // uutils 0.0.30 drops the end of a large output block if more than 1 KiB follows its last newline.
+    // Use small output blocks. dd in uutils 0.0.30 truncates a large block if more than 1 KiB follows its last newline.
     let output = try await runQuery(
       "dd if=\(shellQuoted(path)) ibs=\(Self.chunkSize) obs=512 skip=\(number) count=1 2>/dev/null"
         + " | base64 -w 0")

@@ -60,7 +60,7 @@ struct GraphWalk {
 }
 
 extension GraphWalk {
-  /// The running steps in plan order, including those with a pending or running rollback.
+  /// The running steps in plan order, including steps with a pending or running rollback.
   var running: [StepID] {
     steps.indices.filter { position in
       switch states[position] {
@@ -113,14 +113,14 @@ extension GraphWalk {
     var rollbacks: [(step: Step, failure: Diagnostic)] = []
     /// Whether the caller must run a quorum check and pass the result to `applyQuorumCheck`.
     var needsQuorumCheck = false
-    /// The steps that are waiting for quorum for a reason not yet reported.
+    /// The steps waiting for quorum whose wait reason has not been reported yet.
     var waiting: [(step: Step, reason: String)] = []
   }
 
   /// Starts ready steps up to the parallelism limit; after a stop request, starts only rollbacks.
   ///
-  /// A running quorum check occupies one slot, so that the step it admits can start immediately. A step that is
-  /// waiting between two checks occupies no slot.
+  /// A running quorum check occupies one slot, so that a step can start as soon as the check passes. A step waiting
+  /// between two checks occupies no slot.
   mutating func begin(atMost parallelism: Int, now: Duration = .zero) -> Batch {
     var batch = Batch()
     startRollbacks(&batch, now)
@@ -167,7 +167,9 @@ extension GraphWalk {
     var skipped: [(step: Step, blame: StepID)] = []
   }
 
-  /// Applies the result of a quorum check; starts at most one step or rollback, because each needs its own check.
+  /// Applies the result of a quorum check.
+  ///
+  /// One check permits at most one step or rollback to start.
   mutating func applyQuorumCheck(
     _ answers: [HostName: EtcdStatus], now: Duration, mayBegin: Bool = true
   ) -> QuorumCheckResult {
@@ -242,7 +244,7 @@ extension GraphWalk {
     scheduler.resetTimeouts()
     scheduler.release(position, outcome)
     states[position] = .ended(outcome)
-    // Only a run that is being stopped interrupts its steps.
+    // Mark the run as stopping, because steps are interrupted only when the run is stopped.
     if outcome == .interrupted { stopping = stopping ?? .atOnce }
     return release(from: position)
   }
@@ -267,7 +269,7 @@ extension GraphWalk {
     return skipped
   }
 
-  /// Returns whether a step can run although a deferral has kept its dependency from succeeding.
+  /// Returns whether a step may still run after its dependency was deferred, directly or indirectly.
   private func tolerates(_ dependent: Int, _ dependency: Int, _ blame: StepID) -> Bool {
     guard steps[dependent].toleratesDeferralOf?.contains(steps[dependency].id) == true,
       let origin = positions[blame], case .ended(let outcome) = states[origin]
@@ -310,7 +312,7 @@ extension GraphWalk {
 // MARK: - Rollback
 
 extension GraphWalk {
-  /// Starts the rollbacks that need no quorum check, and requests a check for the others.
+  /// Starts the rollbacks that need no quorum check, and requests a check for the remaining rollbacks.
   private mutating func startRollbacks(_ batch: inout Batch, _ now: Duration) {
     for position in awaitingRollback {
       if let claim = QuorumTracker.Claim(steps[position]) {
@@ -353,7 +355,7 @@ extension GraphWalk {
     return (steps[position], failure)
   }
 
-  /// Marks all steps that await rollback as failed without rolling them back, for an immediate stop.
+  /// Cancels all pending rollbacks after an immediate stop, and marks their steps as failed.
   mutating func abandonRollbacks() -> QuorumCheckResult {
     var result = QuorumCheckResult()
     for position in awaitingRollback {

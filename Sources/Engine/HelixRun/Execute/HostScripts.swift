@@ -1,7 +1,9 @@
 import HelixModel
 import HelixPlan
 
-/// The scripts of file instructions, which take positional parameters and read content from stdin.
+/// The shell scripts that implement file instructions.
+///
+/// They take positional parameters and read the file content from stdin.
 enum HostScripts {
   static let write = renderScript(PackageResources.write_file_sh, using: [.selinuxLabel])
   static let install = renderScript(PackageResources.install_file_sh, using: [.selinuxLabel])
@@ -22,9 +24,9 @@ enum HostScripts {
     echo "$sum"
     """
 
-  /// Returns the path to which a file is uploaded before it is installed.
+  /// Returns the temporary upload path for a file.
   ///
-  /// It is in the same directory, so the rename is atomic and a running program keeps its old file.
+  /// The path is in the target directory, so the rename is atomic and a running program keeps its old file.
   /// The next run resumes an interrupted upload.
   static func partialPath(of path: String) -> String { "\(path).part" }
 }

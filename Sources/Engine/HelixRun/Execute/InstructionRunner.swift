@@ -17,14 +17,16 @@ struct InstructionRunner: Sendable {
   /// The time until the step's deadline.
   var remaining: Duration { deadline - context.clock.now }
   var become: Become { context.shells.become(on: host, as: step.user?.become ?? .root) }
-  /// The fencing check that precedes every script that may change the host.
+  /// The shell code that checks the lock fence before any script that may change the host.
   ///
   /// It is empty on the controller, which is not part of a cluster.
   var fence: String { become == .root ? context.fence?.prefix(on: host) ?? "" : "" }
-  /// The start of a script that may run as another user, who may have no access to the login user's home.
+  /// The first lines of a script: the fence check for root, or `cd /` for other users.
+  ///
+  /// Other users may have no access to the login user's home directory.
   private var prologue: String { step.user == nil ? fence : "cd /\n" }
 
-  /// Checks the fence in a separate command, because only root has access to it.
+  /// Checks the fence in a separate command, because only root can access the fence file.
   private func checkFenceAsRoot() async throws {
     guard let fence = context.fence, context.shells.become(on: host) == .root else { return }
     try await execute(
@@ -82,7 +84,7 @@ extension InstructionRunner {
       timeout: remaining)
     let (notes, continuation) = AsyncStream.makeStream(of: String.self)
     command.note = { continuation.yield($0) }
-    // Failing to answer a question must cancel the command, which would otherwise wait forever.
+    // Use a task group, so that an error while answering a prompt cancels the command. Otherwise it would hang.
     let output = try await withThrowingTaskGroup(of: CommandOutput?.self) { group in
       group.addTask { [command] in
         defer { continuation.finish() }
@@ -219,7 +221,7 @@ extension InstructionRunner {
 
   func failure(_ summary: String, status: Int, _ lastLines: [String]) -> Diagnostic {
     let meaning = meaning(ofStatus: status, on: host) ?? FullDisk.diagnosis(lastLines, on: host)
-    // A script does not know its host's name in the inventory, so it cannot print the command.
+    // Add the logs command here. The script cannot print it, because the script lacks the inventory host name.
     let advice =
       lastLines.contains { $0.hasSuffix("see the k3s journal") }
       ? "check the logs: \(FixCommand.logs(of: host))"
@@ -267,7 +269,9 @@ private func comment(of script: String) -> String? {
   titleLines(of: script).first.flatMap { $0.hasPrefix("# ") ? String($0.dropFirst(2)) : nil }
 }
 
-/// Returns the lines of a script, truncated for titles; scripts contain no secret values.
+/// Returns the lines of a script, truncated for use as titles.
+///
+/// Truncating before redaction is safe, because scripts contain no secret values.
 private func titleLines(of script: String) -> [String] {
   plainLines(script).filter { !$0.isEmpty }.map { $0.count > 160 ? "\($0.prefix(160))…" : $0 }
 }

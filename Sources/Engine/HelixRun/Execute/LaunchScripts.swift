@@ -1,17 +1,19 @@
 import HelixModel
 import HelixPlan
 
-/// The scripts that start and monitor a background step, which has a record on the host.
+/// The scripts that start and monitor a background step.
+///
+/// The step's state is stored in a record directory on the host.
 struct LaunchScripts {
   /// The name of the record: the slug of the step, and a digest of the step and its script.
   ///
-  /// A running step is found by the slug alone, so a changed script never hides it. A result is found
-  /// by the whole key, so it counts only for the script that produced it.
+  /// Running steps are looked up by slug alone, so they are found even if the script has changed. Results are looked up
+  /// by the whole key, so a result applies only to the script that produced it.
   var key: String
   let launch: BackgroundScript
   /// Whether this run has waited for an earlier launch of the step, which may have done the work.
   ///
-  /// The script then sees `helix_waited_for_earlier_launch=true`. The key does not depend on it.
+  /// If true, the script receives `helix_waited_for_earlier_launch=true`. This flag does not affect `key`.
   var hasWaited = false
   private let step: StepID
   private let run: RunIdentity
@@ -29,7 +31,7 @@ struct LaunchScripts {
   /// The directory of the record.
   var directory: String { "\(HostPaths.state)/steps/\(key)" }
 
-  /// Starts the step unless it is running or has a reusable result, and prints its state.
+  /// A script that prints the step's state, first starting the step unless it is running or has a reusable result.
   var begin: String {
     let runner = renderScript(
       PackageResources.step_runner_sh, ["step": directory, "timeout": launch.timeout],
@@ -45,12 +47,12 @@ struct LaunchScripts {
       ], using: [record])
   }
 
-  /// Waits at most `seconds` for the step to finish, and prints its state; changes nothing.
+  /// Returns a read-only script that waits up to `seconds` for the step to finish, then prints its state.
   func attach(waiting seconds: Int) -> String {
     renderScript(PackageResources.step_attach_sh, ["seconds": seconds], using: [record])
   }
 
-  /// Records that a run has seen the result.
+  /// A script that marks the step's result as collected.
   var acknowledge: String { ": >\(shellQuoted("\(directory)/acknowledged"))" }
 
   private var record: ScriptLibrary {
@@ -62,7 +64,7 @@ struct LaunchScripts {
 /// The state of a background step on a host.
 struct LaunchState: Hashable {
   enum Phase: String {
-    /// The script that reports this state has just started the step.
+    /// The current request has just started the step.
     case begun
     case starting
     case running
@@ -83,7 +85,7 @@ struct LaunchState: Hashable {
   let who: String
   /// The last lines of the step's output.
   let lines: [String]
-  /// The key of the record, if it belongs to an earlier launch of the step with another script.
+  /// The record key of an earlier launch of this step with a different script, if one was found.
   let earlierKey: String?
 
   /// Parses the output of `begin` or `attach`; nil if it is invalid.
@@ -101,7 +103,7 @@ struct LaunchState: Hashable {
     age = Int(words[3]) ?? 0
     runID = words.count > 4 ? words[4] : ""
     who = words.count > 5 ? words[5] : "unknown user"
-    // Unless the script exited by itself, its last line may stop in the middle of a secret.
+    // Drop an incomplete last line unless the script exited normally. The line could end with part of a secret.
     let hasExited = phase == .finished && status != 124 && status != 137
     self.lines = Array((hasExited ? lines : plainLines(output.completeLines)).dropFirst(first + 1))
   }

@@ -2,18 +2,22 @@ import HelixModel
 import HelixPlan
 
 extension InstructionRunner {
-  /// The wait of each successive poll in seconds; the first polls are shorter, for steps that finish quickly.
+  /// The duration of each successive poll, in seconds.
+  ///
+  /// The first polls are shorter, because many steps finish quickly.
   private static let pollSeconds = [2, 5, 10, 20]
   /// The maximum number of attempts to send a command if the connection is lost.
   private static let attempts = 5
   private static let retryDelays: [Duration] = [1, 2, 4, 8, 15].map { .seconds($0) }
 
-  /// Starts the script detached from the connection, or attaches to a running one, and waits for it to finish.
+  /// Runs a script in the background and waits for it to finish.
+  ///
+  /// If the script is already running, this method reattaches to it.
   func launch(_ launch: BackgroundScript) async throws {
-    // Only steps on the controller run without root, and they have no connection to lose.
+    // Run non-root scripts in the foreground. They run only on the controller, so there is no connection to lose.
     guard become == .root else { return try await run(launch.script) }
     var scripts = LaunchScripts(launch, of: step.id, run: context.run)
-    // The record of the launch that is running on the host.
+    // Track the launch currently running on the host, so that the cancellation message can name its unit.
     var awaited = scripts
     var reported = ReportedOutput()
     do {
@@ -43,7 +47,9 @@ extension InstructionRunner {
     }
   }
 
-  /// Waits for a launch of the same step with another script, whose result does not count for this run.
+  /// Waits for an earlier launch of the same step that used a different script.
+  ///
+  /// A success of that launch does not complete the step for this run.
   ///
   /// Throws if the earlier launch rolled back: the plan predates the rollback, so the user has not approved a retry.
   private func awaitEarlierLaunch(_ earlier: LaunchScripts) async throws {
@@ -74,7 +80,7 @@ extension InstructionRunner {
     return state
   }
 
-  /// Retries after connection failures; errors that the host reports are final.
+  /// Runs `work`, retrying after connection failures but not after errors reported by the host.
   private func retrying<Value>(
     _ attempts: Int = attempts, _ work: () async throws -> Value
   ) async throws -> Value {
@@ -95,7 +101,7 @@ extension InstructionRunner {
     }
   }
 
-  /// Returns whether the host reported the error, or the connection failure is permanent.
+  /// Returns whether an error cannot be retried: a command failure or a permanent connection failure.
   func isFinal(_ error: any Error) -> Bool {
     (error as? Diagnostic)?.evidence?.status != nil || context.shells.isPermanentFailure(error)
   }
@@ -114,7 +120,7 @@ extension InstructionRunner {
     }
   }
 
-  /// Takes the next action for a state.
+  /// Polls, restarts, acknowledges or fails a background step, depending on its state.
   ///
   /// - Returns: The next state, or nil if the step has succeeded.
   private func follow(
@@ -140,7 +146,7 @@ extension InstructionRunner {
   ) async throws -> LaunchState {
     var polls = 0
     while remaining > .zero {
-      // Poll more often if the script has a diagnosis, because it may report a cause at any time.
+      // Poll more often if the script has a diagnosis, so that a known error is reported promptly.
       let longest = scripts.launch.diagnosis == nil ? Self.pollSeconds.count - 1 : 1
       let wait = Self.pollSeconds[min(polls, longest)]
       let command = Command.script(
@@ -160,7 +166,7 @@ extension InstructionRunner {
       remedy: "check it with: " + FixCommand.asRoot("systemctl status \(scripts.unit)", on: host))
   }
 
-  /// Marks a success as seen; otherwise the next run could reuse it and skip the step.
+  /// Marks a successful result as collected, so that the next run does not reuse it and skip the step.
   private func acknowledge(_ scripts: LaunchScripts) async throws {
     let command = Command.script(
       ShellScript(scripts.acknowledge, .stopsOnFailure), .change, become: become,
@@ -188,7 +194,7 @@ extension InstructionRunner {
         evidence: evidence(status: nil, state.lines))
     }
     if var failure = scripts.launch.failures?[status] {
-      // After a failed rollback, the first failure does not explain the second, and the remedy is a recovery.
+      // If the rollback also failed, diagnose only the rollback's output, and keep the recovery advice as the remedy.
       let heading = state.lines.lastIndex(of: BackgroundScript.failedRollbackHeading)
       // Ignore notes, which may name a cause that has since been resolved.
       let lines = state.lines.dropFirst(heading ?? 0).filter {

@@ -2,10 +2,10 @@ import HelixModel
 import HelixPlan
 
 extension HookStep {
-  /// Returns the after and after-all hooks that are due and have not completed, in the order of the plan.
+  /// Returns the `after` and `after-all` hooks that still need to run, in plan order.
   static func pending(in outcomes: [(step: Step, outcome: StepOutcome)]) -> [HookStep] {
     let done = Set(outcomes.filter { $0.outcome == .done }.map(\.step.id))
-    // A hook is not due if its before hook never started: there is nothing to undo.
+    // Exclude an `after` hook if its `before` hook never started, because there is nothing to undo.
     let notDue = Set(
       outcomes.map(\.step).filter { step in
         step.id == check(of: step.id.address)

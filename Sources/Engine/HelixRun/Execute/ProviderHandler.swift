@@ -3,7 +3,9 @@ package import HelixPlan
 
 /// Applies the changes of one provider.
 package struct ProviderHandler: Sendable {
-  /// Fills in the secrets and learned values of a text; errors refer to the text by `name`.
+  /// Resolves the secrets and learned values in a template.
+  ///
+  /// Error messages refer to the template by `name`.
   package typealias Fill =
     @Sendable (_ text: TemplateText, _ name: String) async throws ->
     SecretValue

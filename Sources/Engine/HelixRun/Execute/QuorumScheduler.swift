@@ -12,14 +12,18 @@ struct QuorumScheduler {
   private var running: [Int: QuorumTracker.Claim] = [:]
   /// The claims of steps that failed or were interrupted.
   private var failed: [QuorumTracker.GrantedClaim] = []
-  /// The claims held when the running quorum check started, which count against its result; nil between checks.
+  /// The claims held when the current quorum check started; nil between checks.
+  ///
+  /// These claims still count as held when the check's result is evaluated.
   private var heldAtCheckStart: [QuorumTracker.GrantedClaim]?
-  /// The hosts whose steps finished during the quorum check, so that their reported status may be stale.
+  /// The hosts whose reported status may be stale, because their steps finished during the quorum check.
   private var staleHosts: [HostName?] = []
   /// Whether the scheduling state changed during the quorum check.
   private var isOutdated = false
   private(set) var nextCheck = Duration.zero
-  /// The time since which each step has been refused with no other step running that could recover a member.
+  /// The start time of each refused step's quorum timeout.
+  ///
+  /// The timeout advances only while no other step is running, because a running step could recover a member.
   private var refusedSince: [Int: Duration] = [:]
   /// The last reported reason for each waiting step.
   private var reported: [Int: String] = [:]
@@ -50,7 +54,9 @@ extension QuorumScheduler {
     case waits(for: Int)
   }
 
-  /// Requests a claim for the step at `position`; a step that already holds one requests it again for its rollback.
+  /// Requests a claim for the step at `position`.
+  ///
+  /// A failed step requests its claim again before its rollback.
   mutating func request(
     for claim: QuorumTracker.Claim, at position: Int, now: Duration
   ) -> Response {
@@ -76,11 +82,15 @@ extension QuorumScheduler {
   enum Verdict {
     case granted
     case waits(String)
-    /// The claim is refused after waiting this many seconds; nil if waiting could not help.
+    /// The claim is permanently refused.
+    ///
+    /// `timeout` is the number of seconds waited, or nil if waiting could not help.
     case failed(String, timeout: Int?)
   }
 
-  /// Decides a claim from the latest quorum check; a step that finished during the check still counts as running.
+  /// Grants or refuses a claim based on the latest quorum check.
+  ///
+  /// A step that finished during the check still counts as running.
   ///
   /// The wait times out only if `isIdle` is true, because a running step may still recover a member.
   mutating func decide(
@@ -168,7 +178,7 @@ struct QuorumQuery: Sendable {
   let context: RunContext
   let quorum: QuorumCheck
 
-  /// The timeout for each server, so that a hanging server cannot block steps on the others.
+  /// The timeout for each server, so that one unresponsive server cannot block steps on other servers.
   private static let limit: Duration = .seconds(40)
 
   /// Returns the etcd status of each server, omitting servers that fail or time out.

@@ -4,7 +4,9 @@ import HelixPlan
 extension InstructionRunner {
   private static let attempts = 5
   private static let interval: Duration = .seconds(2)
-  /// The timeout of one query, including the login; a host that is shutting down may never respond.
+  /// The timeout for one query, including the login.
+  ///
+  /// A host that is shutting down may never respond.
   private static let queryTimeout: Duration = .seconds(15)
 
   /// Reboots the host and waits until it responds with a new boot ID.
@@ -79,7 +81,7 @@ extension InstructionRunner {
     let command = Command.script(
       ShellScript("cat \(HostPaths.bootID)", .stopsOnFailure), .query, become: become,
       timeout: limit)
-    // A failed query is retried on a new connection, which may take longer than the query itself.
+    // Allow twice the query timeout, because a failed query is retried on a new connection, which can be slow.
     return try await withTimeout(limit * 2, clock: context.clock) {
       plainLines(try await execute(command).output).last ?? ""
     }

@@ -16,7 +16,9 @@ package struct Redactor: Sendable {
   /// The minimum length of a redacted value in bytes; shorter values would match ordinary words.
   private static let minimumLength = 5
 
-  /// Creates a redactor; with `prefixLength` it also finds values that were truncated to at least that many bytes.
+  /// Creates a redactor for the given secrets.
+  ///
+  /// If `prefixLength` is set, a truncated secret is also redacted if at least that many bytes remain.
   package init(values: [(name: String, value: SecretValue)], prefixLength: Int = .max) {
     let forms = values.flatMap { name, value in
       Self.forms(of: value.reveal()).map {
@@ -91,7 +93,7 @@ package struct Redactor: Sendable {
     let lines = text.split(whereSeparator: \.isNewline).map(String.init)
     var forms = Set(base64Forms(of: bytes))
     if let value = argumentValue(in: text) { forms.formUnion([value] + jsonForms(of: value)) }
-    // `plainLines` replaces tabs and trims lines; report.py collapses white space.
+    // Add whitespace variants, because `plainLines` replaces tabs and trims lines, and report.py collapses spaces.
     forms.insert(plainLines(text).joined(separator: "\n"))
     for text in [text] + lines {
       forms.formUnion(plainLines(text))
@@ -106,19 +108,23 @@ package struct Redactor: Sendable {
         forms.insert(String(quoted.dropFirst().dropLast()))
       }
     }
-    // A final line break stays in the output, or two lines would be joined.
+    // Exclude trailing line breaks from the patterns, so that redaction does not join two lines.
     return Set(forms.map { String($0.dropLast(while: \.isNewline)) })
       .filter { $0.utf8.count >= minimumLength }
   }
 
-  /// Returns the value of a secret argument such as `oidc-client-id=VALUE`, which a program may print on its own.
+  /// Returns the VALUE part of a secret argument such as `oidc-client-id=VALUE`.
+  ///
+  /// A program may print the value without the name.
   private static func argumentValue(in text: String) -> String? {
     let halves = text.split(separator: "=", maxSplits: 1).map { String($0) }
     return halves.count == 2 && isPlain(halves[0], and: "-+") && halves[1] != "false"
       ? halves[1] : nil
   }
 
-  /// Returns the value JSON-escaped as by Python and Go, and escaped twice for log messages that quote JSON.
+  /// Returns the value with Python's and Go's JSON escaping.
+  ///
+  /// Doubly escaped variants are included for log messages that quote JSON.
   private static func jsonForms(of text: String) -> [String] {
     func escaped(_ text: String) -> String {
       String(JSONText.write(.text(text)).dropFirst().dropLast())
@@ -189,7 +195,9 @@ struct RedactedOutput {
 }
 
 extension CommandOutput {
-  /// The output without lines that the connection's byte limit may have cut inside a secret.
+  /// The output without its incomplete last lines, if it was truncated.
+  ///
+  /// An incomplete line could end with part of a secret.
   var withoutPartialLines: CommandOutput {
     guard isTruncated else { return self }
     return CommandOutput(

@@ -17,9 +17,13 @@ package struct RunContext: Sendable {
   let nonce: @Sendable () -> String
   /// The identity of this run, which background steps record on hosts.
   let run: RunIdentity
-  /// The fencing token sent with every change, which stops a run that has lost the lock; nil without a cluster.
+  /// The fencing token sent with every change; nil without a cluster.
+  ///
+  /// Hosts use the token to reject a run that has lost the lock.
   let fence: Fence?
-  /// An optional check before each step, in addition to the fence; throws to prevent the step from starting.
+  /// An optional check that runs before each step, in addition to the fence.
+  ///
+  /// If the check throws, the step does not start.
   let permit: (@Sendable () async throws -> Void)?
   /// Prompts the user; returns nil if there is no answer.
   let ask: @Sendable (Question) async -> SecretValue?
@@ -53,7 +57,7 @@ package struct RunContext: Sendable {
   }
 }
 
-/// Values that steps of a run determine for later steps of the same run.
+/// Values read by earlier steps for use by later steps of the same run.
 actor LearnedValues {
   private(set) var values: [LearnedName: String] = [:]
 

@@ -1,9 +1,9 @@
 package import HelixPlan
 
-/// The result of an approved plan, measured against its goals.
+/// The result of applying a plan, used to determine which goals were reached.
 package struct RunOutcome: Sendable {
   package let plan: Plan
-  /// Nil if the plan had no steps to run.
+  /// The summary of the run; nil if the plan had no steps.
   package let summary: RunSummary?
 
   package init(plan: Plan, summary: RunSummary?) {
@@ -26,7 +26,7 @@ package struct RunOutcome: Sendable {
   package func sentence(for goal: Goal) -> String? {
     if isReached(goal) { return goal.reached }
     guard let notStarted = goal.notStarted else { return goal.incomplete }
-    // A step that failed or was interrupted may still have taken effect.
+    // Count failed and interrupted steps as attempted, because they may still have taken effect.
     let isAttempted = (summary?.stepResults ?? []).contains { end in
       switch end.outcome {
       case .done, .failed, .interrupted: notStarted.isFirstStep(end.step)

@@ -5,7 +5,7 @@ import HelixPlan
 struct ReportedOutput {
   private var lines: [String] = []
 
-  /// Returns the lines of a poll that the previous poll did not have.
+  /// Returns the lines that are new since the previous poll.
   mutating func newLines(in polled: [String]) -> [String] {
     defer { lines = polled }
     let overlap = (0...min(lines.count, polled.count)).last {
@@ -26,7 +26,8 @@ extension InstructionRunner {
 
   /// Reports what a background script has printed since the last poll.
   ///
-  /// Hooks report every line. Other scripts report their notes and, while running, their last line.
+  /// For a hook, every line is reported. For other scripts, only progress notes are reported, plus the latest line
+  /// while the script is running.
   func reportOutput(
     of state: LaunchState, _ launch: BackgroundScript, after reported: inout ReportedOutput
   ) async {
@@ -34,7 +35,7 @@ extension InstructionRunner {
     guard count > 0 else { return }
     let lines = Array(await redactor().redacted(lines: state.lines).lastLines.suffix(count))
     if let hook = HookStep(step.id) {
-      // The error quotes the output of a failed hook.
+      // Skip the output of a failed hook, because the error message already quotes it.
       if state.status ?? 0 == 0 { await report(lines, of: hook) }
       return
     }
@@ -51,6 +52,6 @@ extension InstructionRunner {
 }
 
 extension String {
-  /// Whether a line of output is a note, which is reported when it is printed.
+  /// Whether this output line is a progress note, which is shown to the user immediately.
   var isNote: Bool { hasPrefix(Command.notePrefix) }
 }

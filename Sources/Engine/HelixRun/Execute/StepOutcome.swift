@@ -29,7 +29,7 @@ package enum StepOutcome: Hashable, Sendable {
     return why.evidence?.status == BackgroundScript.rolledBackStatus
   }
 
-  /// Returns the reason if the step failed in order to defer its change.
+  /// Returns the deferral reason if the step exited with the deferral status; nil otherwise.
   func deferral(of step: Step) -> Diagnostic? {
     guard case .failed(let why) = self, why.evidence?.status == BackgroundScript.deferredStatus,
       step.mayDefer
@@ -72,9 +72,9 @@ package struct RunSummary: Hashable, Sendable {
   /// The result of every step, in plan order.
   package let stepResults: [StepResult]
   package let seconds: Double
-  /// The hosts whose changes the plan or a step deferred to a later run.
+  /// The hosts whose changes were deferred, at plan time or at run time.
   package var leftOut: [DeferredScope] = []
-  /// The after and after-all hooks that the next run has to complete.
+  /// The `after` and `after-all` hooks that the next run must complete.
   var pendingHooks: [HookStep] = []
   /// The failed steps that deferred their change during the run.
   var deferredSteps: Set<StepID> = []
@@ -97,7 +97,9 @@ extension RunSummary {
     !deferredSteps.isEmpty && failures.count == deferredSteps.count
   }
 
-  /// Records the steps that deferred their change, and adds their hosts and those that depend on them to `leftOut`.
+  /// Records the steps deferred at run time.
+  ///
+  /// The hosts of those steps and of their skipped dependents are added to `deferredScopes`.
   mutating func addDeferrals(in outcomes: [(step: Step, outcome: StepOutcome)]) {
     var found: [DeferredScope] = []
     for (step, outcome) in outcomes {

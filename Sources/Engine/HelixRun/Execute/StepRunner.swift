@@ -5,7 +5,7 @@ import HelixPlan
 struct StepRunner: Sendable {
   let context: RunContext
   let learned: LearnedValues
-  /// References to all secrets of the plan, whose values are redacted from every message.
+  /// The plan's secrets, which are redacted from every message.
   let confidential: [TemplateText]
   let events: any EventSink
 
@@ -67,7 +67,8 @@ extension StepRunner {
 
   /// Returns whether the step's wait conditions are now met.
   ///
-  /// Each is checked once. A host that was unreachable at the timeout gets more time, because it may be booting.
+  /// Each condition is checked once. If the host was unreachable at the timeout, it gets more time, because it may be
+  /// booting.
   private func areConditionsMet(_ step: Step, after failure: Diagnostic) async -> Bool {
     let waits = step.instructions.compactMap { instruction -> Wait? in
       guard case .wait(var wait) = instruction else { return nil }
@@ -137,7 +138,9 @@ extension StepRunner {
       remedy: "check the host's load and logs, then run apply again")
   }
 
-  /// Called only when there is output to show, so most steps never read the secrets for it.
+  /// Builds a redactor for the plan's secrets and learned values.
+  ///
+  /// This is called only when there is output to show, so most steps avoid reading all secrets.
   private func redactor() async -> Redactor {
     let found = await learned.values
     let texts = confidential + found.keys.map { "\(learned: $0)" }
@@ -185,7 +188,9 @@ extension Diagnostic {
     return diagnostic
   }
 
-  /// Returns the failure for a rollback that could lose quorum; a manual rollback is just as unsafe, so none is listed.
+  /// Returns the failure with a note that the rollback was skipped to protect etcd quorum.
+  ///
+  /// No manual rollback is suggested, because it would be just as unsafe.
   func notRolledBack(lackingQuorum message: String, remedy: String) -> Diagnostic {
     var diagnostic = adding(
       "the step was not rolled back because etcd could lose quorum: \(message)")

@@ -1,16 +1,16 @@
 import HelixModel
 import HelixPlan
 
-/// Tracks etcd's voting members for the events of a run.
+/// Counts etcd's voting members for display in run events.
 ///
-/// It sends no query of its own, and no decision depends on it. Between two quorum checks it follows the steps, so it
-/// does not detect a member that fails for another reason.
+/// The counter sends no queries and does not affect scheduling. Between quorum checks it updates the counts from step
+/// outcomes, so it misses members that fail for unrelated reasons.
 struct VoterCounter {
   private var tracker: QuorumTracker
   private var hasChecked = false
-  /// The nodes whose member a running step can stop.
+  /// The nodes whose etcd member may be stopped by a running step.
   private var changing: Set<String> = []
-  /// The nodes whose step has failed without a rollback since the last quorum check.
+  /// The nodes on which a step failed since the last quorum check and was not rolled back.
   private var failed: Set<String> = []
 
   init(seats: [QuorumCheck.Server]) { tracker = QuorumTracker(seats: seats) }

@@ -7,7 +7,7 @@ extension InstructionRunner {
   /// The minimum timeout of one check, which also applies to the final check at the deadline.
   private static let minCheckTimeout: Duration = .seconds(15)
   private static let diagnosisTimeout: Duration = .seconds(15)
-  /// The grace period in seconds after an unreachable host responds again, because it may have just booted.
+  /// The extra seconds to wait after an unreachable host responds again, because the host may have just booted.
   static let reconnectGracePeriod = 120
   /// The delay before a wait reports its remaining time.
   private static let statusDelay: Duration = .seconds(30)
@@ -123,7 +123,7 @@ struct WaitPolicy {
 
   private let interval: Duration
   private let backsOff: Bool
-  /// The sum of the pauses after failed checks, and its value at the last diagnosis.
+  /// The total time spent pausing after failed checks.
   private var waited = Duration.zero
   private var waitedAtDiagnosis = Duration.zero
   private var connectionFailures = 0
@@ -176,7 +176,7 @@ struct WaitPolicy {
     finding = found
   }
 
-  /// Returns an urgent finding, once for each cause.
+  /// Returns the current finding if it is urgent and its cause has not been reported as urgent yet.
   mutating func takeUrgentFinding() -> TimeoutDiagnosis.Finding? {
     guard let finding, finding.isUrgent, urgentCauses.insert(finding.knownError.cause).inserted
     else {
@@ -186,7 +186,7 @@ struct WaitPolicy {
     return finding
   }
 
-  /// Returns the finding of the last two diagnoses, once for each cause.
+  /// Returns the current finding if two consecutive diagnoses found it and it has not been reported yet.
   mutating func takePersistentFinding() -> TimeoutDiagnosis.Finding? {
     guard isPersistent, let finding, reportedCauses.insert(finding.knownError.cause).inserted else {
       return nil

@@ -5,7 +5,7 @@ enum FullDisk {
   /// Returns the reason and the fix if the command's error output reports ENOSPC.
   static func diagnosis(_ errors: [String], on host: HostName) -> (reason: String, remedy: String?)?
   {
-    // inotify_add_watch(2) also fails with ENOSPC, which systemctl reports about a "directory watch".
+    // Ignore systemctl's "directory watch" errors: inotify_add_watch(2) also fails with ENOSPC.
     let isFull = errors.contains { $0.contains("No space left on device") && !$0.contains("watch") }
     guard isFull else { return nil }
     return (

@@ -3,7 +3,7 @@ import HelixSystem
 
 /// Withholds rejected sudo passwords from Ansible, which would retry them on every host and for every task.
 extension HostShells {
-  /// The variable that names the file with the password of `--ask-become-pass`.
+  /// The environment variable with the path of the `--ask-become-pass` password file.
   package static let becomePasswordFile = "ANSIBLE_BECOME_PASSWORD_FILE"
 
   /// Checks the sudo passwords of these hosts; call it before Ansible runs on them.
@@ -17,7 +17,7 @@ extension HostShells {
       for await name in group {
         if let name { unconfirmed[name] = nil }
       }
-      // Ansible may reach a host that was unreachable here, or delegate a task to a host outside its plays.
+      // Block rejected passwords on unchecked hosts too. Ansible may still reach those hosts or delegate tasks to them.
       for (name, password) in unconfirmed { await sudoPasswords.blockIfRefused(password, on: name) }
     }
   }
@@ -27,9 +27,10 @@ extension HostShells {
     return (try? await shell(to: name).run(Command(":", become: user, effect: .query))) != nil
   }
 
-  /// Returns Ansible's environment without a refused password, and with the hosts where it must not run sudo.
+  /// Returns the environment for Ansible, omitting a rejected sudo password.
   ///
-  /// Ansible reads the passwords in the inventory itself, so report.py has to block those hosts.
+  /// The environment also lists the hosts where sudo must not run. Ansible reads inventory passwords directly, so
+  /// report.py has to block those hosts.
   func ansibleEnvironment() async -> ExtraEnvironment {
     var environment = ansible
     if let password = ansible.files[Self.becomePasswordFile],

@@ -33,7 +33,7 @@ package struct HostShells: Sendable {
   /// - Throws: A `Diagnostic` if the host is unreachable or not in the inventory.
   package func shell(to name: HostName) async throws -> any Shell {
     if let host = hosts[name] {
-      // Invalid settings were replaced by defaults, which may lead to another machine or user.
+      // Refuse to connect with invalid settings. Their fallback defaults could select the wrong machine or user.
       if let problem = host.connectionProblems.first { throw problem }
       guard host.isLocal else { return try await remote.shell(to: host) }
       return LocalShell(
@@ -47,7 +47,7 @@ package struct HostShells: Sendable {
     }
   }
 
-  /// The login and sudo passwords of all hosts, including those that the user typed.
+  /// The login and sudo passwords of all hosts, including passwords entered interactively.
   package var passwords: [SecretValue] {
     hosts.values.flatMap { [$0.connection.password, $0.connection.becomeMethod.password] }
       .compactMap(\.self)
@@ -58,12 +58,14 @@ package struct HostShells: Sendable {
     try? await shell(to: name).close()
   }
 
-  /// Returns the user to run scripts as: `user`, except on the controller, where the operator has not requested root.
+  /// Returns the user to run scripts as on a host.
+  ///
+  /// Scripts on the controller never switch users, because the operator has not requested root there.
   package func become(on name: HostName, as user: Become = .root) -> Become {
     isController(name) ? .never : user
   }
 
-  /// Returns whether retrying after this connection error cannot succeed.
+  /// Returns whether a connection error is permanent, so that a retry would fail too.
   func isPermanentFailure(_ error: any Error) -> Bool {
     (error as? Diagnostic).map(isPermanent) ?? false
   }
@@ -74,7 +76,9 @@ package struct HostShells: Sendable {
       name, address: hosts[name].flatMap { $0.secretAddress == nil ? $0.connection.address : nil })
   }
 
-  /// Converts a connection error to a diagnostic for the host; redacts the host's own secrets and `secrets`.
+  /// Converts a connection error to a diagnostic for the host.
+  ///
+  /// The host's secret address and user name are redacted, along with `secrets`.
   func connectionError(
     of name: HostName, _ error: any Error, secrets: [(name: String, value: SecretValue)] = []
   ) -> Diagnostic {

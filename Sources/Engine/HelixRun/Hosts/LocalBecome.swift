@@ -25,7 +25,10 @@ struct LocalCall {
 struct LocalBecome {
   let escalation: PrivilegeEscalation
   private let prompt: String
-  /// The line that marks the start of the command's stderr, and that separates the password from its stdin.
+  /// A unique delimiter line.
+  ///
+  /// On stderr, it marks the start of the command's output. On stdin, it separates the password from the command's
+  /// input.
   private let marker: String
 
   init(_ escalation: PrivilegeEscalation, nonce: String = randomNonce()) {
@@ -36,9 +39,11 @@ struct LocalBecome {
 
   private static let newline = UInt8(ascii: "\n")
 
-  /// Tries the password alone, because sudo would read any further input as more attempts.
+  /// A call that only verifies the password.
   ///
-  /// The pipe is reopened for writing too, so that sudo never reads the end of its input.
+  /// It sends no other input, because sudo would treat that input as further password attempts.
+  ///
+  /// The stdin pipe is reopened for reading and writing, so that sudo never sees end-of-file.
   var passwordCheck: LocalCall {
     let password = escalation.withholdsPassword ? nil : escalation.password
     return LocalCall(
@@ -47,10 +52,12 @@ struct LocalBecome {
       input: password.map { $0.reveal() + [Self.newline] } ?? [])
   }
 
-  /// Wraps the command to run as the other user; if sudo may prompt, `passwordCheck` must have passed.
+  /// Wraps the command to run as the target user.
   ///
-  /// sudo reads the password from the command's input, or leaves it there if it needs none. So the input is
-  /// skipped up to the marker.
+  /// If sudo may prompt, `passwordCheck` must succeed first.
+  ///
+  /// The password is sent on stdin, but sudo leaves it unread if no password is required. The wrapper therefore
+  /// discards stdin up to the marker.
   func call(_ command: Command) -> LocalCall {
     var call = LocalCall(command)
     var escalation = escalation
@@ -72,14 +79,14 @@ struct LocalBecome {
     return call
   }
 
-  /// Returns the command's own output, or the reason why it did not start.
+  /// Returns the wrapped command's output, or the reason that privilege escalation failed.
   func result(_ output: CommandOutput) -> Result<CommandOutput, BecomeProblem> {
     if let start = output.errors.firstRange(of: "\(marker)\n") {
       var own = output
       own.errors = String(output.errors[start.upperBound...])
       return .success(own)
     }
-    // A denial quotes the whole command, which starts with the marker.
+    // Cut the message at the marker, because a denial from sudo quotes the whole wrapped command.
     let end = output.errors.firstRange(of: marker)?.lowerBound ?? output.errors.endIndex
     let lines = plainLines(String(output.errors[..<end]))
     return .failure(

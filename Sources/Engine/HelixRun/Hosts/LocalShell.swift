@@ -158,7 +158,7 @@ extension LocalShell {
         throw error.diagnostic("cannot pass a secret to a child process")
       }
     }
-    // Scripts parse the messages of the programs that they run.
+    // Force English messages, because scripts parse the output of other programs.
     return ProgramEnvironment(
       Self.inheritedVariables.compactMap { name in
         getenv(name).map { "\(name)=\(String(cString: $0))" }

@@ -1,7 +1,7 @@
 import Glibc
 import HelixModel
 
-/// The clock of a run; tests provide their own.
+/// The clock used by a run, which tests can replace.
 package protocol RunClock: Sendable {
   /// The monotonic time since an arbitrary, fixed origin.
   var now: Duration { get }

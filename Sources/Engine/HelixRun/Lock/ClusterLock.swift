@@ -18,10 +18,14 @@ package struct ClusterLock: Sendable {
   /// The hosts passed with `--lost`.
   private let lost: [String]
 
-  /// The maximum number of attempts when concurrent runs take the chosen run number first.
+  /// The maximum number of attempts to acquire the lock.
+  ///
+  /// An attempt is retried if a concurrent run takes the chosen run number first.
   private static let attempts = 5
 
-  /// Creates the lock for a run; `others` are the other hosts it may change, of which `agents` belong to the cluster.
+  /// Creates the lock for a run.
+  ///
+  /// `others` lists the non-server hosts that the run may change. `agents` lists the cluster's agent nodes.
   package init(
     cluster: String, servers: [HostName], agents: [HostName], others: [HostName],
     lost: [String] = [], shells: HostShells, run: RunIdentity, clock: any RunClock = SystemClock(),
@@ -69,7 +73,7 @@ package struct ClusterLock: Sendable {
     var acquisition = Acquisition(
       number: lockState.highest + 1, overriding: Array(Set(exitedHolders.map(\.run.id))).sorted())
     do {
-      // Every run tries the same server first, so that concurrent runs cannot split the copies and all fail.
+      // Lock one server first. All runs use the same order, so concurrent runs cannot each end up with a minority.
       var rest = reachable[...]
       while acquisition.granted.isEmpty, acquisition.isUncontested, let first = rest.popFirst() {
         try await acquire(&acquisition, on: [first])
@@ -95,13 +99,15 @@ extension ClusterLock {
   /// The progress of one attempt to acquire the lock.
   private struct Acquisition {
     let number: Int
-    /// The IDs of runs whose processes have exited, so that their copies can be overridden.
+    /// The IDs of exited runs, whose copies of the lock may be overridden.
     let overriding: [String]
-    /// The servers that were sent a request; a server may have granted it even if the response was lost.
+    /// The servers that were sent a lock request.
+    ///
+    /// A server may have granted the request even if its response was lost.
     var requested: [HostName] = []
-    /// The request time for each server that granted its copy.
+    /// The time of the lock request, for each server that granted the lock.
     var granted: [HostName: Duration] = [:]
-    /// Another run that holds a copy, if any.
+    /// Another run that holds the lock on one of the servers, if any.
     var holder: LockHolder?
     var hasStaleNumber = false
     var errors: [Diagnostic] = []
@@ -129,7 +135,7 @@ extension ClusterLock {
     try Task.checkCancellation()
   }
 
-  /// Releases the copies of a failed attempt; returns nil if the attempt can be retried.
+  /// Releases the locks acquired by a failed attempt, and returns nil if the attempt can be retried.
   ///
   /// - Throws: An `AcquireError` with the current holder or the servers' errors.
   private func withdraw(_ acquisition: Acquisition, _ lockState: LockState) async throws
@@ -147,7 +153,9 @@ extension ClusterLock {
 }
 
 extension LockService {
-  /// Releases copies, even if the task was cancelled; a copy on an unreachable server expires.
+  /// Releases the lock on the given servers, even if the task was cancelled.
+  ///
+  /// On an unreachable server, the lock is left to expire.
   ///
   /// - Returns: The servers that did not confirm the release.
   @discardableResult

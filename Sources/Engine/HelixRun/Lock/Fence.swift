@@ -5,7 +5,7 @@ import HelixPlan
 ///
 /// Every change carries its run number, and a host that has seen a higher number rejects the change.
 package struct Fence: Hashable, Sendable {
-  /// The run number, which is one higher than that of any earlier run.
+  /// The run number, which is the highest earlier run number plus one.
   package let number: Int
   /// The owner of the run, for messages.
   let who: String
@@ -13,19 +13,23 @@ package struct Fence: Hashable, Sendable {
   /// The hosts of the cluster.
   let members: Set<HostName>
 
-  /// The exit status with which a host refuses a run, because it has seen a newer one.
+  /// The exit status that a host returns if it has already seen a newer run.
   static let rejectedStatus = 87
 
-  /// The first word of the line with the number and the owner of the newer run.
+  /// The prefix of the output line that reports the newer run's number and owner.
   private static let marker = "helix-fence"
 
-  /// Returns the path of the fence file; a non-member host has one per cluster, because their numbers are unrelated.
+  /// Returns the path of a host's fence file.
+  ///
+  /// A host outside the cluster has one file per cluster, because each cluster numbers its runs separately.
   func path(on host: HostName) -> String {
     members.contains(host)
       ? LockQuery.fence : "\(LockQuery.fence)-\(slug(cluster))-\(shortDigest(cluster))"
   }
 
-  /// Returns the prefix for scripts that may change the host, which exits if the host has seen a newer run.
+  /// Returns shell code that exits if the host has seen a newer run.
+  ///
+  /// Prepend it to every script that may change the host.
   func prefix(on host: HostName) -> String {
     """
     \(Self.function)

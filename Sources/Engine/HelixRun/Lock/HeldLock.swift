@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixPlan
 
-/// A lock that a run holds: renewed in the background until it is released or lost.
+/// An acquired cluster lock, renewed in the background until it is released or lost.
 package actor HeldLock {
   /// The fencing token that the run sends with every change.
   package nonisolated let fence: Fence
@@ -13,7 +13,7 @@ package actor HeldLock {
   private nonisolated let service: LockService
   /// The request time of the last successful acquisition or renewal on each server.
   private var renewedAt: [HostName: Duration]
-  /// The new holder of each lost copy; the value is nil if the copy was only removed.
+  /// The new holder on each server where the lock was lost; the value is nil if the lock was only removed.
   private var lostTo: [HostName: LockHolder?] = [:]
   /// The last time at which this process was known to be running.
   private var lastHeartbeat: Duration
@@ -23,9 +23,13 @@ package actor HeldLock {
   private var lossHandlers: [@Sendable () -> Void] = []
 
   private static let renewalInterval: Duration = .seconds(10)
-  /// The local validity of a renewal; shorter than the TTL, so that it ends before another run can acquire the lock.
+  /// The time for which this process treats a renewal as valid.
+  ///
+  /// It is shorter than the TTL, so the lease ends before another run can acquire the lock.
   private static let leaseDuration: Duration = .seconds(LockService.timeToLive - 5)
-  /// A longer gap between heartbeats means that the machine was asleep or the process was stopped.
+  /// The longest normal gap between heartbeats.
+  ///
+  /// A longer gap means that the machine was asleep or the process was stopped.
   private static let maxHeartbeatGap: Duration = .seconds(25)
 
   init(
@@ -70,7 +74,7 @@ package actor HeldLock {
       }
   }
 
-  /// Stops the renewals, releases every copy, and warns about those that may remain.
+  /// Stops the renewals and releases the lock, with a warning if a server does not confirm the release.
   package func release() async {
     renewals?.cancel()
     await renewals?.value
@@ -85,7 +89,9 @@ package actor HeldLock {
 }
 
 extension HeldLock {
-  /// Renews one server's copy periodically; each server has its own task, so that a hang does not delay the others.
+  /// Renews the lock on one server periodically.
+  ///
+  /// Each server has a separate task, so that an unresponsive server does not delay other renewals.
   private nonisolated func keepRenewing(on server: HostName) async {
     while !Task.isCancelled {
       await renew(on: server)
@@ -135,7 +141,7 @@ extension HeldLock {
     lastHeartbeat = now
   }
 
-  /// Updates `loss` with the run that acquired the lock during the suspension, if there is one.
+  /// Updates `lossReason` if another run acquired the lock while this process was suspended.
   private func findSuccessor() async {
     let lockState = try? await withTimeout(LockService.scriptTimeout, clock: service.clock) {
       [service] in
@@ -156,7 +162,7 @@ extension HeldLock {
     return newest.count < service.majority ? nil : newest[service.majority - 1] + Self.leaseDuration
   }
 
-  /// Marks the lock as lost if the run no longer holds a majority of the copies.
+  /// Marks the lock as lost if the run no longer holds it on a majority of the servers.
   private func checkMajority() {
     guard loss == nil, !Task.isCancelled else { return }
     let now = service.clock.now

@@ -23,7 +23,7 @@ extension LockService {
     let errors = missing.compactMap { lockState.connectionErrors[$0] }
     let denying = missing.filter { lockState.connectionErrors[$0]?.isAccessDenied == true }
     let offline = missing.filter { !denying.contains($0) }
-    // With access to these servers, the lock would have its quorum.
+    // Report an access problem if the servers that denied access would complete the majority.
     if !denying.isEmpty, servers.count - offline.count >= majority {
       // Unknown host keys have already been reported, together with their fix.
       let unreported = errors.first { $0.isAccessDenied && !$0.isReported }
@@ -55,7 +55,7 @@ extension LockService {
       ] + errors)
   }
 
-  /// Returns the error for reachable servers on which acquiring the lock failed.
+  /// Returns the error for too many failed lock requests on reachable servers.
   func serversFailed(_ errors: [Diagnostic]) -> ClusterLock.AcquireError {
     .unreachable(
       [
@@ -66,7 +66,9 @@ extension LockService {
       ] + errors)
   }
 
-  /// Returns the diagnostic for a lost lock; `suspension` is the duration of a suspension of this process.
+  /// Returns the diagnostic for a lost lock.
+  ///
+  /// `suspension` is the time for which this process was suspended, if any.
   func lossDiagnostic(
     kept: [HostName], to newHolder: LockHolder?, taken: [HostName],
     after suspension: Duration? = nil
@@ -98,7 +100,7 @@ extension LockService {
       remedy: "run apply again when no other run holds the lock; to check it: helix-infra status")
   }
 
-  /// Returns the warning for copies that may remain after the run.
+  /// Returns a warning that the lock may still be held on `hosts` after the run.
   func notReleased(on hosts: [HostName]) -> Diagnostic {
     Diagnostic(
       "could not release the lock on cluster \(cluster)",

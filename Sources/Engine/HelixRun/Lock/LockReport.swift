@@ -23,7 +23,7 @@ package struct LockReport: Sendable {
     servers.compactMap { if case .unreachable(let why) = $0.answer { why } else { nil } }
   }
 
-  /// The holders of all copies, whether active or not.
+  /// The lock holder on each server, including inactive holders.
   package var holders: [LockHolder] {
     servers.compactMap { if case .reachable(let lock) = $0.answer { lock.holder } else { nil } }
   }
@@ -66,7 +66,7 @@ extension ClusterLock {
     return LockReport(servers: servers, majority: service.majority, highest: lockState.highest)
   }
 
-  /// Removes the copies of the holders in `report`, and fences off all earlier runs on every reachable host.
+  /// Removes the locks listed in `report`, and fences off all earlier runs on every reachable host.
   ///
   /// - Returns: The servers on which the lock was removed, and any errors.
   package func remove(_ report: LockReport) async -> (done: [HostName], faults: [Diagnostic]) {
@@ -102,7 +102,7 @@ extension ClusterLock {
     }
   }
 
-  /// Raises a host's fence, to block the old run until the next run sends its own number.
+  /// Raises a host's fence number, so that the old run is blocked even before the next run reaches the host.
   private func raiseFence(_ number: Int, on host: HostName) async -> Diagnostic? {
     let fence = service.fence(number).prefix(on: host)
     do {

@@ -6,7 +6,7 @@ enum LockScripts {
   private static let library = ScriptLibrary(
     "lock-change.sh", PackageResources.lock_change_sh, using: [LockQuery.library(), .atomicWrite])
 
-  /// Acquires a copy that is free, expired, or held by a run in `overriding`.
+  /// Returns a script that acquires a server's lock if it is free, expired, or held by a run in `overriding`.
   static func take(number: Int, run: RunIdentity, overriding: [String]) -> String {
     renderScript(
       PackageResources.lock_take_sh,
@@ -16,7 +16,7 @@ enum LockScripts {
       ], using: [library])
   }
 
-  /// Renews a copy, and fences off older runs.
+  /// Returns a script that renews a server's lock and fences off older runs.
   static func renew(number: Int, run: RunIdentity) -> String {
     renderScript(
       PackageResources.lock_renew_sh,
@@ -27,7 +27,9 @@ enum LockScripts {
       using: [library])
   }
 
-  /// Releases a copy; if the run held the lock and may have made changes, its number remains the fence.
+  /// Returns a script that releases a server's lock.
+  ///
+  /// If `wasHeld` is true, the run may have made changes, so its number is kept as the fence.
   static func release(number: Int, run: RunIdentity, wasHeld: Bool) -> String {
     renderScript(
       PackageResources.lock_release_sh,
@@ -36,7 +38,9 @@ enum LockScripts {
     )
   }
 
-  /// Removes the copy of `holder`, which may be empty, and fences off every number below `number`.
+  /// Returns a script that removes the lock held by `holder` and fences off all runs below `number`.
+  ///
+  /// `holder` is empty if the lock is expected to be free.
   static func remove(holder: String, number: Int, by run: RunIdentity) -> String {
     renderScript(
       PackageResources.lock_remove_sh,
@@ -44,7 +48,7 @@ enum LockScripts {
     )
   }
 
-  /// The lines of the holder file that do not depend on the server's clock.
+  /// Returns the contents of the holder file, except for the lines that depend on the server's clock.
   private static func holder(_ number: Int, _ run: RunIdentity) -> String {
     [
       "run \(run.id)", "number \(number)", "user \(run.user)", "host \(run.host)",

@@ -6,7 +6,7 @@ struct LockService: Sendable {
   let cluster: String
   /// All servers of the cluster, in the inventory's order.
   let servers: [HostName]
-  /// The other hosts, whose fence numbers are also considered when choosing a run number.
+  /// The non-server hosts, whose fence numbers are also considered when choosing a run number.
   let others: [HostName]
   let members: Set<HostName>
   let shells: HostShells
@@ -14,9 +14,11 @@ struct LockService: Sendable {
   let clock: any RunClock
   let warn: @Sendable (Diagnostic) -> Void
 
-  /// The time in seconds for which a copy stays valid after a renewal.
+  /// The number of seconds that a server's lock stays valid after a renewal.
   static let timeToLive = 60
-  /// The timeout of a lock script, which spends at most half of it waiting for a concurrent script.
+  /// The timeout for a lock script.
+  ///
+  /// A script waits at most half of this time for a concurrent script.
   static let scriptTimeout: Duration = .seconds(10)
   /// The time to wait for the remaining hosts after a majority of the servers has responded.
   private static let gracePeriod: Duration = .seconds(3)

@@ -39,14 +39,18 @@ enum LocalProcess {
     return startTime != fields[2]
   }
 
-  /// The PID namespace; containers share the machine's boot ID but have their own PIDs.
+  /// The PID namespace of this process.
+  ///
+  /// It distinguishes containers, which share the machine's boot ID but have separate PIDs.
   private static var pidNamespace: String? {
     var text = [UInt8](repeating: 0, count: 128)
     let count = readlink("/proc/self/ns/pid", &text, text.count)
     return count > 0 ? String(decoding: text.prefix(count), as: UTF8.self) : nil
   }
 
-  /// Returns the start time from field 22 of `stat`; the name in field 2 may contain any character, even parentheses.
+  /// Returns the start time of a process, from field 22 of `/proc/PID/stat`.
+  ///
+  /// Parsing starts at the last parenthesis, because the name in field 2 may contain any character.
   private static func startTime(of pid: pid_t) -> String? {
     guard let line = firstLine(of: "/proc/\(pid)/stat"), let name = line.lastIndex(of: ")") else {
       return nil

@@ -3,7 +3,9 @@ package import HelixPlan
 
 /// Decides whether a difference comes from the user's files or from the host.
 extension AppliedState {
-  /// Sets the origin of each change, except for the given resource types; `sources` is the digest of all source files.
+  /// Sets the origin of each change, except for the given resource types.
+  ///
+  /// `sources` is the digest of all source files.
   package func attribute(_ plan: inout Plan, sources: String, except types: Set<String>) {
     let steps = plan.stepsByID
     var changedInFiles: Set<ResourceAddress> = []
@@ -12,7 +14,7 @@ extension AppliedState {
       let origin = self.origin(of: change, steps, sources: sources)
       let mayBeRotation = Self.mayBeRotation(change, steps)
       if origin == .files || mayBeRotation { changedInFiles.insert(change.address) }
-      // A change that depends on an edit of the source files may be caused by that edit.
+      // Do not report drift if the change depends on an edited resource, because that edit may be the cause.
       let followsEdit = change.steps.contains { id in
         steps[id]?.after.contains { changedInFiles.contains($0.address) } ?? false
       }
@@ -22,7 +24,9 @@ extension AppliedState {
     }
   }
 
-  /// Returns whether a rotated secret could explain a changed field; records cover secret names, not values.
+  /// Returns whether a rotated secret could explain a changed field.
+  ///
+  /// The applied state cannot detect a rotation, because it covers only secret names.
   private static func mayBeRotation(_ change: Change, _ steps: [StepID: Step]) -> Bool {
     let instructions = change.steps.flatMap { steps[$0]?.instructions ?? [] }
     guard change.action == .update,
@@ -33,15 +37,18 @@ extension AppliedState {
       if let before = field.before {
         return before.contains("‹") || field.name == FieldChange.fingerprint
       }
-      // No old value means a missing key in a Kubernetes Secret, but for a file only that the value was not read.
+      // The field has no old value. For a Kubernetes Secret, the key is missing, so this is not a rotation. For a file,
+      // the value was just not read.
       guard case .write = writing else { return false }
       return true
     }
   }
 
-  /// Whether a diff replaces only lines with a placeholder such as `‹redacted›`, or one for the whole content.
+  /// Returns whether a diff replaces only lines containing a placeholder such as `‹redacted›`.
+  ///
+  /// A single placeholder for the whole content also counts.
   private static func replacesOnlyPlaceholders(_ diff: String) -> Bool {
-    // The redacted copy of a file may lack its comments.
+    // Ignore comment lines, because the redacted copy of a file may lack them.
     let lines = diff.split(separator: "\n").filter { !$0.hasPrefix("+#") && !$0.hasPrefix("-#") }
     let removed = lines.filter { $0.hasPrefix("-") }
     if removed.count == 1, removed[0].hasPrefix("-‹") { return true }
@@ -53,12 +60,12 @@ extension AppliedState {
   private func origin(
     of change: Change, _ steps: [StepID: Step], sources: String
   ) -> Change.Origin? {
-    // Ansible's tasks have no steps, and no state that a host could record.
+    // Skip changes without steps, such as Ansible tasks, because hosts record no state for them.
     guard !change.steps.isEmpty, let host = Self.host(of: change, steps), let known = known[host],
       known[Self.unsettled] == nil
     else { return nil }
     let hasSameFiles = known[Self.sources] == sources
-    // Another build may derive another desired state from the same files.
+    // Compare the build too, because a different build may derive a different desired state from the same files.
     if hasSameFiles, known[Self.buildKey] == build { return .host }
     let recorded = Self.fields(of: change, steps).filter { known[$0.key] != nil }
     guard !recorded.isEmpty else { return nil }

@@ -2,14 +2,18 @@ import Glibc
 package import HelixModel
 package import HelixPlan
 
-/// The last applied state as recorded on the hosts, which distinguishes edits of the source files from drift.
+/// The last applied state, as recorded on the hosts.
+///
+/// It is used to distinguish source file edits from drift.
 ///
 /// A host records a digest of each field that a run has changed. After a run that leaves no pending changes, it also
 /// records the digest of all source files and the build of helix-infra.
 package struct AppliedState: Sendable {
   private static let path = "\(HostPaths.state)/applied"
   static let sources = "sources"
-  /// The key that marks intentional drift, such as after a restore, until a run repairs the host.
+  /// The key that marks a host as intentionally out of sync, for example after a restore.
+  ///
+  /// The key is removed when a run repairs the host.
   static let unsettled = "unsettled"
   static let buildKey = "build"
 
@@ -23,7 +27,9 @@ package struct AppliedState: Sendable {
   package private(set) var known: [HostName: [String: String]] = [:]
   /// The hosts on which the login user cannot become root, and so cannot store the state.
   private var withoutRoot: Set<HostName> = []
-  /// Scripts that write the feature records missing on each host; they are not part of the plan.
+  /// The script for each host that writes its missing feature records.
+  ///
+  /// These scripts are not part of the plan.
   package var missingRecords: [HostName: String] = [:]
 
   package static let request = FactRequest(
@@ -46,11 +52,13 @@ package struct AppliedState: Sendable {
     change.address.host ?? change.steps.first.flatMap { steps[$0]?.host }
   }
 
-  /// Returns the digest of each desired field; a field with a diff uses all the content that the change writes.
+  /// Returns the digest of each field's desired value.
+  ///
+  /// For a field with a diff, the digest covers all content written by the change.
   static func fields(of change: Change, _ steps: [StepID: Step]) -> [String: String] {
     let written = change.steps.flatMap { steps[$0]?.instructions ?? [] }
       .compactMap { $0.content?.displayText }.joined()
-    // Without written content, every diff would have the same digest.
+    // Skip diff fields if the change writes no content, because they would all have the same digest.
     return Dictionary(
       change.fields.filter { $0.diff == nil || !written.isEmpty }.map { field in
         let value = field.diff == nil ? field.after ?? "" : written
@@ -66,7 +74,9 @@ extension Plan {
 }
 
 extension AppliedState {
-  /// Runs the scripts of `missingRecords`; after a failure, the next run finds the same record missing.
+  /// Runs the scripts in `missingRecordScripts`.
+  ///
+  /// Failures are ignored, because the next run detects the missing record again.
   package func writeMissingRecords(_ shells: HostShells, fence: Fence?) async {
     await withTaskGroup(of: Void.self) { group in
       for (host, text) in missingRecords {
@@ -79,9 +89,9 @@ extension AppliedState {
     }
   }
 
-  /// The records after a command that made the hosts differ from the files on purpose, such as a restore.
+  /// The records to store after a command, such as a restore, intentionally leaves the hosts out of sync.
   ///
-  /// The fields are kept, because the run that repairs a host records only those that it changes.
+  /// Field digests are kept, because the run that repairs a host records only the fields it changes.
   package var unsettledRecords: [HostName: [String: String]] {
     known.filter { !$0.value.isEmpty }.mapValues { record in
       record.filter { $0.key != Self.sources }.merging([Self.unsettled: "1"]) { _, new in new }
@@ -118,7 +128,9 @@ extension AppliedState {
     return records
   }
 
-  /// Writes the records that have changed; ignores failures, which only leave the next plan without origin labels.
+  /// Writes the changed records to the hosts.
+  ///
+  /// Failures are ignored, because their only effect is that the next plan lacks origin labels.
   package func store(
     _ records: [HostName: [String: String]], _ shells: HostShells, fence: Fence?
   ) async {

@@ -27,13 +27,13 @@ package struct ObservationScript: Sendable {
 
   /// Returns the script, which must be sent only on stdin because its first line contains the fingerprint key.
   ///
-  /// `now` is the controller's time in seconds since 1970. Hosts that are queried at different times can be compared
-  /// by their clock offset from it.
+  /// `now` is the controller's time in seconds since 1970. Each host's clock offset from `now` can be compared even if
+  /// the hosts are queried at different times.
   package func text(key: SecretValue, now: Int64) -> SecretValue {
     let keyWord = shellQuoted(String(decoding: key.reveal(), as: UTF8.self))
     let script =
       [
-        // Unset first: a variable that the login exported would stay exported.
+        // Unset the key variable first. If the login shell exported it, the key would be exported too.
         "set +a; unset \(FactPrelude.keyVariable); \(FactPrelude.keyVariable)=\(keyWord); "
           + "helix_whole=\(nonce)",
         "\(FactPrelude.nowVariable)=\(now)",
@@ -46,7 +46,9 @@ package struct ObservationScript: Sendable {
     return SecretValue(script.joined(separator: "\n"))
   }
 
-  /// The script lines for facts that have their own command; facts with the same setup share a subshell.
+  /// The script lines for facts with individual commands.
+  ///
+  /// Facts with the same setup share a subshell.
   private var singleFacts: [String] {
     let single = requests.enumerated().filter { $0.element.together == nil }
     return single.map(\.element.setup).uniqued().flatMap { setup in
@@ -63,7 +65,7 @@ package struct ObservationScript: Sendable {
     pieces.reduce(script) { $0.replacing("\($1)\n", with: "") }
   }
 
-  /// The script lines for programs that gather several facts each.
+  /// The script lines for batched facts.
   private var combinedFacts: [String] {
     var lines: [String: [String]] = [:]
     for (index, request) in requests.enumerated() {
@@ -139,7 +141,7 @@ extension ObservationScript {
 extension FactRequest {
   /// Whether the request computes checksums of files that a plan may write.
   ///
-  /// The requests of `helix-infra facts` do not, so they also work without sha256sum.
+  /// This is false for `helix-infra facts`, so that command also works without sha256sum.
   package var comparesFiles: Bool {
     command.contains("sha256sum <\"") || command.contains("helix_fingerprint <")
   }
@@ -148,7 +150,7 @@ extension FactRequest {
 /// The output of each fact, parsed from between the nonce lines and keyed by request index.
 private struct Frames {
   private(set) var answers: [Int: FactAnswer] = [:]
-  /// The content of the other nonce lines, such as `done`.
+  /// The nonce lines that do not end a fact, such as `done`.
   private(set) var markers: Set<String> = []
 
   init(_ output: String, nonce: String) {

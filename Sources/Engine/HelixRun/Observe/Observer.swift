@@ -15,7 +15,9 @@ package struct Observer: Sendable {
   private let nonce: @Sendable () -> String
   private let events: any EventSink
 
-  /// Creates an observer with a per-host `timeout`, a `nonce` generator for frames, and the fingerprint `key`.
+  /// Creates an observer.
+  ///
+  /// `timeout` applies per host, `nonce` generates output delimiters, and `key` is the fingerprint key.
   package init(
     shells: HostShells, key: SecretValue, timeout: Duration = .seconds(120),
     clock: any RunClock = SystemClock(), nonce: @escaping @Sendable () -> String = randomNonce,
@@ -86,7 +88,7 @@ extension Observer {
     to requests: [FactRequest], on host: HostName, as user: Become, _ shell: any Shell
   ) async throws -> [FactID: FactAnswer] {
     let script = ObservationScript(requests, nonce: nonce())
-    // Another user's processes can read this input, so they get the key only if a fact needs it.
+    // Send the key to a non-root user only if a fact needs it, because that user's processes can read stdin.
     let needsKey = user == .root || requests.contains(where: \.takesFingerprint)
     let key = needsKey ? self.key : SecretValue("")
     let output = try await shell.run(

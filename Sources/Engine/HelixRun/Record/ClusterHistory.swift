@@ -2,18 +2,24 @@ import FoundationEssentials
 package import HelixModel
 import HelixPlan
 
-/// The summaries of all operators' runs, of which each server has a copy (docs/decisions/0027-shared-history.md).
+/// The shared history of all operators' runs.
+///
+/// Each server stores a copy; see docs/decisions/0027-shared-history.md.
 package struct ClusterHistory: Sendable {
-  /// The merged copies.
+  /// The history merged from all servers.
   package struct Contents: Sendable {
-    /// Oldest first; nil if no copy could be read.
+    /// The runs, oldest first; nil if no server's history could be read.
     package var runs: [RunExcerpt]?
     package var problems: [Diagnostic] = []
   }
 
-  /// Each line has the ID of a run, a space, and its summary as JSON.
+  /// The path of the history file.
+  ///
+  /// Each line has a run ID, a space, and the run's summary as JSON.
   private static let path: String = "\(HostPaths.state)/history"
-  /// The maximum number of summaries; at `maxBytes` each, they fit in a connection's 4 MiB output limit.
+  /// The maximum number of stored summaries.
+  ///
+  /// At `maxBytes` each, they fit in a connection's 4 MiB output limit.
   static let maxRuns: Int = 200
   static let maxBytes: Int = 16_384
 
@@ -27,9 +33,11 @@ package struct ClusterHistory: Sendable {
     self.clock = clock
   }
 
-  /// Stores a summary on the servers that have the file `marker`, and deletes the history on the others.
+  /// Stores a run summary on each server that has the `marker` file.
   ///
-  /// It ignores failures. It is not fenced, because a run that has lost the lock may have made changes too.
+  /// Servers without that file delete their history instead.
+  ///
+  /// Failures are ignored. The write is not fenced, because a run that lost the lock may still have made changes.
   package func store(
     _ run: RunExcerpt, id: String, marker: String, timeout: Duration,
     redacting redacted: (String) -> String
@@ -43,7 +51,7 @@ package struct ClusterHistory: Sendable {
         "history": Self.path, "marker": marker, "run_id": slug(id), "summary": summary,
         "most_runs": Self.maxRuns,
       ])
-    // `withTimeout` would also wait until a server that hangs has had its command cancelled.
+    // Avoid `withTimeout`, which would wait for the cancellation to complete on an unresponsive server.
     let (wait, end) = AsyncStream.makeStream(of: Never.self)
     let storing = Task {
       _ = await runOnServers(script, .change)
@@ -58,7 +66,9 @@ package struct ClusterHistory: Sendable {
     timer.cancel()
   }
 
-  /// Reads all copies; every text in the result is untrusted.
+  /// Reads and merges the history from all servers.
+  ///
+  /// Treat all text in the result as untrusted.
   package func read() async -> Contents {
     var reading = Contents()
     var copies: [[(id: String, run: RunExcerpt)]] = []
@@ -77,7 +87,7 @@ package struct ClusterHistory: Sendable {
       }
     }
     guard !copies.isEmpty else { return reading }
-    // A server may have missed the later phases of a run, or its result.
+    // Keep the most complete summary of each run, because a server may have missed later phases or the result.
     let runs = Dictionary(copies.joined().map { ($0.id, $0.run) }) { first, second in
       (second.seconds, second.end == nil ? 0 : 1) > (first.seconds, first.end == nil ? 0 : 1)
         ? second : first

@@ -24,7 +24,9 @@ extension Event {
   }
 }
 
-/// A receiver of events, in order; `report` returns after the event has been handled.
+/// Receives events in order.
+///
+/// `report` returns after the event has been handled.
 package protocol EventSink: Sendable {
   func report(_ event: Event) async
 }
@@ -65,29 +67,33 @@ extension Event {
     package var changes: [String: Int]
     package var steps: Int
     package var parallelism: Int
-    /// The command that was run; this and `user` are nil in older records.
+    /// The command that was run.
+    ///
+    /// In older records, both `command` and `user` are nil.
     package var command: String?
     package var user: String?
     /// The hosts with changes; the cluster scope counts as a host.
     package var hosts: [String]?
-    /// The name of the cluster; nil without one, and in older records.
+    /// The cluster name; nil if there is no cluster or the record is from an older version.
     package var cluster: String?
-    /// Nil in older records.
+    /// The run's inputs and planned changes; nil in older records.
     package var overview: RunOverview?
   }
 
   /// The voting members of etcd, according to the last quorum check and the steps since then.
   package struct Voters: Hashable, Sendable, Codable {
-    /// The members that are healthy, and that no running step can stop.
+    /// The number of healthy members unaffected by running steps.
     package var healthy: Int
-    /// The members that a running step can stop, and that were healthy when the step started.
+    /// The number of previously healthy members that a running step may stop.
     package var changing: Int
     package var total: Int
 
     package var majority: Int { total / 2 + 1 }
   }
 
-  /// A ready step is waiting for etcd quorum; reported again whenever the reason changes.
+  /// A ready step is waiting for etcd quorum.
+  ///
+  /// The event is reported again whenever the reason changes.
   package struct StepWaiting: Hashable, Sendable, Codable {
     package var step: StepID
     package var title: String
@@ -108,7 +114,7 @@ extension Event {
     package var spends: QuorumCost?
     /// The duration of the step's canary watch in seconds.
     package var watch: Int?
-    /// Nil before the first quorum check of a run.
+    /// The etcd member counts; nil before the run's first quorum check.
     package var voters: Voters?
   }
 
@@ -169,7 +175,7 @@ extension Event {
     package var leftOut: [DeferredScope]?
     /// The hosts on which a change was rolled back; nil if there are none.
     package var rolledBackHosts: [HostName]?
-    /// True if only a phase of the command has ended; otherwise nil.
+    /// True if this event ends one phase rather than the whole command; otherwise nil.
     package var isPhase: Bool?
 
     private enum CodingKeys: String, CodingKey {

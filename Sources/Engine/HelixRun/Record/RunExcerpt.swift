@@ -1,9 +1,9 @@
 package import HelixModel
 import HelixPlan
 
-/// The summary of a run record that `history` lists and the servers store.
+/// A summary of a run, stored on the servers and listed by `history`.
 ///
-/// The phases of a command such as a failover share one record, and so one summary.
+/// A multi-phase command, such as a failover, has a single record and a single summary.
 package struct RunExcerpt: Hashable, Sendable, Codable {
   /// A failed step.
   package struct Failure: Hashable, Sendable, Codable {
@@ -19,7 +19,7 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
   /// The start time, as in the name of the record: `20261121T054532Z`.
   package let started: String
   package private(set) var start: Event.RunStarted?
-  /// Nil if the run was killed or is still running.
+  /// The run's final event; nil if the run was killed or is still running.
   package private(set) var end: Event.RunEnded?
   /// The duration of all phases that have ended.
   package private(set) var seconds: Double = 0
@@ -48,7 +48,7 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
     }
   }
 
-  /// Redacts the failures, which quote other programs, and then truncates them.
+  /// Redacts and then truncates the failure messages, which may quote other programs.
   mutating func redact(with redacted: (String) -> String) {
     failures = failures.map { failure in
       Failure(
@@ -58,7 +58,7 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
     }
   }
 
-  /// Removes the least important part; returns false if none is left.
+  /// Removes the least important part of the summary; returns false if nothing more can be removed.
   mutating func shorten() -> Bool {
     if start?.hosts != nil || end?.leftOut != nil {
       start?.hosts = nil
@@ -70,7 +70,9 @@ package struct RunExcerpt: Hashable, Sendable, Codable {
 }
 
 extension Diagnostic.Evidence {
-  /// The line that most likely names the cause; it is a guess for display, and no decision depends on it.
+  /// The output line that most likely names the cause.
+  ///
+  /// This is a heuristic, used only for display.
   package var cause: String? {
     let lines = lastLines.filter {
       !$0.trimmingWhitespace.isEmpty && !$0.isNote && !$0.hasPrefix(BackgroundScript.quotePrefix)
@@ -80,7 +82,8 @@ extension Diagnostic.Evidence {
     }
     let fatal = last(containing: "level=fatal", "Shutdown request received: ", "panic: ", "Error: ")
     if let fatal { return fatal }
-    // The report of a rollback ends with the failed check and the state of SQLite. Others may end with advice.
+    // After a rollback, use the failed check, which is the last line before any SQLite status. Other output may end
+    // with advice, so search it for error words instead.
     if status == BackgroundScript.rolledBackStatus {
       return lines.prefix { !$0.contains("the SQLite datastore") }.last
     }

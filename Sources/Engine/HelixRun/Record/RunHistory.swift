@@ -40,7 +40,7 @@ package enum RunHistory {
   /// The alias for the newest record.
   package static let last = "last"
 
-  /// Returns a record by its path, the name of its file, the start time of its run, or `last`.
+  /// Finds a record by path, file name, start time or the alias `last`.
   ///
   /// - Throws: A `Diagnostic` unless exactly one record matches.
   package static func find(

@@ -17,14 +17,16 @@ package enum RunLock {
 
   /// Another run holds the lock.
   package struct HeldError: Error {
-    /// Nil if the holder has not written its identity yet.
+    /// The lock holder; nil if the holder has not written its identity yet.
     package let holder: Holder?
     package let diagnostic: Diagnostic
   }
 
   private static let file = "lock"
 
-  /// Runs `work` while holding the directory's lock for `cluster`; runs without a cluster share one lock.
+  /// Runs `work` while holding the directory's lock for `cluster`.
+  ///
+  /// All runs without a cluster share one lock.
   ///
   /// - Throws: `HeldError`, a `Diagnostic` if the lock file cannot be created, or the error from `work`.
   package static func withLock<Value>(

@@ -5,7 +5,7 @@ package struct RunOverview: Hashable, Sendable, Codable {
   /// The state of the Git repository that contains the inventory.
   package struct Revision: Hashable, Sendable, Codable {
     package var commit: String
-    /// Whether a tracked file has uncommitted changes, or the run has read an untracked one.
+    /// Whether a tracked file has uncommitted changes, or the run read an untracked file.
     package var isDirty: Bool
 
     package init(commit: String, isDirty: Bool) {
@@ -25,7 +25,9 @@ package struct RunOverview: Hashable, Sendable, Codable {
     package var hosts: [String]
     package var hostCount: Int
 
-    /// Creates an item, and truncates its texts, which must be redacted already.
+    /// Creates an item with truncated text.
+    ///
+    /// The caller must redact the text first.
     package init(_ action: Action, _ resource: String, detail: String, hosts: [String]) {
       self.action = action
       self.resource = clipped(resource)
@@ -40,7 +42,7 @@ package struct RunOverview: Hashable, Sendable, Codable {
   /// The playbooks and the options that select the work; empty if there are none.
   package var arguments: String
   package var git: Revision?
-  /// The first changes; `changeCount` is the total.
+  /// Up to `maxChanges` of the planned changes; `changeCount` is the total.
   package var changes: [Item]
   package var changeCount: Int
 

@@ -23,7 +23,7 @@ package actor RunRecord: EventSink {
   package private(set) var excerpt: RunExcerpt
   /// The first write error; write errors do not stop the run.
   package private(set) var failure: Diagnostic?
-  /// The paths of the inventories whose servers have a summary of the run.
+  /// The paths of the inventories whose servers store a summary of this run.
   package private(set) var sharedInventories: Set<String> = []
 
   private let hasPhases: Bool
@@ -37,7 +37,9 @@ package actor RunRecord: EventSink {
     queue.asUnownedSerialExecutor()
   }
 
-  /// Creates a record in the `runs` subdirectory; a record with phases has no result until `endPhases`.
+  /// Creates a record in the `runs` subdirectory.
+  ///
+  /// If `hasPhases` is true, the record has no result until `endPhases` is called.
   ///
   /// - Throws: A `Diagnostic` if the file cannot be created; a run must not start without a record.
   package init(
@@ -53,7 +55,8 @@ package actor RunRecord: EventSink {
     guard descriptor >= 0 else {
       throw SystemError.current.diagnostic("cannot create the run record \(path)")
     }
-    // Marks the run as running while this object exists; a failover holds `RunLock` only during its phases.
+    // Lock the file to mark the run as active. `RunLock` cannot show this, because a failover releases it between
+    // phases.
     _ = flock(descriptor, LOCK_EX)
     LocalFile.flushFolder(of: path)
     self.path = path
@@ -104,9 +107,9 @@ package actor RunRecord: EventSink {
   package func endPhases(_ verdict: RunSummary.Verdict) {
     if excerpt.start == nil { _ = unlink(path) }
     guard var end = lastPhase else { return }
-    // The result of a phase with a failed step is more specific.
+    // If the command failed and a step failed too, keep the last phase's verdict, which is more specific.
     if verdict != .failed || end.steps["failed"] == nil { end.verdict = verdict }
-    // Readers sum the durations of all end events, so this one must add nothing.
+    // Set the duration to zero, because readers sum the durations of all end events.
     end.seconds = 0
     append(.runEnded(end))
   }

@@ -3,24 +3,26 @@ package import HelixPlan
 
 /// The steps of a run record on one time axis, in seconds since its first event.
 ///
-/// The record of a command with several phases, such as a failover, has several runs, which follow each other here.
+/// A multi-phase command, such as a failover, records one run per phase. The timeline shows those runs in sequence.
 package struct RunTimeline: Sendable {
   /// One execution of a step.
   package struct Span: Sendable {
     package let step: StepID
     package let title: String
-    /// Nil for a barrier step, which only orders other steps.
+    /// The step's host; nil for a barrier step, which only orders other steps.
     package let host: HostName?
     package let start: Double
     package fileprivate(set) var end: Double
-    /// Nil if the record ends while the step is running.
+    /// The step's outcome; nil if the record ends while the step is running.
     package fileprivate(set) var outcome: StepOutcome?
     package fileprivate(set) var notes: [(time: Double, text: String)] = []
     package fileprivate(set) var isCritical = false
     /// The index of the dependency that ended last.
     fileprivate var predecessor: Int?
 
-    /// The time at which the rollback began; records have it only as a note of restart-k3s.sh or `StepRunner`.
+    /// The time at which the rollback began.
+    ///
+    /// There is no rollback event, so the time comes from a note written by restart-k3s.sh or `StepRunner`.
     package var rollbackStart: Double? {
       notes.first {
         $0.text.hasPrefix("health check failed: rolling back")
@@ -29,24 +31,28 @@ package struct RunTimeline: Sendable {
     }
   }
 
-  /// The start of the note for each undo instruction; stored records depend on it.
+  /// The prefix of the note reported for each undo instruction.
+  ///
+  /// Do not change it: stored records are searched for this text.
   static let undoPrefix: String = "rolling back: "
 
   package private(set) var spans: [Span] = []
   /// Every change in the number of voting members; empty for older records and runs without a quorum check.
   package private(set) var voters: [(time: Double, voters: Event.Voters)] = []
-  /// The steps that did not run because another one failed.
+  /// The steps skipped because a dependency failed.
   package private(set) var skipped: [StepID] = []
   package private(set) var start: Event.RunStarted?
-  /// Nil if the record has no end, because the run was killed or is still running.
+  /// The run's final event; nil if the run was killed or is still running.
   package private(set) var end: Event.RunEnded?
   package private(set) var seconds = 0.0
   /// The UTC time of the first event.
   package let startTime: String?
 
-  /// The latest span of each step of the current run.
+  /// The index in `spans` of each step's latest execution in the current run.
   private var indices: [StepID: Int] = [:]
-  /// The first wait of each step for quorum, after which it can fail without having started.
+  /// The time at which each step began waiting for quorum.
+  ///
+  /// It is used as the start time if the step fails before starting.
   private var waiting: [StepID: (since: Double, event: Event.StepWaiting)] = [:]
   private var hasDependencies = false
 
@@ -55,7 +61,7 @@ package struct RunTimeline: Sendable {
     var previous: Int?
     for line in lines {
       if let time = UTCTime.milliseconds(of: line.time) {
-        // The wall clock may have been set back during the run.
+        // Ignore negative intervals, because the wall clock may have been set back during the run.
         seconds += Double(max(0, time - (previous ?? time))) / 1000
         previous = time
       }
@@ -121,7 +127,7 @@ package struct RunTimeline: Sendable {
     if let new, new != voters.last?.voters { voters.append((seconds, new)) }
   }
 
-  /// Marks the critical path: the step that ended last, and from there each dependency that ended last.
+  /// Marks the critical path, working backwards from the last step through each step's last-finishing dependency.
   private mutating func finishRun() {
     for index in indices.values where spans[index].outcome == nil { spans[index].end = seconds }
     var next = hasDependencies ? lastToEnd(indices.values) : nil

@@ -21,7 +21,9 @@ struct EventQueue {
   }
 
   enum Event {
-    /// A step ends; `number` distinguishes this event from a superseded one for the same step.
+    /// A step ends.
+    ///
+    /// `number` identifies the event, so that superseded end events for the same step can be ignored.
     case ends(Int, number: Int, End)
     case host(HostEvent)
     case quorumChecked([HostName: EtcdStatus], since: Int)
@@ -33,7 +35,7 @@ struct EventQueue {
   private var events: [(time: Int, number: Int, event: Event)] = []
   /// The total number of events ever added.
   private(set) var count = 0
-  /// The number of queued stops caused by the run, by server.
+  /// The number of queued stop events for each server, counting only stops caused by the run.
   private(set) var pendingStops: [Int: Int] = [:]
 
   /// Schedules an event and returns its sequence number.

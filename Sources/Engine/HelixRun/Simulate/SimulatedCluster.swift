@@ -25,7 +25,7 @@ struct SimulatedCluster {
   private var leader: Int?
   /// The end of the current leader election; until then, every server reports etcd as unhealthy.
   private var electionEnds = 0
-  /// The running and total voting members at the time when the most members were down.
+  /// The number of running and total voting members at the worst point of the run.
   private(set) var fewestVoters: (up: Int, of: Int)?
 
   init(_ setup: SimulationSetup) {
@@ -44,7 +44,7 @@ struct SimulatedCluster {
   var stoppedByRunCount: Int { servers.count { $0.isVoter && !$0.isUp && $0.isStoppedByRun } }
   /// The number of voting members that the run may stop without losing quorum.
   ///
-  /// A cluster with one or two members allows one, because the plan announces that outage.
+  /// With one or two members, the run may still stop one member, because the plan announces that outage.
   var maxStoppedVoters: Int { voters <= 2 ? 1 : voters - majority }
 
   private mutating func updateFewestVoters() {
@@ -106,7 +106,9 @@ extension SimulatedCluster {
     servers[number].isUnreachable = isUnreachable
   }
 
-  /// Returns the etcd status from each reachable server; as in k3s, a failed member's node keeps a stale condition.
+  /// Returns the etcd status reported by each reachable server.
+  ///
+  /// As in k3s, the node of a failed member keeps a stale condition.
   func answers(at now: Int) -> [HostName: EtcdStatus] {
     let hasQuorum = voters > 0 && up >= majority && now >= electionEnds
     var (members, voters): ([String: Bool], [String: Bool]) = ([:], [:])

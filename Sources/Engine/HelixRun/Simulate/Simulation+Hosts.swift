@@ -153,7 +153,7 @@ extension Simulation {
     lostHosts.contains(cluster.servers[server].seat.host)
   }
 
-  /// Injects a fault that no step causes.
+  /// Injects an external fault, such as a reboot or a lost host.
   mutating func inject(_ fault: SimulatedFault) {
     let server = cluster.servers.firstIndex { $0.seat.host == fault.host }
     switch fault.kind {

@@ -16,7 +16,7 @@ package struct Simulation {
   package struct Result: Sendable {
     package let outcomes: [(step: Step, outcome: StepOutcome)]
     package let milliseconds: Int
-    /// The running and total voting members when the most members were down; nil if there are no members.
+    /// The number of running and total voting members at the worst point of the run; nil if there are no members.
     package let fewestVoters: (up: Int, of: Int)?
     /// Violated safety rules; empty when there are none.
     package let violations: [String]
@@ -36,7 +36,7 @@ package struct Simulation {
   /// The external faults that occur while each step runs.
   var concurrentFaults: [Int: [SimulatedFault]] = [:]
   var lostHosts: Set<HostName> = []
-  /// Running steps and the number of the event that will end each.
+  /// The sequence number of each running step's end event, by step position.
   var running: [Int: Int] = [:]
   /// The failures of the steps whose rollback is pending or running.
   var failures: [Int: EventQueue.End] = [:]
@@ -74,7 +74,7 @@ package struct Simulation {
       now = time
       handle(event)
     }
-    // Effects that steps started on hosts continue after the run.
+    // Process the remaining host events, because a step's effects can outlast the run.
     while checks.violations.isEmpty, let (time, event) = queue.next() {
       now = time
       if case .host(let event) = event { handle(event) }

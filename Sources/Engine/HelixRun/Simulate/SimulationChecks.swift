@@ -56,8 +56,8 @@ extension Simulation {
 
   /// Checks that an existing quorum survives even if all running steps stop their members.
   ///
-  /// The scheduler cannot know about changes since its quorum check. A member that crashed since then counts as up,
-  /// and a quorum that recovered since then counts as lost.
+  /// The scheduler cannot know about changes since its quorum check. This method therefore ignores crashes and quorum
+  /// recoveries that happened after the check.
   private mutating func checkQuorum(_ position: Int, checkedAt checkTime: Int) {
     let step = setup.graph.steps[position]
     var claimed: Set<Int> = []
@@ -108,7 +108,7 @@ extension Simulation {
         + cluster.servers[server].seat.host.rawValue)
   }
 
-  /// Checks that a skipped step depends on the failed step that it blames.
+  /// Checks that the step blamed for a skip has failed and is a dependency of the skipped step.
   mutating func checkBlame(_ id: StepID, _ blame: StepID) {
     guard let position = setup.positions[id], let culprit = setup.positions[blame] else { return }
     guard case .failed = states[culprit] else {

@@ -25,10 +25,10 @@ package struct SimulationSetup: Sendable {
   let follows: [[Int]]
   let positions: [StepID: Int]
 
-  /// Creates a setup in which every server is initially a voting member, unless its first membership change adds it.
+  /// Creates a setup in which all servers start as voting members, except servers that join during the run.
   ///
-  /// `additions` are the steps that add a member; all other membership changes remove one. Servers in `gone` are
-  /// voting members that are down until a step starts them.
+  /// `additions` lists the steps that add a member. All other membership changes remove a member. Servers in `gone` are
+  /// voting members that stay down until a step starts them.
   package init(
     _ graph: StepGraph, quorum: QuorumCheck?, additions: Set<StepID>, gone: Set<HostName> = []
   ) {
@@ -61,7 +61,9 @@ package struct SimulationSetup: Sendable {
 }
 
 extension SimulationSetup {
-  /// Creates the setup for a plan; all servers start as healthy members, except those that the plan adds or replaces.
+  /// Creates the setup for a plan.
+  ///
+  /// Each server starts as a healthy member, unless the plan adds or replaces it.
   package init(_ plan: Plan) {
     var additions: Set<StepID> = []
     var gone: Set<HostName> = []

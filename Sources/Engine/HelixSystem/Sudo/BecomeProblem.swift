@@ -10,13 +10,15 @@ package enum BecomeProblem: Error, Hashable, Sendable {
   case pathTooShort(String)
   case other(String)
 
-  /// Classifies the untranslated output of sudo, sudo-rs or doas; `prompts` counts the occurrences of `prompt`.
+  /// Classifies the English error output of sudo, sudo-rs or doas.
+  ///
+  /// `prompts` is the number of times that `prompt` appeared.
   ///
   /// The messages of sudo-rs are in src/common/error.rs and src/pam/error.rs of versions 0.2.5 to 0.2.14.
   package init(
     lines: [String], status: Int, prompt: String, prompts: Int, _ escalation: PrivilegeEscalation
   ) {
-    // sudo-rs wraps the prompt, with its newline, as "[sudo: PROMPT] Password: ".
+    // Drop the prompt lines. sudo-rs prints "[sudo: PROMPT] Password: ", with a newline after PROMPT.
     let lines = lines.filter { !$0.isEmpty && !$0.contains(prompt) && !$0.hasPrefix("] ") }
     func line(_ words: String...) -> String? {
       lines.last { line in words.contains { line.contains($0) } }
@@ -38,7 +40,7 @@ package enum BecomeProblem: Error, Hashable, Sendable {
     {
       self = .passwordNeeded
     } else if !escalation.mayPrompt, line("PAM error: Authentication token manipulation") != nil {
-      // With -n, sudo-rs 0.2.5 passes on the error of pam_unix if the PAM stack does not replace it.
+      // With -n, sudo-rs 0.2.5 reports a missing password as this pam_unix error, unless the PAM stack replaces it.
       self = .passwordNeeded
     } else if let message = line(
       "not in the sudoers", "is not allowed to execute", "is not allowed to run sudo",

@@ -6,9 +6,9 @@ package struct PrivilegeEscalation: Hashable, Sendable {
   package var user: String
   /// The password for sudo; nil if none is configured.
   package var password: SecretValue?
-  /// Whether sudo is killed at its first prompt, so that the command runs only if it needs no password.
+  /// Whether to kill sudo at its first prompt, so that the command runs only if no password is needed.
   ///
-  /// `sudo -n` cannot replace this: with sudo-rs 0.2.5, pam_faillock counts it as a failure.
+  /// `sudo -n` is not an alternative: with sudo-rs 0.2.5, pam_faillock counts it as a failed login.
   package var withholdsPassword = false
 
   package init(method: BecomeMethod.Method, user: String, password: SecretValue? = nil) {
@@ -18,10 +18,10 @@ package struct PrivilegeEscalation: Hashable, Sendable {
     self.password = method == .sudo ? password : nil
   }
 
-  /// Whether sudo may prompt; otherwise it fails if it needs a password.
+  /// Whether sudo may prompt for a password instead of failing immediately.
   package var mayPrompt: Bool { password != nil || withholdsPassword }
 
-  /// The number of password prompts that get an answer.
+  /// The number of password prompts to answer.
   package var answers: Int { password == nil || withholdsPassword ? 0 : 1 }
 
   /// Returns the sudo or doas arguments that precede the command.
@@ -33,7 +33,9 @@ package struct PrivilegeEscalation: Hashable, Sendable {
     }
   }
 
-  /// A script that runs its arguments, which start with `commandPrefix`, and exits with their status.
+  /// Returns a script that runs its arguments as a command and exits with the same status.
+  ///
+  /// The arguments must start with `commandPrefix`.
   ///
   /// The command must print `marker` on standard error first, and then run `restoreLanguage`.
   package func launcher(prompt: String, marker: String) -> String {
@@ -43,7 +45,7 @@ package struct PrivilegeEscalation: Hashable, Sendable {
       : renderScript(
         PackageResources.sudo_guard_sh,
         ["helix_prompt": prompt, "helix_answers": answers, "helix_marker": marker])
-    // gettext does not translate if LANGUAGE starts with C. Unlike LC_ALL=C, this can be undone exactly.
+    // Prefix LANGUAGE with C to disable gettext translations. Unlike LC_ALL=C, this can be undone exactly.
     return """
       command -v "$1" >/dev/null || { echo "$1: command not found" >&2; exit 127; }
       export LANGUAGE="C${LANGUAGE+:$LANGUAGE}"
@@ -51,12 +53,12 @@ package struct PrivilegeEscalation: Hashable, Sendable {
       """
   }
 
-  /// Undoes the launcher's change to `LANGUAGE`, if sudo has passed the variable on.
+  /// Shell code that undoes the launcher's change to `LANGUAGE`, if sudo preserved the variable.
   package static let restoreLanguage =
     "case ${LANGUAGE-} in C) unset LANGUAGE ;; C:*) LANGUAGE=${LANGUAGE#C:} ;; esac"
 
-  /// A script that runs its arguments, and reports a fatal signal as an exit status without a message.
+  /// A script that runs its arguments and silently converts a fatal signal to an exit status.
   ///
-  /// A ControlMaster does not report signals.
+  /// The conversion is needed because an SSH ControlMaster does not report signals.
   package static let plainLauncher = #"exec 3>&2 2>/dev/null; (exec "$@" 2>&3 3>&-); exit"#
 }

@@ -1,12 +1,14 @@
 package import HelixModel
 
-/// Decides which hosts receive a sudo password during one run, so that a wrong one locks no account.
+/// Controls which hosts receive a sudo password, so that a wrong password does not lock accounts.
 ///
-/// A host receives a password only after its sudo has prompted, so unreachable and passwordless hosts neither
-/// delay the others nor prove anything. Until one host has accepted a password, hosts check it one at a time,
-/// and a refusal applies to all of them. After that, a refusal applies only to its host.
+/// A host receives a password only after sudo prompts for it. Unreachable and passwordless hosts therefore take no part
+/// in verifying the password, and do not delay other hosts.
+///
+/// A new password is tried on one host at a time, and a rejection blocks it on all hosts. Once any host has accepted
+/// the password, a rejection affects only the rejecting host.
 package actor SudoPasswords {
-  /// Runs a command that does nothing, and returns the reason if sudo does not run it.
+  /// Runs a no-op command with sudo, and returns the problem if sudo fails.
   package typealias Check = @Sendable () async throws -> BecomeProblem?
 
   private struct Use: Hashable {
@@ -17,21 +19,21 @@ package actor SudoPasswords {
   private var accepted: Set<Use> = []
   private var problems: [Use: BecomeProblem] = [:]
   private var checking: Set<Use> = []
-  /// The hosts without a configured password whose sudo has asked for one.
+  /// The hosts on which sudo requires a password but no password is configured.
   private var prompting: Set<HostName> = []
   private var waiters: [AsyncStream<Void>.Continuation] = []
 
   package init() {}
 
-  /// Runs `attempt` with the password withheld, and again with the password if sudo prompts and `check` passes.
+  /// Runs `attempt` without the password, then retries with the password if sudo prompts and `check` passes.
   ///
-  /// Once the host has accepted the password, only the second attempt is made.
+  /// If the host has already accepted the password, the attempt without it is skipped.
   package nonisolated func run<Value: Sendable>(
     _ escalation: PrivilegeEscalation, on host: HostName, check: @escaping Check,
     attempt: @Sendable (PrivilegeEscalation) async throws -> Result<Value, BecomeProblem>
   ) async throws -> Result<Value, BecomeProblem> {
     guard let password = escalation.password else {
-      // `sudo -n` is the fastest, but may count as a failure, so it is not repeated on a host where it failed.
+      // Use the faster `sudo -n` until it fails on this host. Each failure may count toward an account lockout.
       var guarded = escalation
       guarded.withholdsPassword = await isPrompting(host)
       let result = try await attempt(guarded)
@@ -49,7 +51,7 @@ package actor SudoPasswords {
       if let problem = try await verify(use, check) { return .failure(problem) }
     }
     let result = try await attempt(escalation)
-    // A step may change the password during the run.
+    // Record a rejection even after an earlier success, because a step may have changed the password.
     if case .failure(.passwordRefused) = result { await record(.passwordRefused, for: use) }
     return result
   }
@@ -62,7 +64,7 @@ package actor SudoPasswords {
     problems[Use(password: password, host: host)] != nil
   }
 
-  /// Blocks a password that `isRefused` on a host that has not tried it yet.
+  /// Blocks a password on `host` if another host rejected it and no host accepted it.
   package func blockIfRefused(_ password: SecretValue, on host: HostName) {
     let use = Use(password: password, host: host)
     guard problems[use] == nil, let other = refusingHost(of: password) else { return }
@@ -97,7 +99,7 @@ package actor SudoPasswords {
     return nil
   }
 
-  /// Runs the check in a task of its own, so that its result is recorded even if the caller is cancelled.
+  /// Runs the check in a separate task, so that the result is recorded even if the caller is cancelled.
   private func perform(_ check: @escaping Check, of use: Use) async throws {
     checking.insert(use)
     let task = Task {
@@ -114,7 +116,8 @@ package actor SudoPasswords {
 
   private func record(_ problem: BecomeProblem?, for use: Use) {
     switch problem {
-    // sudo reports these two only after the password, and they may apply to only one target user.
+    // Treat the password as accepted. sudo reports these errors only after authentication, and they may apply to only
+    // one target user.
     case nil, .notAllowed, .pathTooShort: accepted.insert(use)
     case let problem?:
       accepted.remove(use)

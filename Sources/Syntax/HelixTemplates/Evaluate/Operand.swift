@@ -29,7 +29,7 @@ struct Undefined {
   /// Returns the defined names, for spelling suggestions.
   var known: () -> [String]
 
-  /// The secret that the name refers to if `undecryptedFile` defines it.
+  /// The secret to use for this name, on the assumption that `undecryptedFile` defines it.
   var secret: SecretName? {
     switch kind {
     case .variable(let name), .key(let name):

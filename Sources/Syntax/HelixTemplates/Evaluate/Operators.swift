@@ -169,7 +169,7 @@ extension Operators {
   static func compare(
     _ left: Value, _ comparison: Comparison, _ right: Value
   ) throws(TemplateError) -> Bool {
-    // The keys of a mapping are never secret.
+    // Allow `in` on a mapping with secret values, because it reads only the keys, which are never secret.
     if case .mapping = right, comparison == .isIn || comparison == .isNotIn {
       try SecretText.refuse([left])
     } else {

@@ -29,7 +29,7 @@ enum PythonText {
     }
   }
 
-  /// Wraps text in single quotes, or in double quotes if it contains only single quotes.
+  /// Wraps text in single quotes, or in double quotes if it contains `'` but not `"`.
   private static func quoted(_ text: String) -> String {
     let mark: Unicode.Scalar =
       text.unicodeScalars.contains("'") && !text.unicodeScalars.contains("\"") ? "\"" : "'"

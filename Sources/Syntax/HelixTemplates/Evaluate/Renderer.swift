@@ -1,6 +1,8 @@
 package import HelixModel
 
-/// Renders templates, with a parse cache so that a variable shared by many hosts is parsed once.
+/// Renders templates.
+///
+/// Parsed templates are cached, so a variable shared by many hosts is parsed only once.
 package final class Renderer {
   /// The maximum length of a chain of variable references.
   private static let maxDepth = 100
@@ -23,7 +25,7 @@ package final class Renderer {
   private var chain: [Link] = []
   /// A cache of the variables rendered for the current template, so that each is rendered once.
   private var rendered: [Link: Value] = [:]
-  /// Results that are the same on every host.
+  /// A cache of rendered results that are the same on every host.
   private var shared: [Key: Value] = [:]
   /// The names of the user-defined variables that any template has read so far.
   package private(set) var usedVariables: Set<String> = []
@@ -33,7 +35,9 @@ package final class Renderer {
   /// - Parameter sources: Lets diagnostics point inside YAML scalars; see `TextOrigin`.
   package init(sources: (any SourceReader)? = nil) { self.sources = sources }
 
-  /// Renders a template; a template with only one expression keeps the expression's type.
+  /// Renders a template.
+  ///
+  /// If the template consists of a single expression, the result keeps that expression's type.
   package func render(
     _ template: Template, in scope: some VariableScope
   ) throws(Diagnostic) -> YAMLNode {

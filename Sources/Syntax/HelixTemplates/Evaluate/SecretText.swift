@@ -54,7 +54,9 @@ enum SecretText {
 }
 
 extension Operators {
-  /// Applies `+` to operands that contain a secret, and rejects other operators, which need the plaintext.
+  /// Applies `+` to operands that contain a secret.
+  ///
+  /// Other operators are rejected, because they would need the plaintext.
   static func joined(
     _ operation: Arithmetic, _ left: Value, _ right: Value
   ) throws(TemplateError) -> Value {

@@ -1,6 +1,8 @@
 internal import HelixModel
 
-/// Size limits for rendered templates, far above real files but low enough to stop exponential expansion quickly.
+/// Size limits that stop the exponential expansion of a template.
+///
+/// The limits are far above the size of real files.
 enum TemplateLimit {
   private static let bytes = 16 << 20
   private static let elements = 1_000_000

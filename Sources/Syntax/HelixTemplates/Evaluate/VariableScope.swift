@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// A namespace for templates: the variables in scope, or all hosts.
+/// A namespace in which templates look up names, such as a host's variables or `hostvars`.
 package protocol VariableScope: Sendable {
   /// An identifier that distinguishes scopes with the same names, such as the variables of two hosts.
   var identity: String { get }
@@ -8,7 +8,7 @@ package protocol VariableScope: Sendable {
   func member(_ name: String) -> Member?
   /// All defined names, for spelling suggestions.
   var memberNames: [String] { get }
-  /// The names that have the same value in every scope that a renderer uses.
+  /// The names whose values are identical in all of a renderer's scopes.
   var sharedNames: Set<String> { get }
   /// An undecrypted variable file that may define any name missing from the scope.
   var undecryptedFile: String? { get }

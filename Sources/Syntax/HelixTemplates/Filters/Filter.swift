@@ -16,7 +16,9 @@ struct Filter: Sendable {
   var parameters: [String]
   /// The number of required parameters.
   var required = 0
-  /// Whether the filter accepts secret references; if so, it must reject unsupported uses itself.
+  /// Whether the filter accepts secret references.
+  ///
+  /// Such a filter is responsible for rejecting unsupported uses of a secret.
   var takesSecrets = false
   private var apply: @Sendable (Invocation) throws(TemplateError) -> Value
 

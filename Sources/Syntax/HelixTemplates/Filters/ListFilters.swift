@@ -57,7 +57,7 @@ extension Filter {
     return use.list(kept)
   }
 
-  /// A stable merge sort, as Python's is stable and the standard library's may not throw.
+  /// Implements the `sort` filter with a merge sort, which is stable like Python's sort.
   private static func sorted(_ use: Invocation) throws(TemplateError) -> Value {
     let caseSensitive = try use.isTrue(1)
     var pairs: [(key: Value, value: Value)] = try use.elements().map {

@@ -1,7 +1,7 @@
 /// Splits a template into literal text and expressions.
 ///
 /// It uses the Jinja2 settings of Ansible's template module: `trim_blocks` on, `lstrip_blocks` off, and line endings
-/// normalized to `\n`. A `#jinja2:` header can override the first two. The renderer handles the trailing newline.
+/// normalized to `\n`. A `#jinja2:` header can override both block settings. The renderer handles the trailing newline.
 struct Scanner {
   /// A run of literal text, or the tokens of one `{{ … }}`.
   enum Piece {
@@ -16,7 +16,9 @@ struct Scanner {
   private var stripsIndent = false
   private var pieces: [Piece] = []
   private(set) var errors: [TemplateError] = []
-  /// The skipped `else`, `elif` and `end…` tags; they are unmatched if `errors` is empty.
+  /// The skipped `else`, `elif` and `end…` tags.
+  ///
+  /// An opening tag is always an error, so these tags are unmatched if `errors` is empty.
   private(set) var skippedTags: [(name: String, span: Span)] = []
 
   init(_ scalars: [Unicode.Scalar], readsEscapes: Bool) {
@@ -72,7 +74,7 @@ struct Scanner {
     position = min(end + 1, scalars.count)
   }
 
-  /// Returns the end of the text without the indentation before a comment, for `lstrip_blocks`.
+  /// Returns the index at which a comment's indentation starts, so that `lstrip_blocks` can strip it.
   private func withoutIndent(before end: Int, from start: Int) -> Int {
     var first = end
     while first > start, [" ", "\t"].contains(scalars[first - 1]) { first -= 1 }

@@ -21,7 +21,7 @@ struct RunEstimateTests {
     RunEstimate(plan, parallelism: parallelism, records: folder.path)
   }
 
-  @Test("reports that it uses default step times if there are no run records")
+  @Test("uses default step times if there are no run records")
   func defaults() {
     #expect(
       EstimateText.line(estimate(rollout.plan), of: rollout.plan)
@@ -57,7 +57,7 @@ struct RunEstimateTests {
     #expect(estimate(rollout.plan).seconds == 271)
   }
 
-  @Test("a saved plan is the same after a run has been recorded, and can still be applied")
+  @Test("run records do not affect a saved plan")
   func savedPlan() throws {
     try folder.write("all: { hosts: { unused: } }", to: "inventory/hosts.yaml")
     for name in ["one", "two"] {
