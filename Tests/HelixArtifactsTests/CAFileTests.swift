@@ -74,7 +74,7 @@ struct CAFileTests {
     #expect(problem.remedy?.hasPrefix("set SSL_CERT_FILE") == true, "\(problem)")
   }
 
-  @Test("a CA file that does not exist is reported with its variable")
+  @Test("names the environment variable when the CA file is missing")
   func missing() async throws {
     let problem = try await refusal { try await download(["SSL_CERT_FILE": scratch.file("no")]) }
     #expect(problem.remedy == "set SSL_CERT_FILE to a readable PEM file, or unset it")

@@ -12,7 +12,7 @@ final class PythonServer {
     process.standardOutput = output
     process.standardError = FileHandle.nullDevice
     try process.run()
-    // "Serving HTTP on 127.0.0.1 port 41234 (http://127.0.0.1:41234/) ..."
+    // Parse the port from "Serving HTTP on 127.0.0.1 port 41234 (http://127.0.0.1:41234/) ...".
     let line = String(decoding: output.fileHandleForReading.availableData, as: UTF8.self)
     guard let port = line.split(separator: " ").compactMap({ UInt16($0) }).first else {
       kill(process.processIdentifier, SIGKILL)
@@ -21,6 +21,6 @@ final class PythonServer {
     address = "http://127.0.0.1:\(port)"
   }
 
-  /// Uses SIGKILL, because the child may have inherited a mask that blocks other signals.
+  /// Stops the server with SIGKILL, because its inherited signal mask may block other signals.
   deinit { kill(process.processIdentifier, SIGKILL) }
 }

@@ -13,7 +13,7 @@ struct ReleaseArtifactStoreTests {
 
   // MARK: - Fetching
 
-  @Test("a file is fetched once, verified, and needs no network afterwards")
+  @Test("downloads a file once and then serves it from the cache")
   func fetchedOnce() async throws {
     let server = try ScratchServer { .file($0.path == listPath ? list() : binary, for: $0) }
     let path = try await store(server).file(of: k3s)
@@ -50,7 +50,7 @@ struct ReleaseArtifactStoreTests {
     #expect(server.requests.map(\.path) == [listPath, filePath])
   }
 
-  @Test("runs that share a cache download a file once")
+  @Test("downloads a file only once when two runs share a cache")
   func oneRequestOfTwoRuns() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? list() : binary, for: request)
@@ -108,7 +108,7 @@ struct ReleaseArtifactStoreTests {
     #expect(server.requests.last?.start == 1000)
   }
 
-  @Test("without range support, the download starts again", arguments: [200, 416])
+  @Test("restarts the download if the server does not support ranges", arguments: [200, 416])
   func noRanges(status: Int) async throws {
     let server = try ScratchServer { request in
       if request.path == listPath { return .file(list(), for: request) }
@@ -120,7 +120,7 @@ struct ReleaseArtifactStoreTests {
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
   }
 
-  @Test("a partial download of another file is detected and replaced")
+  @Test("discards a partial download whose content is wrong")
   func mismatchedPartialDownload() async throws {
     let server = try ScratchServer { .file($0.path == listPath ? list() : binary, for: $0) }
     try scratch.write(
@@ -130,7 +130,7 @@ struct ReleaseArtifactStoreTests {
     #expect(server.requests.map(\.start) == [nil, 5000, 0])
   }
 
-  @Test("a partial download that is already complete is not fetched")
+  @Test("skips the download if the partial file is already complete")
   func completePartialDownload() async throws {
     let server = try ScratchServer { .file($0.path == listPath ? list() : binary, for: $0) }
     try scratch.write(binary, to: "cache/sha256/\(sha256(binary)).part")
@@ -148,7 +148,7 @@ struct ReleaseArtifactStoreTests {
     #expect(starts == Array([0, 32 << 20, 64 << 20].prefix(2 + excess)))
   }
 
-  @Test("without a file length, ranges are requested until one is short")
+  @Test("completes a download when the server does not report the file size")
   func noTotal() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? list() : binary, for: request)
@@ -182,7 +182,7 @@ struct ReleaseArtifactStoreTests {
     #expect(problem.reason == "the server stopped responding")
   }
 
-  @Test("a refused connection names the address and the offline alternative")
+  @Test("reports a refused connection with the URL and suggests a local directory")
   func refusedConnection() async throws {
     let server = try ScratchServer { _ in Reply() }
     server.stop()
@@ -209,7 +209,7 @@ struct ReleaseArtifactStoreTests {
     #expect(scratch.files(below: "cache/sha256") == ["\(sha256(binary)).part"])
   }
 
-  @Test("one caller's cancellation does not cancel the download for others")
+  @Test("continues a shared download when only one caller is cancelled")
   func oneCallerCancels() async throws {
     let server = try ScratchServer { request in
       var reply = Reply.file(request.path == listPath ? list() : binary, for: request)
@@ -250,7 +250,7 @@ struct ReleaseArtifactStoreTests {
     #expect(try String(contentsOfFile: path, encoding: .utf8) == binary)
   }
 
-  @Test("a missing file is reported with its URL, and the error page is not used")
+  @Test("reports a missing file with its URL and does not cache the error page")
   func missing() async throws {
     let server = try ScratchServer { request in
       request.path == listPath
@@ -270,7 +270,7 @@ struct ReleaseArtifactStoreTests {
     #expect(scratch.files(below: "cache").isEmpty)
   }
 
-  @Test("a list that is too large is refused")
+  @Test("rejects an oversized checksum list")
   func oversizedList() async throws {
     let server = try ScratchServer {
       .file(String(repeating: "x", count: 2 << 20), for: $0)
@@ -293,7 +293,7 @@ struct ReleaseArtifactStoreTests {
   // MARK: - Cached lists
 
   @Test(
-    "a cached list that is truncated or lacks the file is downloaded again",
+    "downloads the checksum list again if the cached copy is incomplete",
     arguments: ["", "cut", "\(sha256("x"))  another\n"])
   func badCachedList(text: String) async throws {
     let server = try ScratchServer { .file(list(), for: $0) }
@@ -304,7 +304,7 @@ struct ReleaseArtifactStoreTests {
     #expect(server.requests.count == 2)
   }
 
-  @Test("two mirrors with the same tag have separate checksum lists")
+  @Test("caches a separate checksum list for each mirror")
   func twoMirrors() async throws {
     let real = try ScratchServer { .file(list(), for: $0) }
     let rebuilt = try ScratchServer { .file(list("rebuilt"), for: $0) }
@@ -312,7 +312,7 @@ struct ReleaseArtifactStoreTests {
     #expect(try await store(rebuilt).checksum(of: k3s) == sha256("rebuilt"))
   }
 
-  @Test("names that point outside the cache are refused", arguments: ["../x", "a/b", "", ".x"])
+  @Test("rejects names that could point outside the cache", arguments: ["../x", "a/b", "", ".x"])
   func names(name: String) async throws {
     let server = try ScratchServer { .file(list(), for: $0) }
     for reference in [

@@ -26,7 +26,7 @@ struct Reply: Sendable {
   var status = "200 OK"
   var headers: [String] = []
   var body: [UInt8] = []
-  /// The number of body bytes to send before closing the connection; nil sends all.
+  /// The number of body bytes to send before closing the connection, or nil to send the whole body.
   var sent: Int?
   /// The chunk size and the pause between chunks, for a slow response.
   var drip: (size: Int, pause: TimeInterval)?
@@ -45,7 +45,7 @@ struct Reply: Sendable {
   }
 }
 
-/// A loopback HTTP server whose responses a test defines.
+/// A loopback HTTP server with responses defined by the test.
 final class ScratchServer: Sendable {
   let port: UInt16
   private let socket: Int32

@@ -40,7 +40,7 @@ struct LinodeClientTests {
     let answer = try await client.answer(.machines(cluster: "helix", pools: ["burst"]))
     let listed = try JSONReader.read(answer).mapping?["machines"]?.list?.first
     var same = try #require(listed.flatMap { LinodeMachine($0) })
-    same.status = machine.status  // It may have booted since.
+    same.status = machine.status  // The machine may have booted between the two queries.
     #expect(same == machine)
     try await client.write(LinodeFirewall(label: "helix-helix", networks: ["fd00::1/128"]))
     try await client.deleteMachine(machine.id)
@@ -104,7 +104,7 @@ struct LinodeClientTests {
     #expect(why?.summary == "Linode label burst-1 is already in use")
   }
 
-  @Test("lists 750 machines in two requests and 500 in one, without duplicates")
+  @Test("lists machines in pages of 500 without duplicates")
   func pages() async throws {
     let shape = try JSONSerialization.jsonObject(
       with: Data(
@@ -148,7 +148,7 @@ struct LinodeClientTests {
   }
 
   @Test(
-    "creates a machine behind the firewall with the interfaces that the account allows",
+    "creates a machine with the interface type that the account allows",
     arguments: [
       ("legacy_config_only", "legacy_config"),
       ("linode_default_but_legacy_config_allowed", "legacy_config"), ("linode_only", "linode"),
@@ -159,14 +159,14 @@ struct LinodeClientTests {
     #expect(linode.interfaces == ["burst-1 \(generation) helix-helix"])
   }
 
-  @Test("does not try other interfaces after an unrelated rejection")
+  @Test("does not retry with another interface type after an unrelated error")
   func otherRejection() async throws {
     try linode.injectFaults(["POST linode/instances 400"])
     await #expect(throws: Diagnostic.self) { try await create("burst-1") }
     #expect(linode.requests.count { $0.hasPrefix("POST") } == 1)
   }
 
-  @Test("creates no machine behind a disabled firewall until it is enabled")
+  @Test("refuses to create a machine while the firewall is disabled")
   func disabledFirewall() async throws {
     try linode.disableFirewalls()
     let client = try LinodeClient(
@@ -185,7 +185,7 @@ struct LinodeClientTests {
   }
 
   @Test(
-    "reads whether an image supports cloud-init without a scope for images",
+    "checks an image's cloud-init support without the images scope",
     arguments: [
       ("linode/debian12", "cloud-init"), ("linode/debian9", "no-cloud-init"),
       ("linode/debian99", "not-found"), ("private/1", "unverified"),
@@ -235,7 +235,7 @@ struct LinodeClientTests {
     #expect(linode.machines == ["burst-1"])
   }
 
-  @Test("creates more machines than the rate limit allows at once")
+  @Test("waits and retries when machine creation hits the rate limit")
   func rateLimit() async throws {
     for number in 1...11 { try await create("burst-\(number)") }
     #expect(linode.machines.count == 11)

@@ -34,7 +34,7 @@ struct LinodePoolsTests {
     return try await pools.instances(of: "burst")
   }
 
-  @Test("a pool grows in the background, and never above its maximum")
+  @Test("scales a pool up in the background without exceeding its maximum")
   func grows() async throws {
     let pools = try pools()
     try await pools.refresh()
@@ -49,7 +49,9 @@ struct LinodePoolsTests {
     #expect(await pools.group(of: NodeReference(name: "a", providerID: "k3s://a")) == nil)
   }
 
-  /// The first process loses a response; the second has only the state stored in the cluster and at Linode.
+  /// Simulates a restart after a lost API response.
+  ///
+  /// The second process knows only the state stored in the cluster and at Linode.
   @Test("creates only the missing machines after a restart during scale-up")
   func restarts() async throws {
     try linode.injectFaults(["POST linode/instances lost", "POST linode/instances 502"])
@@ -61,7 +63,7 @@ struct LinodePoolsTests {
     #expect(linode.machines == ["burst-1", "burst-2", "burst-3"])
   }
 
-  @Test("reports a failed creation, and cancels it when cluster-autoscaler deletes the instance")
+  @Test("lets cluster-autoscaler cancel a machine whose creation failed")
   func fails() async throws {
     try linode.injectFaults(["POST linode/instances 400"])
     let pools = try pools()
@@ -79,7 +81,7 @@ struct LinodePoolsTests {
     #expect(linode.machines.isEmpty)
   }
 
-  @Test("deletes a machine and its node once, and does not recreate the machine")
+  @Test("scales a pool down without recreating the deleted machine")
   func shrinks() async throws {
     let pools = try pools()
     try await pools.refresh()
@@ -92,7 +94,9 @@ struct LinodePoolsTests {
     #expect(deletedNodes == ["burst-1"])
   }
 
-  /// The names of the deleted nodes, which must follow `--` so that kubectl cannot parse them as options.
+  /// The names of the nodes deleted with kubectl.
+  ///
+  /// Only names after `--` are matched, because kubectl could otherwise parse a name as an option.
   private var deletedNodes: [String] {
     let command = "kubectl delete node --ignore-not-found -- "
     return linode.k3sCalls.filter { $0.hasPrefix(command) }.map {
@@ -133,7 +137,7 @@ struct LinodePoolsTests {
     #expect(!linode.k3sCalls.contains { $0.contains("delete") })
   }
 
-  @Test("deletes a node without a machine when cluster-autoscaler requests it")
+  @Test("deletes an orphaned node when cluster-autoscaler requests it")
   func deletesLostNode() async throws {
     try nodes("burst-7 linode://7 Unknown burst")
     let pools = try pools()
@@ -143,7 +147,9 @@ struct LinodePoolsTests {
     #expect(deletedNodes == ["burst-7"])
   }
 
-  /// Regression: another account's token doubled five machines (cluster-autoscaler, `token-of-another-account.log`).
+  /// Regression test: a token for another account caused five machines to be created twice.
+  ///
+  /// See cluster-autoscaler's `token-of-another-account.log`.
   @Test("creates no machines while a node's machine is missing from Linode's list")
   func otherAccount() async throws {
     let first = try pools()
@@ -157,7 +163,7 @@ struct LinodePoolsTests {
     await #expect(throws: NodeGroupError.self) { try await pools.increase("burst", by: 1) }
     try await pools.refresh()
     #expect(linode.machines == ["burst-1", "burst-2"])
-    // cluster-autoscaler 1.29 exits if a node that it is draining no longer has a group.
+    // The node must keep its group. cluster-autoscaler 1.29 exits if a node loses its group during a drain.
     let node = NodeReference(name: "burst-7", providerID: "linode://7")
     #expect(await pools.group(of: node)?.id == "burst")
     #expect(try await pools.instances(of: "burst").contains { $0.id == "linode://7" })
@@ -196,7 +202,7 @@ struct LinodePoolsTests {
     #expect(try await settle(self.pools()).count == 1)
   }
 
-  @Test("creates no machines while the cluster is at another site, and resumes afterwards")
+  @Test("pauses machine creation while another site is active")
   func pausedAfterFailover() async throws {
     let pools = try pools()
     try await pools.cluster.setSize(of: "burst", to: 2)
@@ -219,14 +225,16 @@ struct LinodePoolsTests {
     #expect(saved == "1:\n  - ^burst$\n")
   }
 
-  /// The k3s kubelet reserves no memory (regression in `memory-of-template.log`: a 900 MiB pod fit no pool).
+  /// Regression test: a 900 MiB pod did not fit in any pool (`memory-of-template.log`).
+  ///
+  /// All memory is allocatable, because the k3s kubelet does not reserve any.
   @Test("reports all memory of a template node as allocatable")
   func template() async throws {
     let node = try await pools().template(of: "burst")
     #expect(node.allocatable["memory"] == node.capacity["memory"])
   }
 
-  @Test("skips a machine name that an existing node uses")
+  @Test("does not give a new machine the name of an existing node")
   func avoidsNamesOfHosts() async throws {
     try nodes("burst-1 k3s://burst-1 True")
     let pools = try pools()
@@ -248,7 +256,7 @@ struct LinodePoolsTests {
     #expect(linode.machines.isEmpty)
   }
 
-  @Test("servers that start concurrently share one certificate, whose key never appears in argv")
+  @Test("shares one certificate among servers that start concurrently")
   func sharesCertificate() async throws {
     let pools = try pools()
     let pairs = try await withThrowingTaskGroup(of: TLSKeyPair.self) { group in
@@ -307,7 +315,7 @@ struct LinodePoolsTests {
     #expect(!linode.k3sCalls.contains { $0.contains("delete") || $0.contains("patch") })
   }
 
-  @Test("deletes a node without a machine after the grace period, unless the node is ready")
+  @Test("deletes orphaned NotReady nodes after the grace period")
   func nodesWithoutMachines() async throws {
     try nodes(
       """

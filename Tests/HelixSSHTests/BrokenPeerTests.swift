@@ -6,7 +6,7 @@ import Testing
 
 @testable import HelixSSH
 
-@Suite("peers that are broken, unresponsive or not ssh servers", .timeLimit(.minutes(2)))
+@Suite("broken, unresponsive and non-SSH peers", .timeLimit(.minutes(2)))
 struct BrokenPeerTests {
   private func failure(_ settings: SSHSettings) async throws -> SSHError {
     let link = peerLink(settings)
@@ -61,7 +61,7 @@ struct BrokenPeerTests {
         == .timedOut(.exchangeKeys, after: limit))
   }
 
-  @Test("reports an immediate disconnect without a server message")
+  @Test("reports a disconnect when the peer hangs up immediately")
   func hangUp() async throws {
     let listener = try Listener { _ in }
     defer { listener.stop() }
@@ -82,7 +82,7 @@ struct BrokenPeerTests {
     _ = try await failure(peerSettings(port: listener.port, login: .seconds(5)))
   }
 
-  @Test("sixty-four unresponsive peers time out together")
+  @Test("connections to 64 unresponsive peers time out concurrently")
   func concurrentTimeouts() async throws {
     let open = OpenPeers()
     let listener = try Listener { peer in open.during { waitForDisconnect(of: peer) } }
@@ -100,7 +100,7 @@ struct BrokenPeerTests {
     _ = try await peerLink(settings).liveSession()
   }
 
-  @Test("cancellation returns immediately, and closing the link aborts the connection attempt")
+  @Test("a pending connection attempt can be cancelled and closed")
   func cancel() async throws {
     let open = OpenPeers()
     let listener = try Listener { peer in open.during { waitForDisconnect(of: peer) } }

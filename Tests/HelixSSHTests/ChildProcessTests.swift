@@ -31,7 +31,7 @@ struct ChildProcessTests {
     #expect(await child.waitForExit(within: .seconds(30)) == 128 + 9)
   }
 
-  @Test("waiting times out for a running process, and termination kills its process group")
+  @Test("terminating a process kills its whole process group")
   func end() async throws {
     let mark = "33\(UInt16.random(in: 1000...9999))"
     let child = try start("trap '' TERM; sleep \(mark) & sleep \(mark); wait")

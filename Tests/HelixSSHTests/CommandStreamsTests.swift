@@ -51,7 +51,7 @@ struct CommandStreamsTests {
     #expect(!streams.mayWriteInput)
   }
 
-  @Test("reads the exit status from the end marker, and rejects success without the marker")
+  @Test("requires the end marker before reporting success")
   func endMarker() throws {
     var streams = streams(password: nil)
     feed("helix-x 42\nout\n") { streams.output.take($0) }
@@ -72,7 +72,7 @@ struct CommandStreamsTests {
     #expect(streams.script.line.contains("sudo -S -p \u{2}password-x:\u{4}\u{2} -u root -- sh -c "))
   }
 
-  @Test("doas runs without prompts: it reads passwords only from a terminal")
+  @Test("runs doas non-interactively even if a password is set")
   func doas() {
     let escalation = PrivilegeEscalation(
       method: .doas, user: "the db", password: SecretValue("secret"))

@@ -11,7 +11,7 @@ struct ConnectionFaultTests {
   /// A command with known output and a distinctive exit status.
   private static let command = "head -c 60000 /dev/zero | tr '\\0' x; echo said >&2; exit 7"
 
-  /// The byte offsets at which each stage ends in a session without faults.
+  /// The byte offset of the end of each stage, measured in a fault-free session.
   private struct StageOffsets {
     var greetingEnd = 0
     var keysEnd = 0
@@ -108,7 +108,9 @@ struct ConnectionFaultTests {
     try expectStages(outcomes.withLock { $0 }, offsets, atLeast: 200) { stageOfLoss($0) }
   }
 
-  /// Expects a fault at each offset within the login to report its stage, and later faults not to fail the login.
+  /// Expects each fault during the login to be reported with the correct stage.
+  ///
+  /// Also expects the login to succeed if the fault occurs after the login.
   private func expectStages(
     _ outcomes: [Int: SSHError?], _ offsets: StageOffsets, atLeast count: Int,
     _ stage: (SSHError) -> SSHError.Stage?
@@ -117,7 +119,7 @@ struct ConnectionFaultTests {
     let end = try #require(failed.keys.max())
     #expect(outcomes.keys.count { $0 <= end } == failed.count)
     #expect(failed.count >= count)
-    // If libssh2 requests SSH_MSG_EXT_INFO, it arrives before the login service is accepted.
+    // Allow extra bytes for SSH_MSG_EXT_INFO. If requested, that message arrives before the login service is accepted.
     let extensionBytes =
       Algorithms.available[.keyExchange]?.contains("ext-info-c") == true ? 320 : 0
     for (offset, error) in failed.sorted(by: { $0.key < $1.key }) {
@@ -125,7 +127,7 @@ struct ConnectionFaultTests {
       switch offset {
       case ..<offsets.greetingEnd: #expect(stage == .greet, "after \(offset)")
       case ..<offsets.keysEnd: #expect(stage == .exchangeKeys, "after \(offset)")
-      // The request for the login service belongs to libssh2's key exchange.
+      // Accept either stage here, because libssh2 requests the login service as part of its key exchange.
       case ..<(offsets.keysEnd + 200 + extensionBytes): #expect(stage != .greet, "after \(offset)")
       default: #expect(stage == .logIn, "after \(offset)")
       }

@@ -6,7 +6,7 @@ import Testing
 @Suite("connection limiter")
 struct ConnectionLimiterTests {
   @Test(
-    "admits every connection within the per-address and total limits",
+    "admits all connections without exceeding the per-address or total limit",
     arguments: [(3, 100), (100, 3), (2, 3)])
   func limits(atAddress: Int, total: Int) async {
     let limiter = ConnectionLimiter(limit: atAddress, total: total, handshakeTimeout: .seconds(600))
@@ -50,7 +50,9 @@ struct ConnectionLimiterTests {
     #expect(await admits("good", limiter))
   }
 
-  /// Returns whether the limiter issues a permit; uses a separate task, because `enter` cannot be cancelled.
+  /// Returns whether the limiter issues a permit.
+  ///
+  /// The request runs in a separate task, because waiting for a permit cannot be cancelled.
   private func admits(_ address: String, _ limiter: ConnectionLimiter) async -> Bool {
     let hasEntered = Lock(false)
     Task {

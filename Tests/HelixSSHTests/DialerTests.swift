@@ -29,7 +29,7 @@ struct DialerTests {
     return (listener, callers)
   }
 
-  @Test("an unresponsive address and a refused connection do not delay the others")
+  @Test("connects to a working address without waiting for failing addresses")
   func headStart() async throws {
     let (unresponsive, callers) = try unresponsiveListener()
     let (closed, open) = (try Listener(on: "127.0.0.3"), try Listener(on: "127.0.0.4"))
@@ -50,7 +50,7 @@ struct DialerTests {
     #expect(reached.address.text.hasPrefix("127.0.0.4"))
   }
 
-  @Test("when no address accepts a connection, the reason for each is listed in order")
+  @Test("lists the error for each address when all addresses fail")
   func refusals() async throws {
     let (unresponsive, callers) = try unresponsiveListener()
     let closed = try Listener(on: "127.0.0.3")
@@ -74,7 +74,7 @@ struct DialerTests {
     #expect(attempts.first?.address.hasPrefix("127.0.0.2") == true)
   }
 
-  @Test("IPv4 and IPv6 addresses alternate, starting with the first one's family")
+  @Test("alternates between IPv6 and IPv4 addresses")
   func families() throws {
     let six = [try address("::1", 1), try address("::1", 2), try address("::1", 3)]
     let four = [try address("127.0.0.1", 4)]

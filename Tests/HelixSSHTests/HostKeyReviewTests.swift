@@ -9,10 +9,10 @@ import Testing
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct HostKeyReviewTests {
   private struct Outcome {
-    /// The fingerprints of each prompt.
+    /// The fingerprints shown in each prompt.
     var prompts: [[String]]
     var remaining: [HostName]
-    /// The errors of the logins after the review.
+    /// The errors from logging in after the review.
     var errors: [Diagnostic]
   }
 
@@ -92,7 +92,7 @@ struct HostKeyReviewTests {
     #expect(outcome.prompts.isEmpty && outcome.remaining == ["h1"] && stored.isEmpty)
   }
 
-  @Test("changed and revoked keys are never offered", arguments: TransportChoice.both)
+  @Test("never prompts to accept a changed or revoked key", arguments: TransportChoice.both)
   func untrusted(transport: TransportChoice) async throws {
     let changed = "[127.0.0.1]:\(server.port) \(server.folder.text(of: "user.pub"))"
     for known in [changed, "@revoked " + entry(server)] {
@@ -112,7 +112,7 @@ struct HostKeyReviewTests {
   }
 
   @Test(
-    "a jump host's key is confirmed once, before those of the hosts behind it",
+    "confirms a jump host's key before the keys of the hosts behind it",
     arguments: cases([TransportChoice.auto], long: [.ssh]))
   func jumpHost(transport: TransportChoice) async throws {
     let bastion = try SSHServer()
@@ -135,7 +135,7 @@ struct HostKeyReviewTests {
     #expect(stored == entry(bastion) + entry(server))
   }
 
-  @Test("classifies login failures, but not connection failures, as access denied")
+  @Test("reports access denied for login failures but not for connection failures")
   func accessDenied() {
     let settings = SSHSettings(host: "a", address: "192.0.2.1", port: 22, user: "ops")
     let logins: [SSHError] = [

@@ -8,7 +8,9 @@ import Testing
 /// A protocol violation and the error that it must cause.
 struct HostileCase: Sendable, CustomTestStringConvertible {
   let scenario: String
-  /// The command timeout, which is long for scenarios that must fail without timing out.
+  /// The command timeout.
+  ///
+  /// The default is long, because most scenarios must fail without timing out.
   var limit = Duration.seconds(60)
   let isExpected: @Sendable (SSHError) -> Bool
   var testDescription: String { scenario }

@@ -70,7 +70,7 @@ struct HostileResourceTests {
       let after = try await settledFootprint(atMost: before.descriptors)
       #expect(after.descriptors <= before.descriptors)
       #expect(after.threads <= before.threads + 4)
-      // A libssh2 session takes 60 KB: two hundred of them would be 12 MB.
+      // A libssh2 session takes 60 KB, so leaking all 200 sessions would add 12 MB.
       #expect(after.resident - before.resident < 6_000_000)
     }
   }

@@ -36,7 +36,8 @@ struct KeyFormatTests {
   @Test("Blowfish's initial state matches the digits of pi")
   func pi() {
     #expect(Bcrypt.initialState.count == 4 * (18 + 4 * 256))
-    // Machin's formula in 32-bit digits, 64 bits more than are compared.
+    // Compute pi in base 2^32 with Machin's formula. Compute extra digits, so that rounding cannot affect the
+    // comparison.
     let digits = 80
     func arctangent(of inverse: UInt64, times factor: UInt64) -> [UInt64] {
       func divided(_ number: [UInt64], by divisor: UInt64) -> [UInt64] {
@@ -142,7 +143,7 @@ struct KeyFormatTests {
     }
   }
 
-  @Test("never reports a wrong passphrase as a different error")
+  @Test("always identifies a wrong passphrase correctly")
   func wrongPassphrases() async throws {
     try await runBlocking {
       let (plain, path) = (folder.file("plain"), folder.file("cheap"))
@@ -153,7 +154,7 @@ struct KeyFormatTests {
         "/usr/bin/openssl", "pkcs8", "-topk8", "-iter", "1", "-in", plain, "-out", path,
         "-passout", "pass:secret")
       let text = try text(path)
-      // One in 256 wrong passphrases produces valid padding.
+      // Try many passphrases, because one in 256 wrong passphrases produces valid padding.
       for number in 0..<2000 {
         #expect(throws: KeyText.DecodingFailure.wrongPassphrase) {
           try text.key(passphrase: SecretValue("wrong\(number)"))
@@ -195,7 +196,7 @@ struct KeyFormatTests {
     #expect(try publicKey(path).rsaBits == 1024)
   }
 
-  @Test("a truncated key file is refused at any length")
+  @Test("rejects a key file that is truncated at any point")
   func truncated() throws {
     let path = folder.file("whole")
     try keygen("-t", "ecdsa", "-N", "", "-f", path)
@@ -206,7 +207,7 @@ struct KeyFormatTests {
     }
   }
 
-  @Test("descriptions do not contain private keys")
+  @Test("does not reveal a private key when the key is printed or dumped")
   func hidden() throws {
     let path = folder.file("key")
     try keygen("-t", "ed25519", "-N", "", "-f", path)

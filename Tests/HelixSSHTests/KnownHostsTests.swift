@@ -43,7 +43,7 @@ struct KnownHostsTests {
     #expect(ca.authorities.map(\.line) == [9])
   }
 
-  @Test("a key known without the port is accepted, but never causes a mismatch")
+  @Test("an entry without a port can verify a key but never marks a key as changed")
   func portless() throws {
     let answer = known.lookUp(for: "[alpha.example.com]:22022", portless: "alpha.example.com")
     #expect(answer.keys.isEmpty)
@@ -57,7 +57,7 @@ struct KnownHostsTests {
         == .refused(.unknown(other, name: "[alpha.example.com]:22022", file: nil)))
   }
 
-  @Test("algorithms of known keys are preferred, and weak ones are not offered")
+  @Test("prefers the algorithms of known keys and omits weak algorithms")
   func algorithms() throws {
     let answer = known.lookUp(for: "alpha.example.com", portless: nil)
     var check = HostKeyCheck(
@@ -76,7 +76,7 @@ struct KnownHostsTests {
   }
 
   @Test(
-    "ssh-keygen -F finds the same lines, plain and hashed",
+    "matches the same hashed entries as ssh-keygen -F",
     .enabled(if: SSHServer.isAvailable, "ssh-keygen is not installed"))
   func oracle() throws {
     let folder = try ScratchFolder()

@@ -72,7 +72,7 @@ struct LiveCertificateTests {
   }
 
   @Test(
-    "falls back to OpenSSH for an unsupported certificate after the plain key is rejected",
+    "falls back to OpenSSH for a certificate that libssh2 does not support",
     arguments: ["ed25519", "rsa"])
   func unsupportedCertificate(type: String) async throws {
     let key = try await certified("beyond", type, bits: "2048")
@@ -119,7 +119,7 @@ struct LiveCertificateTests {
     #expect(reason.contains(key) && reason.contains("sk-ssh-ed25519@openssh.com"))
   }
 
-  @Test("a pinned key overrides known_hosts, except for @revoked")
+  @Test("a pinned key overrides known_hosts unless the key is revoked")
   func pinned() async throws {
     let server = try await runBlocking { try SSHServer(hostKeys: ["ed25519", "ecdsa"]) }
     let bench = LoginBench(server)

@@ -38,7 +38,7 @@ struct LiveCommandTests {
   }
 
   @Test(
-    "quotes, newlines and dollars reach the remote shell as written",
+    "passes quotes, newlines and dollar signs to the remote shell unchanged",
     arguments: TransportChoice.both)
   func quoting(through transport: TransportChoice) async throws {
     let shell = try await provider.shell(to: server.host(transport: transport))
@@ -211,7 +211,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("invalid UTF-8 is repaired")
+  @Test("replaces invalid UTF-8 in command output")
   func invalidText() async throws {
     let shell = try await provider.shell(to: server.host())
     let output = try await shell.run(Command("printf 'a\\377b'", become: .never))
@@ -219,7 +219,7 @@ struct LiveCommandTests {
     await provider.closeAll()
   }
 
-  @Test("a command too long for one packet is refused with an error message")
+  @Test("rejects a command that does not fit in one packet")
   func longCommand() async throws {
     let shell = try await provider.shell(to: server.host())
     let error = await #expect(throws: Diagnostic.self) {

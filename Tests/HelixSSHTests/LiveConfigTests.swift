@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixSSH
 
-/// Tests hosts that have only a name in the inventory, and all other settings in ~/.ssh/config.
+/// Tests hosts that are named in the inventory but configured in ~/.ssh/config.
 @Suite(
   "hosts defined in ssh_config", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"),
@@ -52,7 +52,7 @@ struct LiveConfigTests {
     #expect(error?.summary == "cannot resolve \"elsewhere.invalid\"")
   }
 
-  @Test("a missing key file is ignored in ssh_config but is an error in the inventory")
+  @Test("a key file must exist if set in the inventory, but is optional in ssh_config")
   func missingKeys() async throws {
     let server = try SSHServer()
     try configure(server, ["IdentityFile ~/nowhere", "IdentityFile \(server.userKey)"])

@@ -10,7 +10,7 @@ import Testing
   "failures on a real sshd", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct LiveFailureTests {
-  @Test("output of login shells is not part of a command's output")
+  @Test("excludes login shell messages from a command's output")
   func noise() async throws {
     let server = try SSHServer(
       config: ["ForceCommand echo WELCOME; echo motd >&2; eval \"$SSH_ORIGINAL_COMMAND\""])
@@ -99,7 +99,7 @@ struct LiveFailureTests {
     let events = EventLog()
     let provider = SSHShellProvider(local: server.local, report: events.add)
     let shell = try await provider.shell(to: server.host())
-    // The parent of a command's shell is the sshd of its session.
+    // Walk up the process tree to find this session's sshd, and kill it.
     let error = await #expect(throws: Diagnostic.self) {
       try await shell.run(
         Command(
@@ -130,7 +130,7 @@ struct LiveFailureTests {
     await provider.closeAll()
   }
 
-  @Test("a lower limit on channels is detected")
+  @Test("adapts to a server with a low MaxSessions limit")
   func fewChannels() async throws {
     let server = try SSHServer(config: ["MaxSessions 2"])
     let provider = SSHShellProvider(local: server.local)

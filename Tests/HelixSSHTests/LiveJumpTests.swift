@@ -9,7 +9,7 @@ import Testing
   "hosts behind jump hosts", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct LiveJumpTests {
-  /// A cache of links that shares jump host connections, like `SSHShellProvider`.
+  /// A link cache that shares jump host connections in the same way as `SSHShellProvider`.
   private actor JumpHosts {
     let keyStore = KeyStore()
     private(set) var links: [SSHSettings: HostLink] = [:]
@@ -157,7 +157,7 @@ struct LiveProxyTests {
     #expect(try await eventually { try runLocally("/usr/bin/pgrep", "-f", search).isEmpty })
   }
 
-  @Test("a ProxyCommand that fails is reported with its own output")
+  @Test("reports the output of a failed ProxyCommand")
   func fails() async throws {
     let server = try SSHServer()
     let link = try link(server, "sh -c 'echo no way to the gate >&2; exit 3'")

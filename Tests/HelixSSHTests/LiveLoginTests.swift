@@ -78,7 +78,7 @@ struct LiveLoginTests {
     #expect(try await bench.logIn(bench.settings { $0.agentSocket = agent.socket }) == "in\n")
   }
 
-  @Test("reports rejected keys rather than a disconnect when RSA retries exceed MaxAuthTries")
+  @Test("lists the rejected keys when RSA retries exceed MaxAuthTries")
   func refusedTwice() async throws {
     let keys = [
       try await key("r1", "rsa"), try await key("r2", "rsa"), try await key("r3", "rsa"),
@@ -97,7 +97,7 @@ struct LiveLoginTests {
       await eventually { server.log.contains("maximum authentication attempts exceeded") })
   }
 
-  @Test("twelve hosts that need an encrypted key prompt for its passphrase once")
+  @Test("prompts for a key's passphrase once for all hosts")
   func sharedPrompt() async throws {
     let prompter = ScriptedPrompter(["wrong", "secret"], delay: .milliseconds(100))
     let bench = LoginBench(server, prompter: prompter)
@@ -114,7 +114,7 @@ struct LiveLoginTests {
       ])
   }
 
-  @Test("there is no prompt for the passphrase of a key that the server refuses")
+  @Test("does not prompt for a passphrase if the server rejects the key")
   func noPromptForRejectedKey() async throws {
     let prompter = ScriptedPrompter(["secret"])
     let bench = LoginBench(server, prompter: prompter)
@@ -129,7 +129,7 @@ struct LiveLoginTests {
     #expect(prompter.questions.isEmpty)
   }
 
-  @Test("after three wrong passphrases the key is skipped for the rest of the run")
+  @Test("skips a key for the rest of the run after three wrong passphrases")
   func wrongPassphrases() async throws {
     let prompter = ScriptedPrompter(["1", "2", "3", "secret"])
     let bench = LoginBench(server, prompter: prompter)
@@ -212,7 +212,7 @@ struct LiveLoginTests {
     #expect(logins == 2)
   }
 
-  @Test("a login that times out at a prompt is retried once, and then reported")
+  @Test("retries only once when a login times out at a prompt")
   func lateAnswers() async throws {
     let prompter = ScriptedPrompter(["secret", "secret"], delay: .seconds(4))
     let (error, logins) = try await logInPastGraceTime(
@@ -243,7 +243,7 @@ struct LiveLoginTests {
     later.cancel()
   }
 
-  @Test("the passphrase can come from a terminal, and from SSH_ASKPASS")
+  @Test("reads the passphrase from a terminal or from SSH_ASKPASS")
   func realPrompts() async throws {
     let terminal = try PseudoTerminal()
     let key = try await key("locked", passphrase: "pass word")

@@ -21,7 +21,7 @@ struct LivePasswordTests {
 
   private func bench(_ config: [String]) async throws -> LoginBench {
     let server = try await runBlocking { try SSHServer(config: config) }
-    // sshd reads authorized_keys with the login user's permissions.
+    // Make authorized_keys readable, because sshd reads the file as the login user.
     chmod(server.folder.path, 0o711)
     chmod(server.folder.file("authorized_keys"), 0o644)
     return LoginBench(server)
@@ -38,7 +38,7 @@ struct LivePasswordTests {
   }
 
   @Test(
-    "the password works with either method",
+    "logs in with password or keyboard-interactive authentication",
     arguments: [Self.password, Self.pam, Self.pam + Self.password])
   func correctPassword(config: [String]) async throws {
     let bench = try await bench(config)
@@ -67,7 +67,7 @@ struct LivePasswordTests {
     }
   }
 
-  @Test("suggests --ask-pass when the server accepts passwords and none is set")
+  @Test("suggests --ask-pass when a password is needed but not set")
   func none() async throws {
     let bench = try await bench(Self.password)
     let settings = try settings(bench, password: nil)

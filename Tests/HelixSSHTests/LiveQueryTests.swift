@@ -18,7 +18,7 @@ struct LiveQueryTests {
     server.log.components(separatedBy: "Starting session: command").count - 1
   }
 
-  @Test("sequential queries share one shell but no state")
+  @Test("runs sequential queries in one shell without sharing state")
   func oneShell() async throws {
     let server = try SSHServer()
     let provider = SSHShellProvider(local: server.local)
@@ -90,7 +90,7 @@ struct LiveQueryTests {
     let shell = try await provider.shell(to: server.host())
     let process = try await shell.run(query("echo $$")).output
     _ = try await shell.run(Command("kill -9 \(process)", become: .never))
-    // The killed shell's children may still answer until its exit is detected.
+    // Poll for a new PID. The killed shell's children may keep answering until the shell's exit is detected.
     var again = process
     _ = try await eventually {
       again = try await shell.run(query("echo $$")).output
@@ -113,7 +113,7 @@ struct LiveQueryTests {
     await provider.closeAll()
   }
 
-  @Test("queries and commands pass the password only to sudo")
+  @Test("sends the password to sudo without exposing it to the command")
   func password() async throws {
     let folder = try ScratchFolder()
     let server = try SSHServer(environment: ["PATH=\(folder.path):/usr/bin:/bin"])

@@ -40,7 +40,7 @@ struct LiveTrustTests {
       })
   }
 
-  @Test("an unknown host key is refused with its fingerprint and the fix")
+  @Test("rejects an unknown host key and reports its fingerprint")
   func unknownKey() async throws {
     let empty = try server.folder.write("", to: "empty")
     let error = try await refusal(server.host(knownHosts: empty))
@@ -56,7 +56,7 @@ struct LiveTrustTests {
   }
 
   @Test(
-    "a changed host key shows both fingerprints and the line",
+    "reports both fingerprints and the known_hosts line when a host key has changed",
     arguments: ["# old\n", "# old\r\n", "\u{FEFF}"])
   func changedKey(before: String) async throws {
     let other = try makeKey(in: server.folder, "other")
@@ -84,14 +84,14 @@ struct LiveTrustTests {
     #expect(error.reason?.contains("UTF-16") == true, "\(error)")
   }
 
-  @Test("a revoked host key is refused although it is known")
+  @Test("rejects a revoked host key even if it is also listed as trusted")
   func revokedKey() async throws {
     let line = "[127.0.0.1]:\(server.port) \(server.publicKey())\n"
     let file = try server.folder.write(line + "@revoked " + line, to: "revoked")
     #expect(try await refusal(server.host(knownHosts: file)).summary == "the host key is revoked")
   }
 
-  @Test("a host known only through a certificate authority is refused with an error message")
+  @Test("libssh2 rejects a host that has only a @cert-authority entry")
   func authority() async throws {
     let line = "@cert-authority [127.0.0.1]:\(server.port) \(server.publicKey())\n"
     let file = try server.folder.write(line, to: "authority")
@@ -100,7 +100,7 @@ struct LiveTrustTests {
     #expect(error.reason?.hasPrefix("\(file):1 is a @cert-authority line") == true)
   }
 
-  @Test("accept-new stores an unknown key, which later connections trust")
+  @Test("accept-new stores an unknown key for later connections")
   func acceptNew() async throws {
     let file = server.folder.file("new/known_hosts")
     let host = try server.host(knownHosts: file)
@@ -129,7 +129,7 @@ struct LiveTrustTests {
     } else {
       #expect(try await refusal(onlyRSA).summary.contains("cannot be verified"))
     }
-    // Like ssh, the client skips a key type whose known key is revoked. RSA may require the system's ssh.
+    // Like ssh, the client avoids a key type if its known key is revoked. The RSA case may need the system's ssh.
     for good in ["ecdsa", "rsa"] {
       let known = try String(contentsOfFile: server.knownHosts(["ed25519", good]), encoding: .utf8)
       let file = try server.folder.write(
@@ -138,7 +138,7 @@ struct LiveTrustTests {
     }
   }
 
-  @Test("a hashed known_hosts line is found")
+  @Test("matches a hashed known_hosts entry")
   func hashedLine() async throws {
     let file = try server.knownHosts()
     try runLocally("/usr/bin/ssh-keygen", "-H", "-f", file)
@@ -213,7 +213,7 @@ struct LiveTrustTests {
     #expect(try await refusal(any, agent: agent.socket).summary.hasPrefix("no usable SSH key for"))
   }
 
-  @Test("an encrypted key works once the agent holds it")
+  @Test("logs in with an encrypted key that is loaded in the agent")
   func encryptedKeyInAgent() async throws {
     let agent = try LocalAgent(in: server.folder)
     let key = try makeKey(in: server.folder, "locked")
@@ -295,7 +295,7 @@ final class LocalAgent: Sendable {
     socket = folder.file("agent-\(UInt16.random(in: 0 ... .max))")
     process = try LocalProcess(
       ["/usr/bin/ssh-agent", "-D", "-a", socket], log: folder.file("agent-log"))
-    // The socket file exists shortly before the agent starts listening.
+    // Poll with ssh-add, because the socket file appears before the agent starts listening.
     _ = try pollBlocking { try !sshAdd("-l").contains("Error connecting") }
   }
 

@@ -36,7 +36,7 @@ struct LoginShellTests {
       try await shell.send(fixture.transfer(become: become))
       #expect(fixture.destinationContents == fixture.bytes)
     }
-    // The largest command that fits in 30 KiB with plain quoting, made of characters that need encoding.
+    // Test the longest command that would fit in 30 KiB with plain quoting. Every payload character needs encoding.
     let long = String(repeating: "\\!\n", count: 10_150)
     let output = try await shell.run(Command("printf %s '\(long)'", become: .user("other")))
     #expect(output.output == long)
@@ -60,7 +60,7 @@ struct LoginShellTests {
   }
 
   @Test(
-    "distinguishes lost output from a command that did not start",
+    "reports different errors for lost output and for a command that never started",
     arguments: [
       (#"exec sh -c "$SSH_ORIGINAL_COMMAND" >/dev/null"#, Become.never, "the command ran, but"),
       ("no-such-program", .user("other"), "the host did not run the command"),

@@ -9,7 +9,7 @@ import Testing
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct OpenSSHFallbackRouteTests {
   @Test(
-    "connects through jump hosts, and verifies and authenticates each hop",
+    "verifies and authenticates each jump host on the route",
     .timeLimit(.minutes(1)))
   func jumps() async throws {
     let (first, second) = (try SSHServer(), try SSHServer())

@@ -74,7 +74,7 @@ struct OpenSSHFallbackTests {
   }
 
   @Test(
-    "lists the server's algorithms when OpenSSH accepts none of them",
+    "lists the server's algorithms when OpenSSH cannot negotiate a cipher",
     arguments: [TransportChoice.auto, .ssh])
   func noCommonAlgorithm(transport: TransportChoice) async throws {
     let server = try SSHServer(config: ["Ciphers aes256-cbc"])
@@ -102,7 +102,7 @@ struct OpenSSHFallbackTests {
     }
   }
 
-  @Test("an RSA host key is checked")
+  @Test("falls back to OpenSSH to verify an RSA host key")
   func onlyRSA() async throws {
     let server = try SSHServer(hostKeys: ["rsa"])
     let file = try server.knownHosts(["rsa"])
@@ -154,7 +154,7 @@ struct OpenSSHFallbackTests {
     #expect(output == "in\n")
   }
 
-  @Test("a changed host key is refused as with libssh2, with both fingerprints and the line")
+  @Test("reports a changed host key with the same error as libssh2")
   func changedKey() async throws {
     let server = try SSHServer()
     _ = try makeKey(in: server.folder, "other")
@@ -169,7 +169,7 @@ struct OpenSSHFallbackTests {
     }
   }
 
-  @Test("an unknown host key is refused as with libssh2, or accepted and saved")
+  @Test("rejects an unknown host key unless the policy is accept-new")
   func unknownKey() async throws {
     let server = try SSHServer()
     let file = try server.folder.write("", to: "empty")
@@ -186,7 +186,7 @@ struct OpenSSHFallbackTests {
     #expect(quiet.count { if case .acceptedHostKey = $0 { true } else { false } } == 0)
   }
 
-  @Test("a revoked host key is refused although it is known")
+  @Test("rejects a revoked host key even if it is also listed as trusted")
   func revokedKey() async throws {
     let server = try SSHServer()
     let line = "[127.0.0.1]:\(server.port) \(server.publicKey())\n"
@@ -245,7 +245,7 @@ struct OpenSSHFallbackTests {
     #expect(error.reason?.contains("allowed methods: publickey") == true)
   }
 
-  @Test("an unreachable host, or one without ssh, is reported as with libssh2")
+  @Test("reports unreachable and non-SSH hosts with the same errors as libssh2")
   func unreachableHost() async throws {
     let server = try SSHServer()
     server.stop()
@@ -280,7 +280,7 @@ struct OpenSSHFallbackTests {
     await session.close()
   }
 
-  @Test("connection attempts outlast the login timeout, and their error is reported once")
+  @Test("extends the login timeout to cover all connection attempts")
   func connectionAttempts() async throws {
     let server = try SSHServer()
     // The test's sshd does not listen on this loopback address.
@@ -339,7 +339,7 @@ struct OpenSSHFallbackTests {
     #expect(!emptyPrompter.questions.isEmpty)
   }
 
-  @Test("a missing ssh is an error that names the package to install")
+  @Test("names the package to install when ssh is missing")
   func missingProgram() async throws {
     let server = try SSHServer()
     let settings = try SSHSettings(

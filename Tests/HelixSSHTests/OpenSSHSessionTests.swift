@@ -131,7 +131,7 @@ struct OpenSSHSessionTests {
     }
   }
 
-  @Test("the master exits and its directory is removed when its parent is killed")
+  @Test("stops the master and removes its directory when the parent process dies")
   func orphan() async throws {
     let folder = try ScratchFolder()
     let settings = try SSHSettings(

@@ -31,7 +31,7 @@ struct OutputCollectorTests {
     #expect(!collect(["mark 1\nabcd"], limit: 4).isTruncated)
   }
 
-  @Test("collects no output without a marker, and limits the stored noise")
+  @Test("treats all output as login noise when the marker is missing")
   func noise() {
     let flood = collect(Array(repeating: String(repeating: "x", count: 1000) + "\n", count: 200))
     #expect(flood.markerPayload == nil)
@@ -40,7 +40,7 @@ struct OutputCollectorTests {
     #expect(collect(["\u{1B}[31mred"]).noiseLines == ["\u{FFFD}[31mred"])
   }
 
-  @Test("a line of login noise is reported whole or not at all, because it may contain a secret")
+  @Test("omits a long line of login output instead of truncating it")
   func longNoise() {
     let line = String(repeating: "x", count: 390) + "s3cr3t-s3cr3t-s3cr3t"
     #expect(collect(["\(line)\nshort\n"]).noiseLines == ["(a line of 410 bytes)", "short"])

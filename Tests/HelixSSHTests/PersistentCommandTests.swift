@@ -46,7 +46,7 @@ struct PersistentCommandTests {
     try await finish(staying)
   }
 
-  @Test("a background process of a completed command is not killed")
+  @Test("leaves a background process running after its command completes")
   func backgroundProcess() async throws {
     let run = runs.start(server)
     let mark = server.folder.file("survived")
@@ -76,7 +76,7 @@ struct PersistentCommandTests {
     try await finish(run)
   }
 
-  @Test("sudo reads its password before the input", arguments: ["hunter2", "wrong"])
+  @Test("sends the sudo password before the command's input", arguments: ["hunter2", "wrong"])
   func sudoPassword(password: String) async throws {
     try server.folder.program(
       """

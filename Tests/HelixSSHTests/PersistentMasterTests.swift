@@ -17,7 +17,7 @@ struct PersistentMasterTests {
     runs = try PersistentRuns()
   }
 
-  @Test("the second run does not log in", arguments: TransportChoice.both)
+  @Test("a second run reuses the connection without logging in", arguments: TransportChoice.both)
   func reuse(transport: TransportChoice) async throws {
     let host = try server.host(transport: transport)
     #expect(try await runs.complete(runs.start(server), on: host) == 1)
@@ -45,7 +45,7 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("a master is listed and closed even if its record was removed while the login waited")
+  @Test("recreates a record file that is deleted while the login waits for the lock")
   func recordRemovedDuringLogin() async throws {
     let host = try server.host()
     try await runs.complete(runs.start(server), on: host)
@@ -54,7 +54,7 @@ struct PersistentMasterTests {
     await PersistentMaster(record: record).stop()
     try #require(await eventually { runs.sockets.isEmpty })
 
-    // Acts as `connections --close`, which removes the record while it holds the lock.
+    // Simulate `connections --close`, which deletes the record file while holding its lock.
     let lock = open(record, O_RDWR | O_CLOEXEC)
     defer { close(lock) }
     try #require(flock(lock, LOCK_EX | LOCK_NB) == 0)
@@ -76,7 +76,7 @@ struct PersistentMasterTests {
     }
   }
 
-  @Test("a master expires only after its run, and listing does not keep it alive")
+  @Test("a master expires only after the run has ended")
   func expiry() async throws {
     let run = runs.start(server, keep: .seconds(3))
     let shell = try await run.shell(to: server.host())
@@ -87,7 +87,7 @@ struct PersistentMasterTests {
     #expect(try await eventually { try await runs.connections().list().isEmpty })
   }
 
-  @Test("a killed master is not listed, and is replaced")
+  @Test("replaces a master that was killed")
   func killedMaster() async throws {
     let run = runs.start(server)
     let shell = try await run.shell(to: server.host())
@@ -100,7 +100,7 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("closing a shell forces a new login, which checks the host key again")
+  @Test("checks the host key again after a shell is closed")
   func newLogin() async throws {
     let run = runs.start(server)
     let host = try server.host()
@@ -136,7 +136,7 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("each host key policy, duration and route has its own master")
+  @Test("starts a separate master when the host key policy, duration or route differs")
   func separateMasters() async throws {
     let host = try server.host()
     #expect(try await runs.complete(runs.start(server), on: host) == 1)
@@ -145,7 +145,7 @@ struct PersistentMasterTests {
     for jumpHost in [try SSHServer(), try SSHServer()] {
       let behind = try self.host(behind: jumpHost, key: jumpHost.userKey)
       #expect(try await runs.complete(runs.start(server), on: behind) == 1)
-      // The jump host's ssh has outlived the first run too.
+      // No new login is needed, because the jump host's ssh process also outlived the first run.
       #expect(try await runs.complete(runs.start(server), on: behind) == 0)
       let refused = try self.host(behind: jumpHost, key: server.userKey)
       let error = await #expect(throws: Diagnostic.self) {
@@ -175,7 +175,7 @@ struct PersistentMasterTests {
   }
 
   @Test(
-    "hosts that need libssh2 work without a master, and the run reports that once",
+    "uses non-persistent connections for hosts that need libssh2",
     arguments: ["password", "transport: libssh2", "PATH"])
   func notPersistent(cause: String) async throws {
     var hosts = try ["h1", "h2"].map {
@@ -194,7 +194,7 @@ struct PersistentMasterTests {
   }
 
   @Test(
-    "shares passphrase prompts between hosts, and does not prompt for a running master",
+    "prompts for a passphrase once across hosts and runs",
     arguments: [["sesame"], ["mistyped", "sesame"]])
   func passphrase(answers: [String]) async throws {
     let key = try makeKey(in: server.folder, "locked", passphrase: "sesame")
@@ -222,7 +222,7 @@ struct PersistentMasterTests {
     try await runs.connections().closeAll()
   }
 
-  @Test("a socket directory that is not private is refused", arguments: ["mode", "symlink"])
+  @Test("rejects a socket directory that is not private", arguments: ["mode", "symlink"])
   func exposedDirectory(fault: String) async throws {
     if fault == "mode" {
       mkdir(runs.directory, 0o700)
@@ -262,7 +262,7 @@ struct PersistentMasterTests {
       return Array(bytes.prefix(max(0, count)))
     }
     try await runs.connections().closeAll()
-    // The last frame that `connections --close` of release 4621a412 sends to its daemon.
+    // Expect the stop frame that `connections --close` sent to the daemon in release 4621a412.
     #expect(try await received == [0, 0, 0, 5, 7, 0, 0, 0, 1])
   }
 }

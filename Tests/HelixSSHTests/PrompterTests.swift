@@ -24,7 +24,7 @@ struct PrompterTests {
     #expect(before && terminal.isEchoing)
   }
 
-  @Test("Ctrl-C restores the terminal before interrupting, and Ctrl-D declines the prompt")
+  @Test("Ctrl-C and Ctrl-D cancel the prompt and restore the terminal")
   func interrupted() async throws {
     let terminal = try PseudoTerminal()
     let wasEchoing = Lock<Bool?>(nil)
@@ -68,14 +68,14 @@ struct PrompterTests {
     #expect(Set(answers) == [SecretValue("1"), SecretValue("2")])
   }
 
-  @Test("without a terminal and SSH_ASKPASS, there is no prompt")
+  @Test("fails when neither a terminal nor SSH_ASKPASS is available")
   func noTerminal() async throws {
     let prompter = TerminalPrompter(terminal: "/nowhere/tty", askpass: Self.noProgram)
     await #expect(throws: PromptFailure.unavailable) { try await prompter.ask("? ") }
   }
 
   @Test(
-    "SSH_ASKPASS is used when ssh would use it",
+    "uses SSH_ASKPASS under the same conditions as ssh",
     arguments: [
       ([:], true, false), ([:], false, false), (["DISPLAY": ":0"], true, false),
       (["DISPLAY": ":0"], false, true), (["WAYLAND_DISPLAY": "w"], false, true),
@@ -124,7 +124,7 @@ final class PseudoTerminal: Sendable {
     keyboard = open("/dev/ptmx", O_RDWR | O_NOCTTY)
     var locked: Int32 = 0
     var number: UInt32 = 0
-    // TIOCSPTLCK and TIOCGPTN replace unlockpt and ptsname, which the Glibc module lacks.
+    // Use the TIOCSPTLCK and TIOCGPTN ioctls, because the Glibc module lacks unlockpt and ptsname.
     guard keyboard >= 0, ioctl(keyboard, 0x4004_5431, &locked) == 0,
       ioctl(keyboard, 0x8004_5430, &number) == 0
     else { throw Diagnostic("no terminal is free") }

@@ -38,8 +38,10 @@ struct RoundTripTests {
     #expect(zip(roundTrips, limits).allSatisfy { $0 <= $1 }, "\(roundTrips) exceeds \(limits)")
   }
 
-  /// A plan's script contains a key, so it is sent on stdin; the shorter login offsets the extra round trip.
-  @Test("a login and a plan query take no more round trips than one OpenSSH command")
+  /// A plan's script is sent on stdin, because it contains a key.
+  ///
+  /// This costs an extra round trip, but our login needs fewer round trips than OpenSSH's login.
+  @Test("logging in and running a query takes no more round trips than OpenSSH")
   func againstSSH() async throws {
     let ours = try await minimumCounts([8]) {
       let server = try SSHServer()
@@ -53,12 +55,14 @@ struct RoundTripTests {
       await link.close()
       return [relay.traffic.roundTrips]
     }
-    // Use the maximum of several runs, because under load two of ssh's writes may be counted as one.
+    // Use the maximum of several runs. Under load, the relay may count two separate ssh writes as one round trip.
     let theirs = try (0..<4).map { _ in try openSSHRoundTrips() }
     #expect(ours[0] <= theirs.max() ?? 0, "\(ours), OpenSSH: \(theirs)")
   }
 
-  /// Counts the round trips of an OpenSSH command: the login, plus two to open a channel and start the command.
+  /// Counts the round trips that OpenSSH needs to run a command.
+  ///
+  /// The count covers the login, plus two round trips to open a channel and start the command.
   private func openSSHRoundTrips() throws -> Int {
     let server = try SSHServer()
     let relay = try FaultRelay(to: server.address, port: server.port, .delay(.milliseconds(50)))
@@ -73,7 +77,8 @@ struct RoundTripTests {
 
   /// Returns the element-wise minimum of up to six measurements.
   ///
-  /// Real round trips are always counted. System load can only add to the count, by splitting a batch of writes.
+  /// The minimum is the most accurate value. System load can increase a count by splitting a batch of writes, but
+  /// cannot reduce it.
   private func minimumCounts(
     _ enough: [Int], of measure: () async throws -> [Int]
   ) async throws -> [Int] {

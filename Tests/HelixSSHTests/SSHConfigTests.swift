@@ -108,7 +108,7 @@ struct SSHConfigTests {
     #expect(error?.all.first?.location?.file == "hosts.yaml")
   }
 
-  @Test("config files can select strict or accept-new host key checking but cannot disable it")
+  @Test("config files can change host key checking but cannot disable it")
   func policies() throws {
     try user(
       """
@@ -225,7 +225,7 @@ extension SSHConfigTests {
         == ["ForwardAgent yes", "the argument -A", "BindAddress 10.0.0.2"])
   }
 
-  @Test("transport: libssh2 is an error when an option needs the system's ssh")
+  @Test("rejects OpenSSH-only options when the transport is libssh2")
   func forcedLibssh2() throws {
     let error = #expect(throws: Diagnostics.self) {
       try settings("-b;10.0.0.2;-oSendEnv=LANG") { $0.transport = .libssh2 }
@@ -275,7 +275,7 @@ extension SSHConfigTests {
 
 extension SSHConfigTests {
   @Test(
-    "resolves each jump host by its own name, without the target's arguments")
+    "resolves jump host settings independently of the target's arguments")
   func jumps() throws {
     try user(
       """
@@ -323,7 +323,7 @@ extension SSHConfigTests {
     #expect(settings.needsOpenSSH == ["BindAddress 10.0.0.9 (jump host outer) (jump host inner)"])
   }
 
-  @Test("jump hosts that form a loop are an error")
+  @Test("rejects a loop of jump hosts")
   func jumpHostLoops() throws {
     try user("Host *\n  ProxyJump bastion\n")
     let own = #expect(throws: Diagnostics.self) { try settings() }
@@ -339,7 +339,7 @@ extension SSHConfigTests {
         == "a is reached through b is reached through c is reached through a")
   }
 
-  @Test("expands ProxyCommand tokens, and treats the value none as no proxy")
+  @Test("expands ProxyCommand tokens and supports ProxyCommand none")
   func proxyCommands() throws {
     try user("Host db\n  ProxyCommand none\nHost *\n  ProxyCommand nc -x '%h:%p' %% %r %n %k\n")
     #expect(

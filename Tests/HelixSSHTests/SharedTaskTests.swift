@@ -53,7 +53,7 @@ struct SharedTaskTests {
     #expect(await counter.runCount == 1)
   }
 
-  @Test("continues when one caller is cancelled, and stops when the task is cancelled")
+  @Test("keeps running after one caller cancels, until the task itself is cancelled")
   func cancellation() async throws {
     let counter = Counter()
     let tasks = try await startCallers(counter, 2)

@@ -9,7 +9,7 @@ import Testing
   "isolation of slow hosts", .tags(.live),
   .enabled(if: SSHServer.isAvailable, "sshd is not installed"), .timeLimit(.minutes(2)))
 struct SlowHostTests {
-  @Test("a hundred unresponsive hosts do not delay the others")
+  @Test("a hundred unresponsive hosts do not delay a healthy host")
   func manyUnresponsiveHosts() async throws {
     let server = try SSHServer()
     let (connected, ended) = (Lock(0), Lock(0))
@@ -45,7 +45,7 @@ struct SlowHostTests {
   }
 
   @Test(
-    "hosts that flood the connection do not delay the others",
+    "hosts that flood their connections do not delay a healthy host",
     .enabled(if: HostileServer.isAvailable, "python3 with cryptography is not installed"),
     arguments: cases(["crumb-flood"], long: ["noise-flood", "window-ignored"]))
   func flooding(_ scenario: String) async throws {

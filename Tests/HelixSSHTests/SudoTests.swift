@@ -71,7 +71,7 @@ struct SudoTests {
   }
 
   @Test(
-    "a missing password causes one failed attempt and does not block other become users",
+    "a missing password causes only one failed sudo attempt",
     arguments: TransportChoice.both)
   func missingPassword(transport: TransportChoice) async throws {
     let machine = try Machine(password: "right", countsNonInteractive: true)
@@ -89,7 +89,7 @@ struct SudoTests {
     await provider.closeAll()
   }
 
-  @Test("a refusal does not affect other passwords, or a password that a host has accepted")
+  @Test("a password rejected by one host does not block hosts with valid passwords")
   func differentPasswords() async throws {
     let machines = try ["a", "b", "a", "c"].map { try Machine(password: $0) }
     let provider = SSHShellProvider(local: machines[0].server.local)
@@ -103,7 +103,7 @@ struct SudoTests {
     await provider.closeAll()
   }
 
-  @Test("sudo's messages are untranslated, and the command keeps its locale")
+  @Test("disables translation of sudo's messages without changing the command's locale")
   func locale() async throws {
     for (environment, expected) in [([], "unset unset"), (["LANGUAGE=de:en"], "de:en unset")] {
       let machine = try Machine(password: "right", environment: environment)

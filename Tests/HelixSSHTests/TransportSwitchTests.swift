@@ -29,7 +29,7 @@ struct TransportSwitchTests {
         }) == .libssh2)
   }
 
-  @Test("falls back to OpenSSH only for libssh2 limitations, and only with transport auto")
+  @Test("the auto transport falls back to OpenSSH only for libssh2 limitations")
   func fallbackReason() throws {
     let mismatch = SSHError.noCommonAlgorithm(
       AlgorithmMismatch(purpose: "cipher", offered: ["a"], clientAlgorithms: ["b"]))

@@ -56,7 +56,9 @@ struct UploadTests {
     #expect(mode as? Int == 0o600)
   }
 
-  /// sshd buffers at most a 2 MiB window, so a block is fully written once another 3 MiB have been sent.
+  /// Cuts the connection 3 MiB after a block boundary.
+  ///
+  /// sshd buffers at most a 2 MiB window, so the preceding block is fully written by then.
   @Test(
     "an interrupted transfer resumes after the last complete block",
     arguments: [300_000, block + 3 * mebibyte, 2 * block + 3 * mebibyte, 3 * block + 3 * mebibyte])
@@ -72,7 +74,7 @@ struct UploadTests {
     #expect((rest...rest + 300_000).contains(relay.bytesSent[1]), "\(relay.bytesSent), \(rest)")
   }
 
-  @Test("a transfer that is interrupted repeatedly completes as long as it makes progress")
+  @Test("completes an upload despite repeated interruptions")
   func repeatedInterruptions() async throws {
     let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
@@ -112,7 +114,7 @@ struct UploadTests {
     #expect(fixture.destinationFileNames == ["it's here.part"])
   }
 
-  @Test("writes from an earlier connection do not reach the new file")
+  @Test("a stale writer from an earlier connection cannot corrupt the upload")
   func staleWriter() async throws {
     let fixture = try UploadFixture(random: 4 * block)
     try fixture.writeDestination(fixture.bytes.prefix(block + 99))
@@ -163,7 +165,7 @@ struct UploadTests {
     #expect(fixture.destinationFileNames == [])
   }
 
-  @Test("rejects a missing file, a directory or a pipe as the source before sending")
+  @Test("rejects a source that is missing or is not a regular file")
   func noSource() async throws {
     let fixture = try UploadFixture(random: 1)
     let server = try SSHServer()
@@ -270,7 +272,7 @@ extension UploadTests {
     #expect(fixture.bytes.count > 5 * block)
   }
 
-  @Test("over a slow connection, incompressible files are sent as they are")
+  @Test("uploads an incompressible file over a slow connection")
   func incompressible() async throws {
     let fixture = try UploadFixture(random: 3 * block)
     let server = try SSHServer()
@@ -293,7 +295,7 @@ extension UploadTests {
     #expect(relay.bytesSent.count == 2, "\(relay.bytesSent)")
   }
 
-  @Test("uploads uncompressed to a host without gzip, zstd or openssl")
+  @Test("skips compression if the host has no decompression tool")
   func bareHost() async throws {
     let fixture = try UploadFixture(lines: 200_000)
     let folder = try ScratchFolder()
@@ -369,7 +371,7 @@ extension UploadTests {
     await first.close()
   }
 
-  @Test("a host with a slow connection does not delay the others")
+  @Test("a slow host does not delay uploads to other hosts")
   func slowNeighbour() async throws {
     let server = try SSHServer()
     let relay = try Relay(to: server) { _ in .init(rate: 2e6) }

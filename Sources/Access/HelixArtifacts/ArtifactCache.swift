@@ -2,7 +2,9 @@ internal import Foundation
 internal import HelixModel
 internal import HelixSystem
 
-/// The download cache, which stores files by checksum, and checksum lists by mirror and release.
+/// The download cache.
+///
+/// Files are stored by checksum. Checksum lists are stored by mirror and release.
 struct ArtifactCache: Sendable {
   let folder: String
 
@@ -33,7 +35,9 @@ struct ArtifactCache: Sendable {
     }
   }
 
-  /// Returns the path of a cached file if its checksum matches; a corrupt file is deleted.
+  /// Returns the path of a cached file if its checksum matches.
+  ///
+  /// Deletes the file if it is corrupt.
   func verified(_ sum: String) async -> String? {
     let path = file(sum)
     guard let found = await blocking({ fileDigest(path) }) else { return nil }

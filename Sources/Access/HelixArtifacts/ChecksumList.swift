@@ -12,10 +12,12 @@ struct ChecksumList: Sendable, Equatable {
 
   private let sums: [String: String]
 
-  /// Parses a list; any invalid line rejects the whole list, because it may indicate a truncated download.
+  /// Parses a checksum list.
+  ///
+  /// Throws if any line is invalid, because the download may have been truncated.
   init(_ text: String) throws(Malformed) {
     var lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-    // Without a final newline, the last file name may be truncated.
+    // Require a final newline. Without it, the last file name may be truncated.
     guard let last = lines.popLast(), last.isEmpty, !lines.isEmpty else {
       throw Malformed(line: max(lines.count, 1))
     }

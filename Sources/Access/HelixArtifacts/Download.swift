@@ -9,24 +9,26 @@ struct Download: Sendable {
   let sum: String
   let cache: ArtifactCache
   let caFile: CAFile?
-  /// The seconds without data after which a request times out.
+  /// The number of seconds to wait for data before a request times out.
   let idleTimeout: Int
-  /// The path of the cached checksum list, for the error message after a mismatch.
+  /// The path of the cached checksum list, shown in the error for a checksum mismatch.
   let list: String
 
-  /// A size limit far above any release file, which prevents an endless response from filling the disk.
+  /// The download size limit, which prevents an endless response from filling the disk.
+  ///
+  /// The limit is far above the size of any release file.
   private static let maximumSize = 8 << 30
   /// The number of bytes per range request.
   private static let rangeSize = 32 << 20
   /// The maximum number of times that one run resumes an interrupted download.
   private static let maximumRestarts = 5
 
-  /// The time to wait for the lock, which allows for a slow download by another run.
+  /// The lock timeout, long enough for another run to finish a slow download.
   private static let lockTimeout = Duration.seconds(3600)
 
   /// Downloads the file unless it is cached, and returns its path.
   ///
-  /// If several processes need the same file, the one with the lock downloads it and the others use the cached copy.
+  /// If several processes need the same file, only the lock holder downloads it. The rest use the cached copy.
   func run() async throws -> String {
     let (file, part, lock) = (cache.file(sum), cache.part(sum), cache.lock(sum))
     for path in [file, lock] { try cache.createParentFolder(for: path) }

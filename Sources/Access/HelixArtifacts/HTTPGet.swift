@@ -2,7 +2,9 @@ private import CLibCurl
 internal import Foundation
 internal import FoundationNetworking
 
-/// One blocking GET request through libcurl, which reads `HTTPS_PROXY`, `http_proxy` and `NO_PROXY` itself.
+/// A blocking GET request that uses libcurl.
+///
+/// libcurl reads `HTTPS_PROXY`, `http_proxy` and `NO_PROXY` from the environment.
 ///
 /// `URLSession` is not used, because on Linux it accepts no CA file and reports an untrusted certificate as an unknown
 /// error (swift-corelibs-foundation, EasyHandle.swift, `setCARootBundlePath`).
@@ -10,7 +12,7 @@ struct HTTPGet {
   let url: URL
   let headers: [String]
   let caFile: CAFile?
-  /// The seconds without data after which the request times out.
+  /// The number of seconds to wait for data before the request times out.
   let idleTimeout: Int
 
   /// The status and the `Content-Range` of the final response.
@@ -23,7 +25,7 @@ struct HTTPGet {
   private final class Receiver {
     var head = Head()
     var lastActivity = ContinuousClock.now
-    /// The part of the body that `run` has not passed on yet.
+    /// The body bytes that `run` has not yet passed to its `receive` callback.
     var body: [UInt8] = []
 
     func take(header line: String) {
@@ -38,7 +40,9 @@ struct HTTPGet {
 
   private static let isInitialized = curl_global_init(Int(CURL_GLOBAL_ALL)) == CURLE_OK
 
-  /// Passes the body to `receive` in parts; it is called at least once for a complete response.
+  /// Sends the request and passes the response body to `receive` in chunks.
+  ///
+  /// If the response is complete, `receive` is called at least once.
   ///
   /// - Throws: a `TransferFailure`, `CancellationError`, or the error of `receive`.
   func run(isCancelled: () -> Bool, receive: (Head, [UInt8]) throws -> Void) throws {
@@ -79,7 +83,7 @@ struct HTTPGet {
   }
 
   private func configure(_ handle: UnsafeMutableRawPointer, _ receiver: Receiver) {
-    // libcurl copies strings.
+    // Temporary strings are safe to pass here, because libcurl copies them.
     helix_curl_set_pointer(handle, CURLOPT_URL, url.absoluteString)
     helix_curl_set_number(handle, CURLOPT_NOSIGNAL, 1)
     // A redirect must not replace an encrypted connection with an unencrypted one.
@@ -131,7 +135,7 @@ struct HTTPGet {
   }
 }
 
-/// A file of trusted CA certificates that an environment variable names.
+/// A file of trusted CA certificates, specified by an environment variable.
 struct CAFile: Sendable {
   let variable: String
   let path: String

@@ -21,7 +21,7 @@ package struct ReleaseArtifactStore: ArtifactStore {
   /// - Parameters:
   ///   - origin: The source of release files.
   ///   - cache: The cache directory; see `defaultCache(environment:)`.
-  ///   - idleTimeout: The seconds without data after which a request times out.
+  ///   - idleTimeout: The number of seconds to wait for data before a request times out.
   ///   - environment: The environment variables, which may specify a CA file.
   /// - Throws: a `Diagnostic` if the mirror URL is invalid.
   package init(
@@ -98,7 +98,9 @@ extension ReleaseArtifactStore {
     cache.list(artifact.checksums, release: artifact.release, mirror: mirror.shown)
   }
 
-  /// Returns the checksum from the cached list, or from the mirror if that list is invalid or lacks the file.
+  /// Returns an artifact's checksum from the cached checksum list.
+  ///
+  /// If the cached list is invalid or lacks the artifact, downloads the list from the mirror.
   private func mirroredSum(
     _ artifact: ArtifactReference, _ mirror: ReleaseMirror
   ) async throws -> String {
@@ -188,8 +190,8 @@ extension ReleaseArtifactStore {
 
 /// Shares one task among callers that need the same result, and caches the result.
 ///
-/// An error is thrown to all waiting callers and is not cached. A cancelled caller keeps waiting while others need the
-/// result; the task is cancelled once all callers are.
+/// An error is thrown to all waiting callers and is not cached. The task is cancelled only when every caller has been
+/// cancelled. Until then, cancelled callers keep waiting.
 actor SharedWork<Value: Sendable> {
   private struct Entry {
     let task: Task<Value, any Error>

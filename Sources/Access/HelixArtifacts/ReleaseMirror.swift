@@ -35,7 +35,7 @@ struct ReleaseMirror: Sendable {
   }
 
   private static func invalidURL(_ text: String) -> Diagnostic {
-    // A password may precede "@", and cannot be removed reliably from an invalid URL.
+    // Hide a URL that contains "@". It may include a password, which cannot be reliably removed from an invalid URL.
     let shown = text.contains("@") ? "(hidden because it may contain a password)" : "\"\(text)\""
     return Diagnostic(
       "invalid mirror URL \(shown)",
@@ -47,7 +47,9 @@ struct ReleaseMirror: Sendable {
   private static let example = "https://github.com/k3s-io/k3s/releases/download"
 }
 
-/// Percent-encodes one URL path segment, including the `+` in a k3s version, which some servers decode as a space.
+/// Percent-encodes one URL path segment.
+///
+/// The `+` in a k3s version is encoded too, because some servers decode it as a space.
 func percentEncoded(_ segment: String) -> String {
   let plain = CharacterSet(
     charactersIn: "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~")

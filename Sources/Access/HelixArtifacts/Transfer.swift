@@ -7,7 +7,7 @@ private import Synchronization
 enum TransferFailure: Error {
   /// The server returned an unexpected HTTP status.
   case status(Int)
-  /// The server cannot resume at the end of the partial file.
+  /// The server cannot resume the download from the end of the partial file.
   case staleRange
   /// The connection failed or was interrupted.
   case broken(URLError)
@@ -16,7 +16,7 @@ enum TransferFailure: Error {
   case tooLarge(limit: Int)
 }
 
-/// One request whose body is appended to a file as it arrives.
+/// A download request that appends the response body to a file as data arrives.
 struct Transfer {
   private let descriptor: Int32
   private let start: Int
@@ -69,7 +69,9 @@ struct Transfer {
     }
   }
 
-  /// Whether the file is complete; if its size is unknown, a range shorter than requested marks the end.
+  /// Whether the file is complete.
+  ///
+  /// If the total size is unknown, the file is complete once the server returns fewer bytes than requested.
   private var isComplete: Bool {
     if let total { return size >= total }
     return piece.map { size - start < $0 } ?? true

@@ -1,6 +1,8 @@
 internal import HelixModel
 
-/// The pool machines as last listed by Linode and the cluster, updated with this process's later changes.
+/// A cached view of the pool machines, read from Linode and the cluster.
+///
+/// It also reflects the changes that this process has made since the last read.
 struct KnownMachines: Sendable {
   private(set) var machines: [LinodeMachine]
   /// Names that are already in use.
@@ -11,7 +13,9 @@ struct KnownMachines: Sendable {
   private(set) var leaving: Set<Int>
   /// The nodes of all pools.
   private let nodes: [PoolNode]
-  /// The nodes whose machines Linode does not list, because they were deleted manually or belong to another account.
+  /// The nodes that have no machine in Linode's instance list.
+  ///
+  /// Such a machine was deleted manually or belongs to another account.
   private(set) var lost: [PoolNode]
 
   struct PoolNode: Sendable {
@@ -48,17 +52,21 @@ struct KnownMachines: Sendable {
     machines.filter { $0.pool == pool && !isLeaving($0) }
   }
 
-  /// Returns the pool for a provider ID; a node stays in its pool even if its machine no longer exists.
+  /// Returns the name of the pool that contains a provider ID.
+  ///
+  /// A node stays in its pool even if its machine no longer exists.
   func pool(of id: String) -> String? {
     machines.first { $0.providerID == id }?.pool ?? nodes.first { $0.id == id }?.pool
   }
 
-  /// Returns the number of machines in a pool, plus its nodes without a machine.
+  /// Returns a pool's current size, counting both machines and orphaned nodes.
   func count(of pool: String) -> Int {
     members(of: pool).count + lost.count { $0.pool == pool }
   }
 
-  /// Returns the target size, which is at least the current size so that cluster-autoscaler sees every machine.
+  /// Returns a pool's target size.
+  ///
+  /// The target is at least the current size, so that cluster-autoscaler sees every machine.
   func target(_ pool: PoolConfiguration.Pool) -> Int {
     let name = pool.template.pool
     return max(min(sizes[name] ?? 0, pool.maximum), count(of: name))
@@ -95,10 +103,12 @@ struct AbsenceTracker<ID: Hashable> {
     self.limit = limit
   }
 
-  /// Records the missing items, and returns those that have been missing for `limit` and in at least two readings.
+  /// Records the currently missing items and returns the overdue items.
+  ///
+  /// An item is overdue once it has been missing for `limit` and in at least two consecutive calls.
   mutating func overdue(_ missing: [ID]) -> [ID] {
     let now = ContinuousClock.now
-    // Restart the timers after a long gap, during which the items may have been present.
+    // Restart the timers if the previous call was long ago. The items may have been present in the meantime.
     if now - lastReading > .seconds(120) { since = [:] }
     lastReading = now
     let before = since
@@ -107,13 +117,13 @@ struct AbsenceTracker<ID: Hashable> {
   }
 }
 
-/// The Prometheus counters of machine operations since the process started, by pool.
+/// Per-pool Prometheus counters for machine operations since the process started.
 struct PoolCounts {
   var created: [String: Int] = [:]
   var deleted: [String: Int] = [:]
   var failed: [String: Int] = [:]
 
-  /// Returns the counters, and gauges for the current pool sizes.
+  /// Returns the operation counters and the pool size gauges.
   func metrics(of pools: [PoolConfiguration.Pool], _ known: KnownMachines?) -> [Metric] {
     func values(_ value: (PoolConfiguration.Pool) -> Int) -> [String: Int] {
       Dictionary(pools.map { ($0.template.pool, value($0)) }) { first, _ in first }

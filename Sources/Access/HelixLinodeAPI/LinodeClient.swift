@@ -12,7 +12,9 @@ package struct LinodeClient: Sendable {
 
   private let http: LinodeHTTP
 
-  /// Creates a client; as in Linode's own tools, `LINODE_URL` overrides the endpoint.
+  /// Creates a client.
+  ///
+  /// As in Linode's own tools, `LINODE_URL` overrides the endpoint.
   package init(environment: [String: String] = [:], token: SecretValue) throws(Diagnostic) {
     let address = environment["LINODE_URL"].flatMap { $0.isEmpty ? nil : $0 }
     http = try LinodeHTTP(address ?? Self.address, token: token)
@@ -22,7 +24,9 @@ package struct LinodeClient: Sendable {
 // MARK: - Machines
 
 extension LinodeClient {
-  /// Lists a cluster's pool machines and, in the same query, the labels of other instances that could conflict.
+  /// Lists a cluster's pool machines.
+  ///
+  /// The same query returns the labels of other instances, which could conflict with the names of new machines.
   package func machines(
     cluster: String, pools: [String]
   ) async throws -> (machines: [LinodeMachine], others: [String]) {
@@ -39,8 +43,8 @@ extension LinodeClient {
 
   /// Creates a machine and returns its ID, or reuses an existing machine with the same name in the same pool.
   ///
-  /// The API has no idempotency key. Labels are unique in an account, so after a lost response, a lookup by label shows
-  /// whether the machine was created.
+  /// The API has no idempotency key, but labels are unique in an account. If the response is lost, this method looks up
+  /// the label to check whether the machine was created.
   @discardableResult
   package func create(
     _ name: String, from template: MachineTemplate, cluster: String, userData: SecretValue
@@ -68,14 +72,15 @@ extension LinodeClient {
           method: "POST", path: "linode/instances", body: try JSONEncoder().encode(body))
         return try JSONDecoder().decode(Created.self, from: try await http.send(request)).id
       } catch let refusal as LinodeAPIError {
-        // An account whose `interfaces_for_new_linodes` is `linode_only` rejects legacy interfaces (OpenAPI,
-        // post-linode-instance), and a pool's token lacks the scope to read that setting.
+        // Retry with a Linode interface if the legacy interface is rejected. This happens when the account sets
+        // `interfaces_for_new_linodes` to `linode_only` (OpenAPI, post-linode-instance). A pool's token lacks the scope
+        // to read that setting.
         if refusal.isInterfaceError, !refusal.isLabelTaken, let other = body.withLinodeInterface {
           body = other
           continue
         }
         if refusal.hadNoEffect, !refusal.isLabelTaken { throw refusal.diagnostic }
-        // A machine that is being deleted keeps its label until it is gone.
+        // Do not reuse a machine that is being deleted. It keeps its label until the deletion completes.
         if let existing = try await instance(named: name), existing.status != "deleting" {
           guard Tags(existing.tags).isSame(as: body.tags) else { throw labelInUse(name) }
           return existing.id
@@ -142,8 +147,8 @@ extension LinodeClient {
 
   /// Returns whether an image supports cloud-init.
   ///
-  /// A public image needs no authentication, whereas a token would need the scope `images:read_only`. The capability
-  /// is documented only for public images (OpenAPI, get-image).
+  /// The request is anonymous: public images need no authentication, and a token would need the `images:read_only`
+  /// scope. The `cloud-init` capability is documented only for public images (OpenAPI, get-image).
   package func image(_ id: String) async throws -> LinodeImageSupport {
     struct Found: Decodable { let capabilities: [String] }
     guard !id.hasPrefix("private/") else { return .unverified }
@@ -185,7 +190,7 @@ extension LinodeClient {
             body: try JSONEncoder().encode(NewFirewall(label: firewall.label, rules: rules))))
       }
     } catch let refusal as LinodeAPIError {
-      // If the firewall was created but the response was lost, the next run finds it.
+      // Do not retry. If only the response was lost, the next run finds the new firewall.
       throw refusal.diagnostic
     }
   }
@@ -245,13 +250,15 @@ extension LinodeClient {
   }
 
   private struct Rules: Encodable {
-    /// Nil if helix-infra did not write the rules.
+    /// The allowed networks, or nil if helix-infra did not write the rules.
     let networks: [String]?
-    /// Nil if the firewall is enabled.
+    /// True if the firewall is disabled, and nil otherwise.
     let disabled: Bool?
   }
 
-  /// Answers a query in JSON, with the property names of `LinodeMachine` and `LinodeType` as keys.
+  /// Runs a query and returns the result as JSON.
+  ///
+  /// The JSON keys are the property names of `LinodeMachine` and `LinodeType`.
   package func answer(_ query: LinodeQuery) async throws -> String {
     let data: Data
     switch query {

@@ -7,25 +7,29 @@ internal import HelixModel
 /// See techdocs.akamai.com/linode-api/reference/rate-limits. The retryable responses are the same as in Linode's own
 /// client (linodego, retries.go).
 struct LinodeHTTP: Sendable {
-  /// The maximum number of attempts after server errors; `attemptsWithoutResponse` applies if there is no response.
+  /// The maximum number of attempts for a request that fails with a server error.
   ///
-  /// These limits let cluster-autoscaler receive the actual error within its 30 s timeout.
+  /// If there is no response, `attemptsWithoutResponse` applies instead. Both limits are low enough for
+  /// cluster-autoscaler to receive the actual error within its 30 s timeout.
   private static let attempts = 4
   private static let attemptsWithoutResponse = 2
   /// The maximum total retry delay of one request, in seconds.
   ///
-  /// This is the only limit on retries after a 429 or "Linode busy.", because large pools exceed the rate limit.
+  /// After a 429 or "Linode busy." response, the number of retries is not limited, because large pools exceed the rate
+  /// limit. Only this total delay applies.
   private static let maximumTotalDelay = 600.0
 
   private let base: URL
   private let token: SecretValue
   /// The shared session, used only for requests without a body.
   ///
-  /// If the server has closed a reused connection, libcurl resends the request. Foundation cannot rewind a body, so a
-  /// request with one would hang until it times out.
+  /// If the server has closed a reused connection, libcurl resends the request. Foundation cannot rewind a request
+  /// body, so a request with a body would hang until it times out.
   private let session: URLSession
 
-  /// Creates a client for a base URL, with or without the API version, as in `LINODE_URL`.
+  /// Creates a client for a base URL.
+  ///
+  /// As in `LINODE_URL`, the API version at the end of the URL is optional.
   ///
   /// - Throws: a `Diagnostic` if the URL is invalid.
   init(_ address: String, token: SecretValue) throws(Diagnostic) {
@@ -138,7 +142,9 @@ struct LinodeHTTP: Sendable {
   private static func backoff(_ attempt: Int) -> Double { min(0.5 * Double(1 << attempt), 15) }
 }
 
-/// Rejects redirects, which the Linode API never sends and which could leak the token.
+/// Rejects redirects, because they could leak the token.
+///
+/// The Linode API never sends redirects.
 private final class NoRedirects: NSObject, URLSessionTaskDelegate {
   func urlSession(
     _ session: URLSession, task: URLSessionTask,
@@ -172,7 +178,9 @@ struct LinodeAPIError: Error {
   }
 
   let request: LinodeRequest
-  /// The HTTP status; nil if there was no response, in which case the request may have taken effect.
+  /// The HTTP status, or nil if there was no response.
+  ///
+  /// A request without a response may still have taken effect.
   let status: Int?
   let reasons: [Reason]
   /// The token's OAuth scopes, and the scopes that the request requires.
@@ -181,25 +189,28 @@ struct LinodeAPIError: Error {
   /// Whether the request definitely had no effect.
   var hadNoEffect: Bool {
     guard let status, (400..<500).contains(status), status != 408 else { return false }
-    // A 400 without reasons comes from a proxy.
+    // A 400 without error details comes from a proxy, so the request's effect is unknown.
     return status != 400 || !reasons.isEmpty
   }
 
   /// Whether another machine in the account already has the label.
   ///
-  /// Linode has no error code for this and `field` is optional, so match the text, as cluster-api-provider-linode does.
+  /// This matches the error text, as cluster-api-provider-linode does, because Linode has no error code for a duplicate
+  /// label and `field` is optional.
   var isLabelTaken: Bool {
     status == 400 && reasons.contains { $0.reason.contains("must be unique") }
   }
 
   /// Whether Linode rejected the network interfaces of a new machine.
   ///
-  /// The OpenAPI document does not specify this error, so any mention of interfaces counts.
+  /// The OpenAPI document does not specify this error, so any message that mentions interfaces is a match.
   var isInterfaceError: Bool {
     status == 400 && ["interface", "legacy"].contains { text.lowercased().contains($0) }
   }
 
-  /// Linode reports a missing scope with the status of an invalid token (linode/linode-cli#142).
+  /// Whether the token lacks a required scope.
+  ///
+  /// Linode uses the same HTTP status for a missing scope and an invalid token (linode/linode-cli#142).
   var lacksScope: Bool { reasons.contains { $0.reason.contains("not authorized to use") } }
 
   var text: String {

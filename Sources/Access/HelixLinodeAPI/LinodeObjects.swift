@@ -24,7 +24,9 @@ struct Instance: Decodable, Identifiable {
   private var secondsSince1970: Int { UTCTimestamp.seconds(created) ?? 0 }
 }
 
-/// The tags that identify a machine's cluster, pool and template; each is limited to 50 characters.
+/// The tags that identify a machine's cluster, pool and template.
+///
+/// Each tag is limited to 50 characters.
 struct Tags {
   let texts: [String]
 
@@ -73,7 +75,9 @@ struct NewInstance: Encodable {
   private let label, region, type, image, root_pass: String
   private let authorized_keys: [String]
   let tags: [String]
-  /// Valid only with legacy interfaces; a Linode interface names its own firewall (OpenAPI, post-linode-instance).
+  /// The firewall's ID, valid only with legacy interfaces.
+  ///
+  /// With a Linode interface, the firewall is set on the interface instead (OpenAPI, post-linode-instance).
   private var firewall_id: Int?
   private var interface_generation = "legacy_config"
   private var interfaces: [Interface]?
@@ -95,7 +99,9 @@ struct NewInstance: Encodable {
     metadata = Metadata(user_data: userData.base64EncodedString())
   }
 
-  /// The same machine with a Linode interface behind the same firewall; nil if it already has one.
+  /// A copy of the request that uses a Linode interface with the same firewall.
+  ///
+  /// Nil if the request already uses a Linode interface.
   var withLinodeInterface: NewInstance? {
     guard let firewall = firewall_id else { return nil }
     var instance = self
@@ -166,7 +172,7 @@ struct FirewallRules: Codable {
     }
   }
 
-  /// The allowed source networks; nil if the rules differ from those that helix-infra writes.
+  /// The allowed source networks, or nil if the rules are not in the form that helix-infra writes.
   var networks: [String]? {
     let found = (inbound ?? []).flatMap { rule in
       (rule.addresses?.ipv4 ?? []) + (rule.addresses?.ipv6 ?? [])

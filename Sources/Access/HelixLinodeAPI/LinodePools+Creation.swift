@@ -15,10 +15,11 @@ extension LinodePools {
     }
   }
 
-  /// Whether the cluster has moved to another site; an unreadable marker counts as a move.
+  /// Whether scaling is paused because the cluster has moved to another site.
   ///
-  /// Stopping k3s is not enough to prevent new machines: a running creation task no longer needs the API, and the site
-  /// check evicts all pods before it stops k3s, which triggers a scale-up.
+  /// Also true if the marker file is unreadable. Stopping k3s is not enough to prevent new machines. The site check
+  /// evicts all pods before it stops k3s, and the evictions trigger a scale-up. A creation task that is already running
+  /// does not need the Kubernetes API.
   var isPaused: Bool {
     do throws(SystemError) {
       return try LocalFile.read(movedMarker)?.isEmpty == false
@@ -29,8 +30,8 @@ extension LinodePools {
 
   /// Returns the name of the next machine to create; nil while pools are paused.
   ///
-  /// Returns nil while Linode does not list the machine of some node: with another account's token, every machine would
-  /// be created and billed a second time.
+  /// Also returns nil while any node's machine is missing from Linode's list. The token may belong to another account,
+  /// in which case every machine would be created and billed a second time.
   private func next(of pool: PoolConfiguration.Pool) -> String? {
     guard let known, known.lost.isEmpty, !isPaused else { return nil }
     return known.pending(pool).first { failures[$0] == nil }
@@ -40,7 +41,7 @@ extension LinodePools {
     let name = pool.template.pool
     do throws(NodeGroupError) {
       let userData = try await userData(of: name)
-      // The desired size may change while machines are created.
+      // Recompute the next name each time, because the desired size may change during the loop.
       while let machine = next(of: pool) { await create(machine, userData, in: pool) }
     } catch {
       log("failed to create instances in pool \(name): \(error.message)")

@@ -15,17 +15,20 @@ extension LinodePools {
       do throws(NodeGroupError) {
         try await delete(member)
       } catch {
-        // Continue: the others have already left the pool, so their deletion would not be requested again.
+        // Keep deleting the remaining members. They have already left the pool, so cluster-autoscaler would not request
+        // their deletion again.
         failure = failure ?? error
       }
     }
     if let failure { throw failure }
   }
 
-  /// Lowers the pool's size before the deletion, so that no machine is recreated if the process exits in between.
+  /// Lowers the pool's size and marks the machines for deletion.
+  ///
+  /// The size is lowered first, so that no machine is recreated if the process exits during the deletion.
   ///
   /// - Returns: The machines and nodes to delete.
-  /// - Throws: If a node is not in the pool, before anything is changed.
+  /// - Throws: If a node is not in the pool. In that case, nothing is changed.
   private func markForDeletion(
     _ nodes: [NodeReference], _ pool: PoolConfiguration.Pool
   ) async throws(NodeGroupError) -> [Member] {
@@ -45,16 +48,16 @@ extension LinodePools {
     let lost = leaving.compactMap(\.lost)
     let counted = machines.count { !known.isLeaving($0) } + lost.count
     let size = max(0, known.target(pool) - counted - cancelled.count)
-    // Save the size first: a machine that was already marked as leaving would count as missing, and be recreated.
+    // Save the size before marking the machines. Otherwise they would count as missing and be recreated.
     try await saveSize(size, of: pool)
     for machine in machines { setLeaving(machine, true) }
     for id in lost { self.known?.remove(lost: id) }
-    // A later request for the machine may retry its creation.
+    // Clear the failures of cancelled machines, so that a later request can retry their creation.
     for machine in cancelled { failures[machine] = nil }
     return leaving
   }
 
-  /// Looks up a node reference in the lists of Linode and of the cluster.
+  /// Finds the Linode machine and the Kubernetes node for a node reference.
   private func member(
     _ reference: NodeReference, of pool: String, in known: KnownMachines,
     _ nodes: [PoolCluster.Node]
@@ -101,9 +104,10 @@ extension LinodePools {
 // MARK: - Garbage collection
 
 extension LinodePools {
-  /// Whether this is the active site, as the server's site check last recorded; true if there is no readable record.
+  /// Whether the server's last site check found this site to be active.
   ///
-  /// After a failover, the machines join the cluster at another site.
+  /// True if the check's result is missing or unreadable. After a failover, the machines join the cluster at another
+  /// site, so they must not be replaced here.
   private static var isActiveSite: Bool {
     let answer = try? LocalFile.read("/var/lib/helix-infra/place")
     return (answer ?? nil).map { String(decoding: $0, as: UTF8.self).hasPrefix("here") } ?? true
@@ -114,7 +118,7 @@ extension LinodePools {
     known?.setLeaving(machine, isLeaving)
   }
 
-  /// Deletes machines that have not become nodes in time, so that their pools create new ones.
+  /// Deletes machines that did not join the cluster in time, so that their pools create replacements.
   func replaceUnjoinedMachines(_ nodes: Set<String>) async {
     let unjoined = (known?.machines ?? []).filter { machine in
       known?.isLeaving(machine) == false && !nodes.contains(machine.providerID)
@@ -136,7 +140,7 @@ extension LinodePools {
     }
   }
 
-  /// Deletes nodes that are not ready and whose machines have been missing for the grace period.
+  /// Deletes each NotReady node once its machine has been missing for the grace period.
   func deleteNodes(_ nodes: [PoolCluster.Node], of machines: Set<String>) async {
     let lost = nodes.filter { node in
       guard node.pool != nil, !node.isReady, let id = node.linodeID else { return false }
@@ -153,11 +157,11 @@ extension LinodePools {
   }
 }
 
-/// A machine, its node, or both, to remove from a pool.
+/// A pool member to remove, which consists of a machine, a node, or both.
 private struct Member: Sendable {
   let machine: LinodeMachine?
   /// The node's name.
   let node: String?
-  /// The provider ID of a node whose machine Linode does not list.
+  /// The node's provider ID, set only if its machine is missing from Linode's list.
   var lost: String?
 }

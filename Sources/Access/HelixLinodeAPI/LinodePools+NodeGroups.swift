@@ -1,8 +1,11 @@
-/// The handlers for cluster-autoscaler's requests, in which a pool is called a node group.
+/// The handlers for cluster-autoscaler's requests.
 ///
-/// Its externalgrpc provider specifies each response (cloudprovider/externalgrpc in kubernetes/autoscaler).
+/// cluster-autoscaler calls a pool a node group. The responses follow the specification of the externalgrpc provider
+/// (cloudprovider/externalgrpc in kubernetes/autoscaler).
 extension LinodePools {
-  /// Reads the pools' machines again; cluster-autoscaler calls it before every iteration.
+  /// Reloads the machines of all pools.
+  ///
+  /// cluster-autoscaler calls this method before every iteration.
   public func refresh() async throws(NodeGroupError) {
     try await serialized { (pools) throws(NodeGroupError) in try await pools.read() }
     do throws(NodeGroupError) {
@@ -15,7 +18,7 @@ extension LinodePools {
 
   public func groups() -> [NodeGroup] { configuration.pools.map(\.group) }
 
-  /// Returns the group of a node; nil if it is in none.
+  /// Returns a node's group, or nil if the node does not belong to a group.
   public func group(of node: NodeReference) async -> NodeGroup? {
     try? await waitForFirstRead()
     let name =
@@ -51,7 +54,7 @@ extension LinodePools {
     return try machines().target(pool)
   }
 
-  /// Saves a larger size and returns; the machines are created afterwards.
+  /// Increases a group's target size and creates the machines in the background.
   public func increase(_ group: String, by count: Int) async throws(NodeGroupError) {
     let pool = try pool(group)
     guard !isPaused else {
@@ -88,7 +91,7 @@ extension LinodePools {
     }
   }
 
-  /// Returns the node that a new machine of the group would become.
+  /// Returns the node template for a new machine in the group.
   public func template(of group: String) async throws(NodeGroupError) -> NodeTemplate {
     let pool = try pool(group)
     do {
@@ -100,7 +103,8 @@ extension LinodePools {
 
   /// Saves the pool priorities, which cluster-autoscaler's expander needs at startup.
   ///
-  /// They are saved before the certificate, because the pod can start as soon as the certificate exists.
+  /// Save the priorities before the certificate, because the cluster-autoscaler pod can start as soon as the
+  /// certificate exists.
   func savePriorities() async throws(NodeGroupError) {
     try await cluster.savePriorities(
       await types.priorities(of: configuration.pools.map(\.template)))

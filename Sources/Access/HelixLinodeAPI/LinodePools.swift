@@ -3,9 +3,10 @@ internal import HelixModel
 
 /// Manages the Linode pools of a cluster for cluster-autoscaler.
 ///
-/// It runs on every server, and only the instance next to the leading cluster-autoscaler receives requests. Desired
-/// sizes are saved in the cluster before a machine is created, and machines are named with the lowest free numbers,
-/// which are unique at Linode. So neither a new leader nor a restart creates a machine twice.
+/// This actor runs on every server, but receives requests only on the server with the cluster-autoscaler leader.
+///
+/// A leader change or a restart never creates a machine twice. Desired sizes are saved in the cluster before any
+/// machine is created. Machine names use the lowest free numbers, and Linode rejects duplicate names.
 ///
 /// This file reads the state. The extensions create machines, delete them, and serve cluster-autoscaler's requests.
 public actor LinodePools {
@@ -18,7 +19,9 @@ public actor LinodePools {
   }
 
   let directory: String
-  /// The file in which a failover, or the server's site check, records that another site is active.
+  /// The path of the marker file that indicates another site is active.
+  ///
+  /// The file is written by a failover or by the server's site check.
   let movedMarker: String
   let configuration: PoolConfiguration
   let caHash: String
@@ -27,16 +30,22 @@ public actor LinodePools {
   let cluster: PoolCluster
   let log: @Sendable (String) -> Void
 
-  /// Nil until both Linode and the cluster have responded.
+  /// The cached machines, or nil until both Linode and the cluster have responded.
   var known: KnownMachines?
-  /// The latest call that changes `known`; each call waits for the previous one.
+  /// The most recent task started by `serialized`, which the next task waits for.
   private var latest: Task<Void, Never>?
   var failures: [String: Failure] = [:]
-  /// The pool nodes that are not ready and have no machine, by name; they are deleted after a grace period.
+  /// Tracks the names of NotReady pool nodes that have no machine.
+  ///
+  /// These nodes are deleted after a grace period.
   var withoutMachine: AbsenceTracker<String>
-  /// The machines without a node, by ID; cluster-autoscaler does not replace them in a pool at its minimum size.
+  /// Tracks the IDs of machines that have not joined the cluster.
+  ///
+  /// cluster-autoscaler does not replace these machines if their pool is at its minimum size.
   var withoutNode: AbsenceTracker<Int>
-  /// The provider IDs of machines that this process deleted, whose nodes may still exist.
+  /// The provider IDs of machines deleted by this process.
+  ///
+  /// Their nodes may still exist.
   var deletedIDs: Set<String> = []
   /// The machines that this process is deleting.
   var deleting: Set<Int> = []
@@ -90,7 +99,9 @@ extension LinodePools {
     throw NodeGroupError(.unknownGroup, "unknown pool \"\(name)\"")
   }
 
-  /// Waits for the first read after a start, because cluster-autoscaler 1.29 exits if a node has no group.
+  /// Waits until the machines have been loaded once.
+  ///
+  /// This is needed at startup, because cluster-autoscaler 1.29 exits if a node has no group.
   func waitForFirstRead() async throws(NodeGroupError) {
     guard known == nil else { return }
     try await serialized { (pools) throws(NodeGroupError) in
@@ -107,7 +118,7 @@ extension LinodePools {
 
   /// Runs `work` after all earlier calls have finished.
   ///
-  /// cluster-autoscaler sends concurrent delete calls, and each must see the pool size that the previous one saved.
+  /// cluster-autoscaler sends concurrent delete calls. Each call must see the pool size saved by the previous call.
   func serialized<Value: Sendable>(
     _ work: @escaping @Sendable (isolated LinodePools) async throws(NodeGroupError) -> Value
   ) async throws(NodeGroupError) -> Value {
@@ -127,7 +138,8 @@ extension LinodePools {
   func read() async throws(NodeGroupError) {
     let pools = configuration.pools
     guard let first = pools.first else { return }
-    // Read nodes first: otherwise a node that joins meanwhile would appear without its machine, and block its name.
+    // List nodes before machines. Otherwise, a node that joins in between would appear to have no machine, and its name
+    // would count as taken.
     let nodes = try await cluster.nodes()
     let found: (machines: [LinodeMachine], others: [String])
     do {
@@ -139,7 +151,7 @@ extension LinodePools {
     let sizes = try await cluster.sizes()
     let mark = LinodeMachine.caHashPrefix(caHash)
     let ours = found.machines.filter { $0.cluster == mark }
-    // The labels of machines of another cluster with the same name are also taken.
+    // Another cluster may share this cluster's name. Treat its machines' labels as taken too.
     let others = found.others + found.machines.filter { $0.cluster != mark }.map(\.name)
     // The machines that helix-infra is draining before it deletes them.
     let drained = nodes.filter(\.isBeingRemoved).compactMap(\.providerID)

@@ -2,7 +2,7 @@ package import HelixModel
 
 /// A query that a plan sends to Linode's API.
 package enum LinodeQuery: Hashable, Sendable {
-  /// The machines of the given pools of a cluster, and the names that other machines use.
+  /// Lists the machines in a cluster's pools, and the names taken by other machines.
   case machines(cluster: String, pools: [String])
   /// The specifications and price of a machine type in a region.
   case type(String, region: String)
@@ -69,7 +69,7 @@ package struct LinodeMachine: Hashable, Sendable, Encodable {
 
   package var isLeaving: Bool { status == "deleting" }
 
-  /// Returns a prefix of a CA hash that is long enough to identify a cluster and short enough for a tag.
+  /// Returns a shortened CA hash that fits in a tag and still identifies the cluster.
   package static func caHashPrefix(_ caHash: String) -> String {
     String(Substring(caHash.utf8.prefix(32)))
   }
@@ -128,7 +128,9 @@ extension LinodeType: CustomStringConvertible {
   }
 }
 
-/// An image's support for cloud-init, which runs the script that joins a machine to the cluster.
+/// Whether an image supports cloud-init.
+///
+/// A machine needs cloud-init to run the script that joins it to the cluster.
 package enum LinodeImageSupport: String, Hashable, Sendable {
   case cloudInit = "cloud-init"
   case noCloudInit = "no-cloud-init"
@@ -138,7 +140,7 @@ package enum LinodeImageSupport: String, Hashable, Sendable {
   case unverified
 }
 
-/// A firewall that allows inbound traffic from some networks, and all outbound traffic.
+/// A firewall that allows all outbound traffic and restricts inbound traffic to the given networks.
 package struct LinodeFirewall: Hashable, Sendable, Codable {
   package var label: String
   /// The allowed networks in CIDR notation, sorted.

@@ -3,7 +3,7 @@ package import HelixModel
 /// The settings of a pool machine, except for its name and user data.
 package struct MachineTemplate: Hashable, Sendable, Codable {
   package var pool: String
-  /// The cluster's name; two clusters may share one.
+  /// The cluster's name, which is not necessarily unique.
   package var cluster: String
   package var region: String
   package var type: String
@@ -11,7 +11,7 @@ package struct MachineTemplate: Hashable, Sendable, Codable {
   /// The firewall's label.
   package var firewall: String
   package var authorizedKeys: [String]
-  /// The digest that distinguishes machines of an earlier template from current ones.
+  /// The template's digest, used to detect machines created from an outdated template.
   package var digest: String
 
   package init(
@@ -30,7 +30,7 @@ package struct MachineTemplate: Hashable, Sendable, Codable {
 }
 
 extension MachineTemplate {
-  /// The size limit before encoding, as Linode's own cluster provider enforces it.
+  /// The maximum size of user data before encoding, as enforced by Linode's own cluster provider.
   ///
   /// The API documentation is contradictory: "65535 bytes, or about 16kb encoded".
   private static let maximumUserDataSize = 16_384
@@ -47,7 +47,7 @@ extension MachineTemplate {
 
   /// Returns machine names made of the pool's name and the lowest free numbers.
   ///
-  /// Labels are unique in an account, so two processes that create the same machine create only one.
+  /// Labels are unique in an account, so two processes that choose the same name cannot create duplicate machines.
   package static func names(_ count: Int, pool: String, taken: Set<String>) -> [String] {
     var names: [String] = []
     var number = 1

@@ -17,7 +17,9 @@ public struct NodeReference: Hashable, Sendable {
     self.providerID = providerID
   }
 
-  /// Returns whether this refers to an unregistered machine, which cluster-autoscaler names by its provider ID.
+  /// Returns whether this reference is the unregistered machine with the given provider ID.
+  ///
+  /// cluster-autoscaler uses the provider ID as the name of an unregistered machine.
   func isUnregistered(_ id: String) -> Bool { providerID == id && name == id }
 }
 
@@ -31,7 +33,7 @@ public struct GroupInstance: Hashable, Sendable {
     public let message: String
   }
 
-  /// The provider ID, which must match the node's exactly.
+  /// The provider ID, which must exactly match the provider ID of the node.
   public let id: String
   public let state: State
   public internal(set) var failure: Failure?

@@ -16,7 +16,9 @@ struct PoolCluster: Sendable {
     /// Whether helix-infra is draining the node in order to delete its machine.
     let isBeingRemoved: Bool
 
-    /// The provider ID if the node is a Linode; an inventory host can also have a pool label.
+    /// The provider ID, or nil if the node is not a Linode.
+    ///
+    /// The pool label alone does not identify a Linode, because an inventory host can have that label too.
     var linodeID: String? { providerID.flatMap { $0.hasPrefix("linode://") ? $0 : nil } }
   }
 
@@ -33,7 +35,9 @@ struct PoolCluster: Sendable {
     _ = try await run(["sh", "-c", PoolSizes.script(pool: pool, size: size)])
   }
 
-  /// Saves the ConfigMap of cluster-autoscaler's priority expander, without which no pool scales up.
+  /// Saves the ConfigMap for cluster-autoscaler's priority expander.
+  ///
+  /// Pools cannot scale up without this ConfigMap.
   func savePriorities(_ text: String) async throws(NodeGroupError) {
     let saved = try await get(
       DataObject<String>.self, "-n", "kube-system", "configmap", Self.priorities)
@@ -109,7 +113,7 @@ struct PoolCluster: Sendable {
     let result = await withCheckedContinuation { continuation in
       // Waiting for a process blocks, which is not allowed on Swift's cooperative thread pool.
       DispatchQueue.global().async {
-        // env(1) looks up the program in the child's PATH instead of this process's.
+        // Use env(1) to look up the program in the child's PATH rather than the parent's PATH.
         let program = Program(
           ["/usr/bin/env"] + arguments, environment: environment, input: .bytes(input),
           outputLimit: 1 << 26)
@@ -134,7 +138,7 @@ struct PoolCluster: Sendable {
 
 // MARK: - Kubernetes objects
 
-/// A ConfigMap, whose values are strings, or a Secret, whose values are data.
+/// A ConfigMap with string values, or a Secret with binary values.
 struct DataObject<Value: Decodable>: Decodable {
   let data: [String: Value]?
 }

@@ -2,7 +2,9 @@ internal import Foundation
 internal import HelixModel
 internal import HelixSystem
 
-/// The `pools.json` file that the role `helix.infra.linode_pool` writes on servers for `helix-autoscaler`.
+/// The contents of `pools.json`, the configuration file of `helix-autoscaler`.
+///
+/// The `helix.infra.linode_pool` role writes this file on the servers.
 ///
 /// The same directory contains `cluster` (the CA hash), `token` (the Linode API token) and, for each pool,
 /// `POOL.user-data` with a placeholder for the join token.
@@ -52,7 +54,8 @@ extension PoolConfiguration.Pool {
 
   /// Returns the node that the kubelet would report on an instance of this type.
   ///
-  /// The kernel reserves some memory, but the k3s kubelet reserves none (k3s pkg/daemons/agent, `eviction-hard`).
+  /// The memory estimate subtracts only the kernel's share, because the k3s kubelet reserves no memory (k3s
+  /// pkg/daemons/agent, `eviction-hard`).
   func node(_ type: LinodeType) -> NodeTemplate {
     let name = "\(template.pool)-template"
     let memory = type.memory * 94 / 100

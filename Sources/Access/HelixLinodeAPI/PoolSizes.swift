@@ -6,7 +6,9 @@ package enum PoolSizes {
   /// The placeholder for the join token in user data.
   package static let joinTokenPlaceholder = "@HELIX_JOIN_TOKEN@"
 
-  /// Returns a POSIX shell script that saves a pool's size when it runs on a server.
+  /// Returns a POSIX shell script that saves a pool's size.
+  ///
+  /// The script must run on a server.
   package static func script(pool: String, size: Int) -> String {
     """
     # save the size \(size) of the pool \(pool)

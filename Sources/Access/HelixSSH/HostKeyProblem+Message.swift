@@ -1,9 +1,9 @@
 package import HelixModel
 
 extension SSHShellProvider {
-  /// Returns whether a host or its jump host presented an untrusted key, in which case retrying does not help.
+  /// Returns whether a diagnostic reports an untrusted key from a host or its jump host.
   ///
-  /// This matches the messages below, which are the same for both transports.
+  /// Retrying does not fix such an error. The check matches the text of the messages below, which both transports use.
   package static func isAboutHostKey(_ diagnostic: Diagnostic) -> Bool {
     diagnostic.summary.contains("the host key ")
   }

@@ -20,7 +20,7 @@ indirect enum SSHError: Error, Hashable, Sendable {
   case timedOut(Stage, after: Duration)
   case notSSH(serverMessage: String)
   case disconnected(Stage, serverMessage: String?)
-  /// The server closed the connection while, or after, a prompt was open.
+  /// The server closed the connection during or after a user prompt.
   case loginGraceTimeExpired(serverMessage: String?)
   /// The server has not answered keepalives.
   case keepaliveTimeout(Duration)
@@ -115,7 +115,9 @@ extension SSHError {
     }
   }
 
-  /// Whether sshd appears to have dropped the connection, with or without a message, because of `MaxStartups`.
+  /// Whether sshd appears to have dropped the connection because of `MaxStartups`.
+  ///
+  /// sshd does not always send a message before dropping the connection.
   var isMaxStartupsRejection: Bool {
     switch self {
     case .disconnected(.greet, _): true
@@ -124,9 +126,9 @@ extension SSHError {
     }
   }
 
-  /// Returns whether sshd sent this line instead of its banner to reject the connection.
+  /// Returns whether a line is a rejection message that sshd sends in place of its banner.
   ///
-  /// Since OpenSSH 9.8, the second text reports both MaxStartups and PerSourcePenalties.
+  /// Since OpenSSH 9.8, sshd sends "Not allowed at this time" for both MaxStartups and PerSourcePenalties.
   static func isRejection(banner: String) -> Bool {
     banner.hasPrefix("Exceeded MaxStartups") || banner.hasPrefix("Not allowed at this time")
   }

@@ -1,13 +1,16 @@
 import HelixModel
 import TestSupport
 
-/// A stand-in for sudo 1.9.16 with pam_faillock, which also counts the end of input at a prompt as a failure.
+/// A fake of sudo 1.9.16 with pam_faillock.
+///
+/// Like the real setup, it counts EOF at a password prompt as a failed attempt.
 struct FakeSudo {
   let folder: ScratchFolder
 
-  /// Creates the script; a nil password means NOPASSWD, which always applies to the user `open`.
+  /// Creates the fake sudo script.
   ///
-  /// With `countsNonInteractive`, a refused `sudo -n` is a failure too, as with sudo-rs 0.2.5.
+  /// A nil password simulates NOPASSWD. Running as the user `open` never needs a password. If `countsNonInteractive` is
+  /// true, a refused `sudo -n` also counts as a failed attempt, as in sudo-rs 0.2.5.
   init(password: String?, countsNonInteractive: Bool = false) throws {
     folder = try ScratchFolder()
     try folder.program(

@@ -4,21 +4,27 @@ import TestSupport
 
 @testable import HelixSSH
 
-/// Runs `Fixtures/hostile_server.py`, an SSH server that violates the protocol, with one port per scenario.
+/// A test SSH server that violates the protocol in various ways.
+///
+/// It runs `Fixtures/hostile_server.py`, which listens on one port per scenario.
 final class HostileServer: Sendable {
   private static let python = [
     ProcessInfo.processInfo.environment["HELIX_ORACLES"].map { "\($0)/bin/python" },
     "/usr/bin/python3",
   ].compactMap(\.self).first { FileManager.default.isExecutableFile(atPath: $0) }
 
-  /// In CI a missing program fails the tests rather than skipping them.
+  /// Whether Python and its cryptography package are installed.
+  ///
+  /// Always true in CI, so that a missing dependency fails the tests instead of skipping them.
   static let isAvailable: Bool =
     ProcessInfo.processInfo.environment["CI"] == "true"
     || python.map { python in
       (try? runLocally(python, "-c", "import cryptography; print('there')")) == "there\n"
     } ?? false
 
-  /// A server that all tests share, which exits with the test process.
+  /// The server shared by all tests.
+  ///
+  /// It exits together with the test process.
   static let shared = Result { try HostileServer() }
 
   private let folder: ScratchFolder
@@ -51,7 +57,7 @@ final class HostileServer: Sendable {
     process.wait()
   }
 
-  /// Returns settings that connect to a scenario and trust the server's host key.
+  /// Returns the settings for a scenario's port, with the server's host key trusted.
   func settings(_ scenario: String, login: Duration = .seconds(20)) throws -> SSHSettings {
     guard let port = ports[scenario] else { throw Diagnostic("no scenario \(scenario)") }
     var settings = try peerSettings(port: port, login: login)
@@ -63,7 +69,9 @@ final class HostileServer: Sendable {
 }
 
 extension SSHServer {
-  /// Returns settings that connect through another port, such as a relay's, and trust the server's host key.
+  /// Returns the settings for reaching this server through another port, such as a relay port.
+  ///
+  /// The server's host key is trusted.
   func settings(through port: Int, login: Duration = .seconds(20)) throws -> SSHSettings {
     var settings = try peerSettings(port: port, login: login)
     settings.user = NSUserName()

@@ -5,10 +5,11 @@ import HelixModel
 
 /// A child process for tests.
 ///
-/// Foundation's `Process` detects an exit through descriptors that concurrently started children inherit, so a
-/// long-lived sshd would block the waits of other tests.
+/// Foundation's `Process` is not used, because it detects an exit when a descriptor closes. A long-lived sshd could
+/// inherit that descriptor and block other tests.
 ///
-/// The process is reaped immediately, because a zombie would prevent exit tests from detecting their own child's exit.
+/// The process is reaped immediately, because a zombie would prevent Swift Testing's exit tests from detecting the exit
+/// of their child processes.
 final class LocalProcess: Sendable {
   private let id: pid_t
   private let hasEnded = Lock(false)
@@ -25,7 +26,8 @@ final class LocalProcess: Sendable {
     posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0)
     posix_spawn_file_actions_addopen(&actions, 1, log, O_WRONLY | O_CREAT | O_TRUNC, 0o600)
     posix_spawn_file_actions_adddup2(&actions, 1, 2)
-    // A child may outlive the tests, so close inherited descriptors; `timeout` below limits its lifetime.
+    // Close inherited descriptors, because the child may outlive the tests. `timeout` below limits the child's
+    // lifetime.
     for descriptor: Int32 in 3..<256 { posix_spawn_file_actions_addclose(&actions, descriptor) }
     // Clear the signal mask, which the child would otherwise inherit from Swift's threads.
     var attributes = posix_spawnattr_t()

@@ -26,7 +26,7 @@ struct LoginBench {
     return settings
   }
 
-  /// Makes a key the server's only authorized key.
+  /// Replaces the server's authorized keys with the given key.
   func authorize(_ key: String) throws {
     try server.folder.write(
       server.folder.text(of: "\(key.split(separator: "/").last ?? "").pub"), to: "authorized_keys")

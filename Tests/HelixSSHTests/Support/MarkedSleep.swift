@@ -17,7 +17,9 @@ struct MarkedSleep {
     try await find("[s]leep.\(mark)", shell) { !$0 }
   }
 
-  /// Polls the process list; brackets in the pattern prevent it from matching the search command itself.
+  /// Polls the process list until the condition holds.
+  ///
+  /// The brackets in `pattern` keep the search command from matching itself.
   private func find(
     _ pattern: String, _ shell: any Shell, _ isRight: (Bool) -> Bool
   ) async throws -> Bool {

@@ -37,7 +37,7 @@ final class PersistentRuns: Sendable {
       in: connections(path: path), report: events.add)
   }
 
-  /// Completes a run with one command on each host; returns the number of its logins.
+  /// Runs one command on each host, ends the run, and returns the number of new logins.
   @discardableResult
   func complete(_ run: SSHShellProvider, on hosts: HelixModel.Host...) async throws -> Int {
     let before = events.logins

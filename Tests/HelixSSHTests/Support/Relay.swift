@@ -8,9 +8,9 @@ import TestSupport
 final class Relay: Sendable {
   /// The limits for one connection.
   struct Limits: Sendable {
-    /// The number of bytes sent to the server after which the connection is dropped.
+    /// The number of bytes to forward to the server before dropping the connection.
     var cutAfter = Int.max
-    /// Bytes per second to the server.
+    /// The rate limit toward the server, in bytes per second.
     var rate = Double.infinity
   }
 

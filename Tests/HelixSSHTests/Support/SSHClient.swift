@@ -8,7 +8,9 @@ import Testing
 /// Queries the system's `ssh` for its effective configuration.
 enum SSHClient {
   static let program = "/usr/bin/ssh"
-  /// In CI a missing ssh fails the tests rather than skipping them.
+  /// Whether ssh is installed.
+  ///
+  /// Always true in CI, so that a missing ssh fails the tests instead of skipping them.
   static let isAvailable =
     FileManager.default.isExecutableFile(atPath: program)
     || ProcessInfo.processInfo.environment["CI"] == "true"
@@ -30,7 +32,7 @@ enum SSHClient {
     try runLocally(program, "-Q", keyword).split(separator: "\n").map(String.init)
   }
 
-  /// The local user according to the passwd database, which is the only source that ssh uses.
+  /// The local user, read only from the passwd database to match ssh's behavior.
   static var local: LocalUser {
     guard let entry = getpwuid(getuid()) else { return .current }
     return LocalUser(

@@ -6,7 +6,7 @@ import Testing
 @testable import HelixSSH
 
 extension Tag {
-  /// Needs a real sshd on this machine.
+  /// Marks tests that need a real sshd on this machine.
   @Tag static var live: Self
 }
 
@@ -18,7 +18,9 @@ extension TransportChoice {
 /// A real sshd on a loopback address, with temporary keys and configuration.
 final class SSHServer: Sendable {
   static let program = "/usr/sbin/sshd"
-  /// In CI a missing sshd fails the tests rather than skipping them.
+  /// Whether sshd is installed.
+  ///
+  /// Always true in CI, so that a missing sshd fails the tests instead of skipping them.
   static let isAvailable =
     FileManager.default.isExecutableFile(atPath: program)
     || ProcessInfo.processInfo.environment["CI"] == "true"
@@ -130,7 +132,9 @@ final class SSHServer: Sendable {
     throw Diagnostic("sshd did not start: \(log)")
   }
 
-  /// Returns a free port below the ephemeral range, so that the kernel cannot assign it before sshd binds it.
+  /// Returns a free port below the ephemeral range.
+  ///
+  /// The kernel could assign an ephemeral port to another socket before sshd starts listening.
   private static func freePort() throws -> Int {
     for _ in 0..<1000 {
       let port = nextPort.withLock { port in

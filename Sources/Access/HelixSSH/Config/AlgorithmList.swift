@@ -9,7 +9,9 @@ struct AlgorithmList: Hashable, Sendable {
   /// The original text of the list.
   let text: String
 
-  /// Parses a list; returns nil if it is empty, or has a negated pattern outside a `-` list.
+  /// Parses an algorithm list.
+  ///
+  /// Returns nil if the list is empty. Also returns nil for a negated pattern, unless the list starts with `-`.
   init?(_ text: String) {
     self.text = text
     change = text.first.flatMap(Change.init)
@@ -38,7 +40,9 @@ struct AlgorithmList: Hashable, Sendable {
   }
 }
 
-/// A host's configured algorithm lists; a purpose without a list uses the defaults.
+/// A host's configured algorithm lists, by purpose.
+///
+/// If a purpose has no list, the default algorithms are used.
 typealias AlgorithmChoice = [Algorithms.Purpose: AlgorithmList]
 
 extension AlgorithmChoice {
@@ -47,7 +51,7 @@ extension AlgorithmChoice {
     self[purpose]?.applied(to: defaults, known: defaults) ?? defaults
   }
 
-  /// A message for each list that leaves no algorithm that libssh2 supports.
+  /// A message for each configured list that excludes all algorithms supported by libssh2.
   var unsupportedChoices: [String] {
     Algorithms.Purpose.allCases.compactMap { purpose in
       guard let list = self[purpose] else { return nil }

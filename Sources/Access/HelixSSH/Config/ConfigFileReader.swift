@@ -7,11 +7,13 @@ struct ConfigFileReader {
   /// The scope of a config file, which determines the base directory of relative `Include` paths.
   enum Owner: Hashable, Sendable { case user, system }
 
-  /// The condition for reading a file.
+  /// The check that a config file must pass.
   enum Requirement: Sendable {
     /// The file must exist, because the user specified it.
     case mustExist
-    /// The file must not be writable by other users; applies to the user's default file and to included files.
+    /// The file must not be writable by other users.
+    ///
+    /// This check applies to the user's default config file and to included files.
     case mustBeSafe
     case none
   }
@@ -19,7 +21,9 @@ struct ConfigFileReader {
   private(set) var problems: [Diagnostic] = []
   private let local: LocalUser
   private let owner: Owner
-  /// Whether the include depth limit was reached; stops parsing so that an include loop is reported only once.
+  /// Whether the include depth limit was reached.
+  ///
+  /// Parsing then stops, so that an include loop is reported only once.
   private var isTooDeep = false
 
   init(local: LocalUser, owner: Owner) {
@@ -27,7 +31,9 @@ struct ConfigFileReader {
     self.owner = owner
   }
 
-  /// Parses a file; returns nil on failure, and records a problem unless an optional file is missing.
+  /// Parses a file, or records a problem and returns nil.
+  ///
+  /// If an optional file is missing, returns nil without recording a problem.
   mutating func read(
     _ path: String, _ requirement: Requirement, requestedAt source: SourceLocation? = nil,
     depth: Int = 0
@@ -171,9 +177,10 @@ extension ConfigFileReader {
 // MARK: - Permissions
 
 extension ConfigFileReader {
-  /// Returns an error if other users can write the file, which would let them run commands as this user.
+  /// Returns an error if other users can write to the file.
   ///
-  /// As in Debian's OpenSSH, group write permission is allowed if the owner is the group's only member.
+  /// Write access would let them run commands as this user. As in Debian's OpenSSH, group write permission is allowed
+  /// if the owner is the group's only member.
   private static func permissionProblem(of path: String) -> Diagnostic? {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }
@@ -244,7 +251,7 @@ final class ConfigFiles: Sendable {
   ///
   /// The first call blocks while it reads the files.
   ///
-  /// - Throws: every error in the files, regardless of the host that it applies to.
+  /// - Throws: all errors in the files, including errors in the sections for other hosts.
   func read(
     for local: LocalUser, only file: Located<String>?
   ) throws(Diagnostics) -> [SSHConfigFile] {

@@ -14,13 +14,17 @@ struct ConfigKeyword: Sendable {
     case port, family, strictHostKeyChecking, batchMode, pubkeyAuthentication, alias
     case identity, certificate, proxyCommand, proxyJump
     case pubkeyAcceptedAlgorithms, requiredRSASize
-    /// Requires the system's `ssh`, unless the value is in the set.
+    /// A keyword that requires the system's `ssh`, unless its value is in the given set.
     case openSSHOnly(unless: Set<String>)
-    /// Requires the system's `ssh` when passed as an argument; ignored in config files.
+    /// A keyword that requires the system's `ssh` if passed as an argument, and is ignored in config files.
     case openSSHOnlyIfArgument
-    /// Changes the session type, so it is ignored in config files and rejected as an argument.
+    /// A keyword that changes the session type.
+    ///
+    /// It is ignored in config files and rejected as an argument.
     case session
-    /// Ignored, because helix-infra manages its own sessions and logging and does no forwarding.
+    /// A keyword that has no effect.
+    ///
+    /// helix-infra manages its own sessions and logging, and does not use forwarding.
     case ignored
   }
 
@@ -124,7 +128,7 @@ extension ConfigKeyword {
     "keepalive": "TCPKeepAlive", "smartcarddevice": "PKCS11Provider",
     "hostbasedkeytypes": "HostbasedAcceptedAlgorithms",
     "pubkeyacceptedkeytypes": "PubkeyAcceptedAlgorithms",
-    // Debian's old names.
+    // Legacy keyword names from Debian's OpenSSH.
     "protocolkeepalives": "ServerAliveInterval", "setuptimeout": "ServerAliveInterval",
   ]
 

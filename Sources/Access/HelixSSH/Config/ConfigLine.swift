@@ -46,7 +46,7 @@ struct ConfigLine {
     return quoted + "\""
   }
 
-  /// Splits the arguments by the rules of `Match`: at whitespace, quotes and equals signs.
+  /// Splits the arguments of a `Match` line at whitespace, quotes and equals signs.
   ///
   /// A nil element indicates an unclosed quote.
   func criteria() -> [Located<String>?] {

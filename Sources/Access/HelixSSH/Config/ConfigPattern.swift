@@ -33,7 +33,9 @@ enum ConfigPattern {
     return pattern[at...].allSatisfy { $0 == UInt8(ascii: "*") }
   }
 
-  /// Matches a name against a pattern list; a matching negated (`!`) pattern overrides all others.
+  /// Matches a name against a pattern list.
+  ///
+  /// If a negated (`!`) pattern matches, the name is excluded regardless of the other patterns.
   static func evaluate(_ patterns: [String], _ name: String) -> Verdict {
     var verdict = Verdict.neither
     for pattern in patterns {

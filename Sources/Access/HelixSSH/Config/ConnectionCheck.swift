@@ -1,11 +1,11 @@
 package import HelixModel
 
-/// Reports unsupported SSH settings, and machines with two names, before any host is contacted.
+/// Checks for unsupported SSH settings and duplicate hosts before any host is contacted.
 package enum ConnectionCheck {
   /// Returns the deduplicated errors in the hosts' connection settings, SSH arguments and SSH config files.
   ///
-  /// Two hosts that refer to the same machine are an error if the run changes both, and a warning otherwise.
-  /// Errors in a host's settings are reported only if the host is in `reached`; nil means all hosts.
+  /// If two hosts refer to the same machine, reports a warning, or an error if the run changes both hosts. Settings
+  /// errors are reported only for the hosts in `reached`, or for all hosts if `reached` is nil.
   package static func problems(
     of hosts: [Host], reaching reached: Set<HostName>? = nil, changing changed: Set<HostName> = [],
     local: LocalUser = .current
@@ -39,7 +39,9 @@ extension Host {
   }
 }
 
-/// The identity of a machine; includes the route, because machines behind different proxies can share an address.
+/// The identity of a machine.
+///
+/// It includes the route, because machines behind different proxies can share an address.
 private struct Machine: Hashable {
   let address: String
   let port: Int

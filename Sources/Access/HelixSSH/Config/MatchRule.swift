@@ -5,7 +5,7 @@ struct MatchRule: Sendable {
   /// The attribute that a criterion tests.
   enum Subject: String, Sendable, CaseIterable {
     case all, canonical, final, host, originalhost, user, localuser, exec
-    // Added after OpenSSH 9.2.
+    // These criteria were added after OpenSSH 9.2.
     case localnetwork, tagged, command, sessiontype, version
 
     var takesValue: Bool { ![.all, .canonical, .final].contains(self) }
@@ -45,7 +45,7 @@ struct MatchRule: Sendable {
     return isUnknown ? nil : true
   }
 
-  /// Returns whether evaluating a subject requires the system's `ssh` or a program that it runs.
+  /// Returns whether only the system's `ssh` can evaluate a subject, such as `exec`.
   static func isUndecidable(_ subject: Subject) -> Bool {
     [.exec, .localnetwork, .tagged, .command, .sessiontype, .version].contains(subject)
   }

@@ -22,7 +22,9 @@ struct ConfigEvaluator {
   private(set) var wantsFinalPass = false
   private let original: String
   private let local: LocalUser
-  /// The name that `Host` patterns match: the destination, or the resolved `HostName` in the final pass.
+  /// The name to match against `Host` patterns.
+  ///
+  /// This is the destination in the first pass, and the resolved `HostName` in the final pass.
   private var host: String
   private var isFinal = false
 
@@ -50,7 +52,9 @@ struct ConfigEvaluator {
     try read(files)
   }
 
-  /// Evaluates a file; if it was included from an inactive block (`neverMatches`), none of its settings apply.
+  /// Evaluates one file.
+  ///
+  /// `neverMatches` is true for a file included from an inactive block. The settings in such a file are ignored.
   private mutating func read(
     _ file: SSHConfigFile, isActive: Bool, neverMatches: Bool
   ) throws(Diagnostic) {

@@ -3,10 +3,12 @@ import HelixModel
 
 /// Parses a keyword's arguments into a change to a host's options.
 struct SSHConfigSetting {
-  /// The change that a line makes to the options of a matching host.
+  /// A closure that applies a config line to a host's options.
   typealias Effect = @Sendable (inout SSHOptions) -> Void
 
-  /// The source of a line; some options are ignored in files but not in arguments.
+  /// The source of a line.
+  ///
+  /// Some options are ignored only if they come from a config file.
   enum Origin { case argument, file }
 
   let keyword: ConfigKeyword
@@ -84,7 +86,7 @@ struct SSHConfigSetting {
     { $0.setIfUnset(path, value) }
   }
 
-  /// Returns the line's argument; throws unless there is exactly one.
+  /// Returns the line's single argument, or throws if the line has no argument or several.
   private func word() throws(Diagnostic) -> Located<String> {
     guard let word = line.words.first, !word.value.isEmpty else {
       throw Diagnostic(
@@ -190,7 +192,10 @@ struct SSHConfigSetting {
     return { $0.setIfUnset(option) }
   }
 
-  /// Requires OpenSSH only if the list disables an algorithm that we use, which distributions' lists usually do not.
+  /// Parses `PubkeyAcceptedAlgorithms`.
+  ///
+  /// OpenSSH is required only if the list disables an algorithm that helix-infra uses. The lists shipped by Linux
+  /// distributions usually keep these algorithms enabled.
   private func pubkeyAcceptedAlgorithms() throws(Diagnostic) -> Effect {
     let list = try algorithms()
     let ours = [
@@ -246,7 +251,9 @@ enum SSHConfigValue {
     }
   }
 
-  /// Parses whether public key authentication is enabled; session binding is left to libssh2.
+  /// Parses a `PubkeyAuthentication` value.
+  ///
+  /// `unbound` and `host-bound` are treated as `yes`, because session binding is left to libssh2.
   static func pubkeyAuthentication(_ text: String) -> Bool? {
     ["unbound", "host-bound"].contains(text.lowercased()) ? true : flag(text)
   }

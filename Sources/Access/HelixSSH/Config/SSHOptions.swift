@@ -7,7 +7,7 @@ struct SSHOptions: Hashable, Sendable {
   /// An `IdentityFile` entry.
   struct Identity: Hashable, Sendable {
     var path: Located<String>
-    /// Whether the file must exist, because it was passed as an argument.
+    /// Whether the file must exist, which is true if it was passed as an argument.
     var isRequired: Bool
   }
 
@@ -25,7 +25,9 @@ struct SSHOptions: Hashable, Sendable {
     case jump(Located<ProxyJump>)
   }
 
-  /// An option that only the system's `ssh` supports; `reason` is nil if the option is disabled.
+  /// An option that only the system's `ssh` supports.
+  ///
+  /// `reason` is nil if the option is disabled.
   struct OpenSSHOnlyOption: Hashable, Sendable {
     var keyword: String
     var reason: String?
@@ -38,7 +40,7 @@ struct SSHOptions: Hashable, Sendable {
   var identityFiles: [Identity] = []
   var certificateFiles: [Located<String>] = []
   var identitiesOnly: Bool?
-  /// `none`, `SSH_AUTH_SOCK`, `$NAME` or a path.
+  /// The `IdentityAgent` value: `none`, `SSH_AUTH_SOCK`, `$NAME` or a path.
   var identityAgent: Located<String>?
   var userKnownHostsFiles: [Located<String>]?
   var globalKnownHostsFiles: [Located<String>]?
@@ -58,7 +60,7 @@ struct SSHOptions: Hashable, Sendable {
   var proxy: Proxy?
   /// The patterns of unknown keywords to ignore.
   var ignoreUnknown: String?
-  /// `-F`: the only configuration file to read, or `none`.
+  /// The value of `-F`, which is either `none` or the only config file to read.
   var configFile: Located<String>?
   private(set) var openSSHOnlyOptions: [OpenSSHOnlyOption] = []
 }

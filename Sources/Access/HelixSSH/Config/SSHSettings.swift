@@ -17,7 +17,9 @@ struct SSHSettings: Hashable, Sendable {
   var family = AddressFamily.any
   /// The configured key files; if empty, the agent's keys and the default files are tried.
   var identityFiles: [String] = []
-  /// The `identityFiles` that come from config files only and, as in ssh, may be missing.
+  /// The subset of `identityFiles` specified only in config files.
+  ///
+  /// As in ssh, these files are allowed to be missing.
   var optionalIdentityFiles: Set<String> = []
   var defaultIdentityFiles: [String] = []
   var identitiesOnly = false
@@ -32,7 +34,7 @@ struct SSHSettings: Hashable, Sendable {
   /// The number of connection attempts, one second apart.
   var connectionAttempts = 1
   var loginTimeout = Duration.seconds(30)
-  /// The login timeout plus the time for further connection attempts, which the system `ssh` makes itself.
+  /// The login timeout for the system's `ssh`, extended to cover its connection retries.
   var openSSHLoginTimeout: Duration {
     loginTimeout + (connectTimeout + .seconds(1)) * min(connectionAttempts - 1, 10_000)
   }
@@ -40,7 +42,9 @@ struct SSHSettings: Hashable, Sendable {
   var serverAliveCountMax = 4
   /// Privilege escalation after the login.
   var becomeMethod = BecomeMethod()
-  /// The `ProxyJump` hosts in connection order; each hop's own `jumps` lists the preceding hops.
+  /// The `ProxyJump` hosts in connection order.
+  ///
+  /// The `jumps` property of each hop contains the hops before it.
   var jumps: [SSHSettings] = []
   /// The `ProxyCommand`, with its tokens expanded.
   ///
@@ -53,7 +57,9 @@ struct SSHSettings: Hashable, Sendable {
   /// The authentication methods, in the order in which they are tried.
   var methods = LoginMethod.allCases
   var password: SecretValue?
-  /// Whether Kerberos authentication is enabled, which only the system's `ssh` supports.
+  /// Whether Kerberos authentication is enabled.
+  ///
+  /// Only the system's `ssh` supports Kerberos.
   var gssapiAuthentication = false
   /// The configured algorithm lists.
   var algorithms: AlgorithmChoice = [:]

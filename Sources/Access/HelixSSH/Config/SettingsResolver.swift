@@ -106,7 +106,9 @@ extension SettingsResolver {
     fillMethods(&settings, options)
   }
 
-  /// Files cannot disable the check: `no` and `ask` leave the decision to the command line.
+  /// Returns the host key policy for a `StrictHostKeyChecking` value.
+  ///
+  /// Config files cannot disable host key checking, so `no` and `ask` use the policy from the command line.
   private func policy(_ checking: SSHOptions.StrictHostKeyChecking?) -> HostKeyPolicy {
     switch checking {
     case .yes: .strict
@@ -186,7 +188,9 @@ extension SettingsResolver {
 // MARK: - Jump hosts
 
 extension SettingsResolver {
-  /// Detects jump host loops; limits the route's length, because a valid route may contain a host twice.
+  /// Throws if the jump hosts form a loop.
+  ///
+  /// Loops are detected by the route's length, because a valid route may contain the same host twice.
   func checkRoute(
     _ route: Located<ProxyJump>, from settings: SSHSettings, _ visited: [String]
   ) throws(Diagnostic) {

@@ -11,7 +11,9 @@ final class ChildProcess: Sendable {
   private static let terminationTimeout = Duration.seconds(2)
 
   private struct State {
-    /// The exit status, set when the process is reaped; until then its PID cannot be reused.
+    /// The exit status, or nil until the process is reaped.
+    ///
+    /// While the status is nil, the PID cannot be reused.
     var status: Int?
     var isTerminating = false
     var watch: EventLoop.WatchID?
@@ -29,7 +31,8 @@ final class ChildProcess: Sendable {
   /// `onStandardError` is called on the loop's thread whenever stderr has new data. The program is looked up in
   /// `PATH`; the environment is a list of `NAME=value`.
   ///
-  /// When the program exits, its process group is killed, unless it succeeded and `mayDaemonize` is set.
+  /// When the program exits, its process group is killed. If `mayDaemonize` is set, the group is killed only on
+  /// failure.
   ///
   /// - Throws: `cannotStart`, with the system's reason.
   init(
@@ -108,7 +111,9 @@ extension ChildProcess {
   /// All buffered lines of stderr, for parsing.
   var standardErrorLines: [String] { standardError.lines }
 
-  /// Calls `callback` on the loop's thread with the exit status, or with 128 plus the number of a fatal signal.
+  /// Calls `callback` on the loop's thread when the process exits.
+  ///
+  /// The argument is the exit status, or 128 plus the signal number if a signal killed the process.
   func onExit(_ callback: @escaping @Sendable (Int) -> Void) {
     let status = state.withLock { state in
       if state.status == nil { state.waiters.append(callback) }
@@ -159,7 +164,9 @@ extension ChildProcess {
     waitBlocking()
   }
 
-  /// Waits with a blocking `waitid`, because kernels before 5.3 and some sandboxes lack pidfd support.
+  /// Waits for the process to exit, using a blocking `waitid`.
+  ///
+  /// This is the fallback for systems without pidfd support, such as kernels before 5.3 and some sandboxes.
   private func waitBlocking() {
     Task {
       await blocking {
@@ -170,14 +177,16 @@ extension ChildProcess {
     }
   }
 
-  /// Reaps an exited process, kills its process group and returns its status; returns nil if it is still running.
+  /// Reaps an exited process, kills its process group and returns its status.
+  ///
+  /// Returns nil if the process is still running.
   private func reap() -> Int? {
     state.withLock { state in
       guard state.status == nil else { return nil }
       var info = siginfo_t()
       guard waitid(P_PID, id_t(id), &info, WEXITED | WNOWAIT | WNOHANG) == 0, info.si_signo != 0
       else { return nil }
-      // The process is not reaped yet, so its group ID cannot have been reused.
+      // Killing the group is safe here. The process is not reaped yet, so its group ID cannot have been reused.
       let hasSucceeded = info.si_code == CLD_EXITED && info._sifields._sigchld.si_status == 0
       if !(mayDaemonize && hasSucceeded) { kill(-id, SIGKILL) }
       var status: Int32 = 0
@@ -197,7 +206,7 @@ extension ChildProcess {
   }
 }
 
-/// A pipe whose ends close on exec.
+/// A pipe with the close-on-exec flag set on both ends.
 struct LocalPipe {
   let read: Int32
   let write: Int32
@@ -215,7 +224,7 @@ final class StandardErrorReader: Sendable {
   private static let limit = 16 * 1024
 
   private struct State {
-    /// -1 once closed.
+    /// The pipe's read end, or -1 after it is closed.
     var descriptor: Int32
     var watch: EventLoop.WatchID?
     var bytes: [UInt8] = []
@@ -238,7 +247,9 @@ final class StandardErrorReader: Sendable {
       .map { printable($0) }
   }
 
-  /// Starts reading; this method and the methods below must run on the loop's thread.
+  /// Starts reading from the pipe.
+  ///
+  /// This method and the methods below must run on the loop's thread.
   func listen(on loop: EventLoop) {
     let descriptor = state.withLock { $0.descriptor }
     let watch = loop.watch(descriptor) { _ in

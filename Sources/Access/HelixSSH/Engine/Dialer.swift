@@ -140,7 +140,7 @@ struct Dialer: Sendable {
     }
   }
 
-  /// Closes the sockets of attempts that succeeded after the first.
+  /// Closes the extra sockets if more than one connection attempt succeeded.
   private static func closeUnusedSockets(_ group: inout ThrowingTaskGroup<DialEvent, any Error>)
     async
   {
@@ -204,7 +204,9 @@ struct Dialer: Sendable {
     }
   }
 
-  /// Removes the watch on the loop's thread; must finish before the descriptor is closed or reused.
+  /// Stops watching the descriptor, on the loop's thread.
+  ///
+  /// This call must finish before the descriptor is closed or reused.
   private func unwatch(_ descriptor: Int32, _ watch: Lock<EventLoop.WatchID?>) async {
     await withCheckedContinuation { continuation in
       loop.execute {

@@ -3,9 +3,9 @@ import Glibc
 
 /// A thread that runs actor jobs, descriptor event handlers and timers.
 ///
-/// The thread never exits, because an executor must outlive its actors and a process needs only a few loops.
-// @unchecked: 'shared' is locked; 'watchers' and 'scratch' are only touched on the loop's own
-// thread, which checkIsolated() verifies; 'thread' is written before init returns, so before any job.
+/// The thread never exits, because an executor must outlive its actors. A process needs only a few loops.
+// @unchecked: 'shared' is protected by a lock. 'watchers' and 'scratch' are used only on the loop's thread, which
+// checkIsolated() verifies. 'thread' is written during init, before any job runs.
 final class EventLoop: SerialExecutor, @unchecked Sendable {
   /// The events that epoll reported for a descriptor.
   struct Readiness: OptionSet, Sendable {
@@ -15,7 +15,9 @@ final class EventLoop: SerialExecutor, @unchecked Sendable {
     static let hangup = Readiness(rawValue: 4)
   }
 
-  /// Identifies a watch; IDs are never reused, so a late event for a closed descriptor is ignored.
+  /// The ID of a descriptor's registration with the loop.
+  ///
+  /// IDs are never reused, so a late event for a closed descriptor is ignored.
   struct WatchID: Hashable, Sendable {
     fileprivate let number: UInt64
   }
@@ -25,7 +27,7 @@ final class EventLoop: SerialExecutor, @unchecked Sendable {
     var callbacks: [@Sendable () -> Void] = []
     var timers = Timers()
     var nextTimer = 0
-    /// Whether the thread is in, or about to enter, a blocking `epoll_wait`.
+    /// Whether the thread is blocked in `epoll_wait`, or is about to block.
     var sleeping = false
   }
 
@@ -145,7 +147,9 @@ extension EventLoop {
     return WatchID(number: number)
   }
 
-  /// Removes a watch; must be called on the loop's thread before the descriptor is closed.
+  /// Stops watching a descriptor.
+  ///
+  /// Call this method on the loop's thread before closing the descriptor.
   func unwatch(_ descriptor: Int32, _ id: WatchID) {
     checkIsolated()
     watchers[id.number] = nil
@@ -167,7 +171,9 @@ extension EventLoop {
     }
   }
 
-  /// Runs the queued work; newly added work waits until after the next poll, so that it cannot starve I/O.
+  /// Runs the queued jobs, callbacks and expired timers.
+  ///
+  /// Work added during this call runs after the next poll, so that it cannot starve I/O.
   private func runReady() {
     let now = ContinuousClock.now
     let (jobs, callbacks, due) = shared.withLock { shared in
@@ -220,7 +226,9 @@ extension EventLoop {
 // MARK: - Shared loops
 
 extension EventLoop {
-  /// One loop per core, up to four, because handshakes are CPU-bound.
+  /// The shared event loops.
+  ///
+  /// Handshakes are CPU-bound, so there is one loop per core, up to four.
   private static let all: [EventLoop] = {
     raiseOpenFileLimit()
     helix_share_heap()
@@ -228,7 +236,9 @@ extension EventLoop {
     return (0..<min(4, max(1, cores))).map { _ in EventLoop() }
   }()
 
-  /// Raises the open file limit, because each host needs one or two descriptors and the default is about 1,000.
+  /// Raises the open file limit.
+  ///
+  /// Each host needs one or two descriptors, and the default limit is only about 1,000.
   private static func raiseOpenFileLimit() {
     var limit = rlimit()
     guard getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 else { return }

@@ -1,6 +1,6 @@
 /// The banner and algorithm lists that a peer sends before encryption starts.
 ///
-/// Handshake errors need both, but libssh2 does not retain them.
+/// They are recorded here for handshake error messages, because libssh2 does not retain them.
 struct Greeting {
   /// The algorithms that one side offers, by purpose.
   typealias Offer = [Algorithms.Purpose: [String]]
@@ -70,7 +70,9 @@ struct Greeting {
     buffer = []
   }
 
-  /// The first line received, even if unterminated; nil if there is only a truncated SSH version line.
+  /// The first line received, even if it has no line ending.
+  ///
+  /// Nil if the peer sent nothing, or only part of an SSH version line.
   var receivedText: String? {
     let isGreeting = "SSH-".utf8.elementsEqual(buffer.prefix(4))
     return firstLine ?? (buffer.isEmpty || isGreeting ? nil : printable(buffer.prefix(80)))

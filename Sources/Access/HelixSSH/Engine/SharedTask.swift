@@ -1,14 +1,16 @@
 import Dispatch
 import Glibc
 
-/// Runs one task for concurrent callers, which all receive the same value or error.
+/// Shares one task among concurrent callers, so that they all receive the same value or error.
 ///
 /// An instance is confined to one actor, and runs the task on that actor.
 final class SharedTask<Value: Sendable> {
   private var task: Task<Void, Never>?
   private var waiting: [Promise<Value>] = []
 
-  /// Returns the result of the running task, or starts a new task; cancelling a caller does not cancel the task.
+  /// Returns the result of the shared task, starting the task if it is not running.
+  ///
+  /// Cancelling a caller does not cancel the task.
   func value(
     isolation: isolated (any Actor) = #isolation, _ make: @escaping () async throws -> Value
   ) async throws -> Value {
@@ -129,7 +131,7 @@ final class Promise<Value: Sendable>: Sendable {
     }
   }
 
-  /// Waits for the result, and uses `result` instead on timeout.
+  /// Waits for the result, or falls back to the `otherwise` argument on timeout.
   func value(
     within limit: Duration, on loop: EventLoop, otherwise result: Result<Value, any Error>
   ) async throws -> Value {

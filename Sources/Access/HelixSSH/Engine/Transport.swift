@@ -6,7 +6,9 @@ import Glibc
 /// After a partial send, libssh2 1.10 fails every other call until the same call is repeated. This class therefore
 /// reports each send as complete and buffers the unsent bytes. It is confined to one session's actor and event loop.
 final class Transport {
-  /// The send buffer size above which callers should stop writing channel data.
+  /// The send buffer's high-water mark.
+  ///
+  /// Above this size, callers should stop writing channel data.
   static let pendingLimit = 256 * 1024
   /// The maximum number of bytes to receive in one step before yielding to other work on the loop.
   private static let readBudget = 1024 * 1024
@@ -26,9 +28,13 @@ final class Transport {
 
   private var isReadable = true
   private(set) var isHungUp = false
-  /// Whether the session has ended, after which all reads and writes fail.
+  /// Whether the transport is shut down.
+  ///
+  /// After the shutdown, all reads and writes fail.
   private var isShutDown = false
-  /// Whether the socket supports `TCP_QUICKACK`; the Unix sockets of proxy commands and tunnels do not.
+  /// Whether the socket supports `TCP_QUICKACK`.
+  ///
+  /// False for proxy commands and tunnels, which use Unix sockets.
   private var supportsQuickAck = true
   private var budget = Transport.readBudget
   /// Whether the socket was drained in the current step.
@@ -79,7 +85,9 @@ final class Transport {
 extension Transport {
   var pending: Int { outgoing.count - outgoingStart }
 
-  /// Whether the step left unread data, which edge-triggered epoll does not report again.
+  /// Whether unread data remains after the current step.
+  ///
+  /// Edge-triggered epoll does not report this data again.
   var hasMore: Bool {
     hasReceived && !isDrained && (isReadable || readAheadStart < readAhead.count)
   }
@@ -87,7 +95,9 @@ extension Transport {
   /// Discards the peer's algorithm lists after the key exchange.
   func finishKeyExchange() { greeting.offer = nil }
 
-  /// Resets the read budget and flags before a step, which is a synchronous series of libssh2 calls.
+  /// Resets the read budget and flags before a step.
+  ///
+  /// A step is a synchronous series of libssh2 calls.
   func beginStep() {
     budget = Self.readBudget
     hasReceived = false
@@ -208,8 +218,9 @@ extension Transport {
 
   /// Sets `TCP_QUICKACK` to avoid delayed ACKs of up to 40 ms.
   ///
-  /// sshd keeps Nagle's algorithm enabled without a terminal, so it delays a small packet until the previous packet
-  /// is acknowledged, which happens several times per login. The kernel resets the option, so it is set repeatedly.
+  /// Without a terminal, sshd keeps Nagle's algorithm enabled and delays each small packet until the previous packet is
+  /// acknowledged. This delay occurs several times per login. The kernel resets `TCP_QUICKACK`, so the option must be
+  /// set repeatedly.
   private func enableQuickAck() {
     guard supportsQuickAck else { return }
     var isQuick: Int32 = 1
@@ -234,8 +245,8 @@ extension Transport {
         }
         return -Int(code)
       }
-      // A short read drained the socket, so wait for the next event. No event follows a hangup, so in that case
-      // keep reading until EOF.
+      // A short read means that the socket is drained, so wait for the next event. After a hangup there are no more
+      // events, so keep reading until EOF.
       if count < buffer.count, !isHungUp { isReadable = false }
       if count < buffer.count { enableQuickAck() }
       budget -= count

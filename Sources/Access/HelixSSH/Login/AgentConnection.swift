@@ -1,13 +1,13 @@
 import Glibc
 import HelixSystem
 
-/// A key that an agent holds.
+/// A key loaded in ssh-agent.
 struct AgentKey: Hashable, Sendable {
   let key: HostKey
   let comment: String
 }
 
-/// A connection to an ssh-agent, which never blocks its event loop.
+/// A non-blocking connection to ssh-agent.
 actor AgentConnection {
   nonisolated let loop: EventLoop
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }

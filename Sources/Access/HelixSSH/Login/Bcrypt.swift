@@ -1,7 +1,7 @@
 private import CLibSSH2
 import HelixModel
 
-/// bcrypt_pbkdf: derives the key that encrypts an OpenSSH key file from its passphrase.
+/// The bcrypt_pbkdf function, which derives an OpenSSH key file's encryption key from a passphrase.
 enum Bcrypt {
   /// Derives a key from a passphrase; intentionally slow.
   ///

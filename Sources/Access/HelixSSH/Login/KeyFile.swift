@@ -81,7 +81,9 @@ struct KeyFile: Sendable {
     throw .unreadable(path: path, reason: SystemError(code: code).reason)
   }
 
-  /// Returns an error if other users can access a key file; like OpenSSH, checks only files that the user owns.
+  /// Returns an error if other users can access a key file.
+  ///
+  /// As in OpenSSH, only files owned by the current user are checked.
   private static func modeProblem(_ path: String) -> KeyFileProblem? {
     var status = stat()
     guard stat(path, &status) == 0, status.st_uid == geteuid() else { return nil }

@@ -60,7 +60,7 @@ actor KeyFiles {
     return result
   }
 
-  /// Returns whether a file's key cannot be used until the user enters its passphrase.
+  /// Returns whether the user still needs to enter the passphrase for a key file.
   func mustAsk(for file: KeyFile) -> Bool {
     file.isLocked && unlocking[file.path]?.isFinished != true
   }
@@ -76,11 +76,13 @@ actor KeyFiles {
 }
 
 extension KeyText {
-  /// Prompts until the passphrase is correct or no attempts remain; key derivation runs on another queue.
+  /// Prompts for the passphrase until it is correct or no attempts remain.
+  ///
+  /// Key derivation runs on a separate queue.
   func unlock(
     asking prompter: any Prompter
   ) async -> Result<(key: PrivateKey, passphrase: SecretValue), KeyFileProblem> {
-    // This is OpenSSH's exact prompt, which askpass programs match.
+    // Use OpenSSH's exact prompt, because askpass programs match on its text.
     var question = "Enter passphrase for key '\(path)': "
     for attempt in 1...KeyFiles.attempts {
       let passphrase: SecretValue

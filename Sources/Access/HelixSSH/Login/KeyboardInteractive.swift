@@ -22,7 +22,9 @@ final class KeyboardInteractive: Sendable {
   /// Whether the password was correct but the server requires a password change.
   var isExpired: Bool { state.withLock { $0.isExpired } }
 
-  /// Returns the password for the first password prompt; records any other prompt as unanswered.
+  /// Returns the password in response to the first password prompt.
+  ///
+  /// Any other prompt is recorded as unanswered.
   func answer(_ question: String, isShown: Bool) -> SecretValue? {
     state.withLock { state in
       let isPassword = !isShown && Self.asksForPassword(question)
@@ -56,7 +58,9 @@ final class KeyboardInteractive: Sendable {
 // MARK: - libssh2 callback
 
 extension KeyboardInteractive {
-  /// The active handlers by session context pointer, the only callback argument that identifies a session.
+  /// The active handlers, keyed by session context pointer.
+  ///
+  /// That pointer is the only callback argument that identifies the session.
   private static let running = Lock<[UnsafeMutableRawPointer: KeyboardInteractive]>([:])
 
   /// Runs keyboard-interactive authentication and returns libssh2's result code.
@@ -87,7 +91,7 @@ extension KeyboardInteractive {
           continue
         }
         let bytes = answer.reveal()
-        // libssh2 frees the copy.
+        // Pass a copy of the answer, because libssh2 frees it.
         responses[number].text = UnsafeMutableRawPointer(helix_copy(bytes, bytes.count))?
           .assumingMemoryBound(to: CChar.self)
         responses[number].length = UInt32(bytes.count)

@@ -1,4 +1,4 @@
-/// The state of a login: what was tried, what the server answered, and what is left to try.
+/// The state of a login: the attempts so far, their results, and the remaining credentials.
 struct Login {
   let settings: SSHSettings
   var attempts = LoginAttempts()
@@ -6,9 +6,11 @@ struct Login {
   var keys: ArraySlice<SigningKeys.Candidate>?
   /// The name of the credential that is being offered.
   var currentCredential: String?
-  /// The last credential offered, whose outcome is inferred from the server's next list of methods.
+  /// The last credential offered to the server.
+  ///
+  /// The server's next list of allowed methods shows whether it accepted the credential.
   var pending: String?
-  /// The first error from a key file that the server might have accepted.
+  /// The first key file error, counting only keys that the server might have accepted.
   var problem: KeyFileProblem?
 
   private var tried: Set<LoginMethod> = []
@@ -17,7 +19,9 @@ struct Login {
 
   init(_ settings: SSHSettings) { self.settings = settings }
 
-  /// The next untried method that has credentials and that the server allows.
+  /// The next authentication method to try.
+  ///
+  /// Methods are skipped if they were already tried, lack credentials, or are not allowed by the server.
   var next: LoginMethod? {
     settings.methods.first { method in
       guard !tried.contains(method), method == .publicKey || settings.password != nil else {
@@ -38,14 +42,17 @@ struct Login {
     return nil
   }
 
-  /// Records a rejected key; a key that was tried with two hashes is listed once.
+  /// Records a rejected key.
+  ///
+  /// A key is listed only once, even if it was tried with two hash algorithms.
   mutating func refuse(_ name: String) {
     if !attempts.refused.contains(name) { attempts.refused.append(name) }
   }
 
   /// Records that the server disconnected during authentication.
   ///
-  /// A disconnect during a retry with another hash is ignored, because all keys have already been rejected.
+  /// If a key is being retried with another hash algorithm, the disconnect is ignored. At that point, the server has
+  /// already rejected all keys.
   mutating func recordDisconnect(_ serverMessage: String?) {
     if let currentCredential, attempts.refused.contains(currentCredential) { return }
     attempts.disconnectMessage = serverMessage ?? "the connection was closed"

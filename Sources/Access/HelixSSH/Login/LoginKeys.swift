@@ -1,9 +1,13 @@
 package import HelixModel
 
-/// The public keys that a login to a host would offer, found without connecting to it.
+/// The public keys that would be offered when logging in to a host.
+///
+/// The keys are determined without connecting to the host.
 package struct LoginKeys: Sendable {
   private var blobs: [String] = []
-  /// Whether some key is locked without a `.pub` file, or can only be offered by the system's `ssh`.
+  /// Whether any public key could not be determined.
+  ///
+  /// This happens if a key is encrypted and has no `.pub` file, or if only the system's `ssh` can offer the key.
   private var hasUnknownKeys = false
 
   /// - Throws: errors in the host's SSH settings or in a configured key file.
@@ -27,7 +31,9 @@ package struct LoginKeys: Sendable {
     }
   }
 
-  /// Returns false only if these lines of an authorized_keys file certainly accept none of the keys.
+  /// Returns whether the given authorized_keys lines might accept at least one of the keys.
+  ///
+  /// Returns true when in doubt.
   package func mayBeAccepted(by lines: [String]) -> Bool {
     hasUnknownKeys
       || lines.contains { line in

@@ -59,7 +59,7 @@ final class PrivateKey: @unchecked Sendable {
     }
   }
 
-  /// Whether signing takes milliseconds, which is too long to run on a shared event loop.
+  /// Whether signing with this key is too slow for a shared event loop, because it takes milliseconds.
   var isSlow: Bool { !["ssh-ed25519", "ecdsa-sha2-nistp256"].contains(publicKey.algorithm) }
 
   private static func digest(for algorithm: String) -> String? {
@@ -72,7 +72,9 @@ final class PrivateKey: @unchecked Sendable {
     }
   }
 
-  /// Converts an ECDSA signature from DER to SSH format; both formats encode the two integers identically.
+  /// Converts an ECDSA signature from DER to SSH format.
+  ///
+  /// Both formats encode the signature's two integers in the same way.
   private static func ecdsaSignature(_ der: [UInt8]) -> [UInt8]? {
     var reader = WireReader(der)
     guard reader.byte() == 0x30, let length = reader.byte() else { return nil }
@@ -108,7 +110,7 @@ extension PrivateKey {
     case broken
   }
 
-  /// Reads PKCS#1, SEC1 or PKCS#8.
+  /// Parses a PEM key in PKCS#1, SEC1 or PKCS#8 format.
   static func readPEM(_ text: SecretBuffer, passphrase: [UInt8]?) -> PEM {
     var outcome = HELIX_PEM_BROKEN
     let handle = text.withBytes { text in

@@ -46,7 +46,8 @@ struct SigningKey: Sendable {
 
   /// A copy that signs with SHA-256, for servers that reject SHA-512; nil for non-RSA keys.
   ///
-  /// libssh2 1.10 ignores the hashes that a server announces, and OpenSSH can announce one that it refuses.
+  /// The hash cannot be chosen in advance. libssh2 1.10 ignores the hashes announced by the server, and OpenSSH can
+  /// announce a hash and then reject it.
   var withSHA256: SigningKey? {
     guard offeredKey?.algorithm == "ssh-rsa" else { return nil }
     var other = self
@@ -126,7 +127,7 @@ final class Signature {
     return data
   }
 
-  /// Returns the algorithm in an authentication request, which the signature must match.
+  /// Returns the signature algorithm specified in an authentication request.
   static func algorithm(in request: [UInt8]) -> String? {
     var reader = WireReader(request)
     guard reader.string() != nil, reader.byte() == 50, reader.string() != nil,
@@ -200,7 +201,9 @@ struct Certificate: Hashable, Sendable {
     return HostKey(fields: [Array((plain + (isHardware ? "@openssh.com" : "")).utf8)] + fields)
   }
 
-  /// Returns a note if the certificate is expired or not yet valid, because servers do not report the reason.
+  /// Returns a note for error messages if the certificate is expired or not yet valid.
+  ///
+  /// Servers do not report why they reject a certificate.
   private static func validity(_ start: [UInt8], _ end: [UInt8], now: UInt64) -> String {
     func number(_ bytes: [UInt8]) -> UInt64 { bytes.reduce(0) { $0 << 8 | UInt64($1) } }
     if now < number(start) { return ", not yet valid" }

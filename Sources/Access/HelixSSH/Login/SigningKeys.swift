@@ -2,7 +2,8 @@ import HelixModel
 
 /// Collects the keys to offer to a host.
 ///
-/// The order is configured certificates and keys, other agent keys, unencrypted default keys, encrypted default keys.
+/// Configured certificates and keys come first, followed by the remaining agent keys. Default key files come last, with
+/// unencrypted keys before encrypted keys.
 struct SigningKeys {
   /// A credential to try.
   enum Candidate: Sendable {
@@ -58,7 +59,9 @@ extension SigningKeys {
     }
   }
 
-  /// Loads the configured key files; as in OpenSSH, files from ssh_config may be missing.
+  /// Loads the configured key files.
+  ///
+  /// As in OpenSSH, a missing file is skipped if it was specified in ssh_config.
   private mutating func loadNamed() async throws(SSHError) -> [KeyFile] {
     var loaded: [KeyFile] = []
     for path in settings.identityFiles {
@@ -89,7 +92,9 @@ extension SigningKeys {
 // MARK: - Candidates
 
 extension SigningKeys {
-  /// Adds the configured certificates, which precede all keys, as in OpenSSH.
+  /// Adds the configured certificates.
+  ///
+  /// As in OpenSSH, these certificates are offered before any key.
   private mutating func addCertificates(signedBy files: [KeyFile]) async {
     for path in settings.certificateFiles {
       guard let key = await self.files.certificate(in: path) else {

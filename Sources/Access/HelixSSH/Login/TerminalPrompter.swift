@@ -3,7 +3,7 @@ import Dispatch
 import Glibc
 package import HelixModel
 
-/// Prompts on the terminal that the program was started from, or with `SSH_ASKPASS`.
+/// Prompts the user on the controlling terminal or through `SSH_ASKPASS`.
 package final class TerminalPrompter: Prompter {
   private let terminal: String
   private let askpass: AskPass

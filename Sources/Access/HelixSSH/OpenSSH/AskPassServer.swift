@@ -1,12 +1,12 @@
 import Glibc
 import HelixModel
 
-/// Answers the prompts of an `ssh` master for key passphrases and hardware key PINs.
+/// Answers an `ssh` master's prompts for key passphrases and hardware key PINs.
 ///
 /// ssh runs an askpass script that exchanges prompts and answers over two named pipes, so that no secret appears in a
 /// file, argument or environment variable. Confined to the session's actor.
 final class AskPassServer {
-  /// The maximum size of a buffered prompt; ssh's prompts are shorter.
+  /// The size limit of the prompt buffer, which is larger than any ssh prompt.
   private static let questionLimit = 4096
 
   private let prompter: any Prompter
@@ -30,7 +30,7 @@ final class AskPassServer {
     }
   }
 
-  /// The pipe to watch.
+  /// The descriptor to watch for new prompts.
   var descriptor: Int32 { questions }
 
   /// Reads and returns the complete prompts received so far.

@@ -21,13 +21,15 @@ enum ControlProtocol {
     case other
   }
 
-  /// Encodes a request to run a command; the stdin, stdout and stderr descriptors must be sent next.
+  /// Encodes a request to run a command.
   ///
-  /// The master forwards only the `NAME=value` variables that match its `SendEnv`.
+  /// The caller must send the stdin, stdout and stderr descriptors after the request. The master forwards only the
+  /// `NAME=value` variables that match its `SendEnv` option.
   static func sessionRequest(for command: String, variables: [String] = []) -> [UInt8] {
     var body: [UInt8] = []
     body.appendString([])
-    // No TTY, X11, subsystem or escape character. Agent forwarding applies only if the master allows it.
+    // Request no TTY, X11, subsystem or escape character. Request agent forwarding, which takes effect only if the
+    // master allows it.
     for flag in [0, 0, 1, 0] { body.appendNumber(flag) }
     body.appendNumber(0xffff_ffff)
     body.appendString([])
@@ -36,7 +38,9 @@ enum ControlProtocol {
     return packets(newSession, body)
   }
 
-  /// Encodes a request to forward stdio to another host; the input and output descriptors must be sent next.
+  /// Encodes a request to forward stdio to another host.
+  ///
+  /// The caller must send the input and output descriptors after the request.
   static func stdioForwardRequest(to host: String, port: Int) -> [UInt8] {
     var body: [UInt8] = []
     body.appendString([])
@@ -106,7 +110,7 @@ extension ControlProtocol {
     private static func reply(_ body: [UInt8]) -> Reply {
       var reader = WireReader(body)
       let kind = reader.number()
-      // The request or session ID needs no check, because each connection has only one of each.
+      // Do not check the request or session ID, because a connection has only one request and one session.
       guard let number = reader.number() else { return .other }
       switch kind {
       case hello: return .hello(version: number)

@@ -27,7 +27,7 @@ struct OpenSSHArguments: Sendable {
     switch role {
     case .master: task = ["-M", "-N", "-S", folder.socket]
     case .persistentMaster(let persistence):
-      // Without -v, ControlPersist discards the log of a ProxyCommand, and so that of jump hosts.
+      // Pass -v to keep the jump hosts' logs. Without -v, ControlPersist discards the log of a ProxyCommand.
       task = [
         "-M", "-N", "-v", "-S", Tokens.escaped(persistence.master.socket),
         "-o", "ControlPersist=\(max(1, persistence.duration.components.seconds))",
@@ -45,7 +45,9 @@ struct OpenSSHArguments: Sendable {
     options.flatMap { ["-o", "\($0)=\($1)"] }
   }
 
-  /// The mandatory options, which disable the TTY, forwarding, and configured local and remote commands.
+  /// The options that users cannot override.
+  ///
+  /// They disable the TTY, forwarding, `LocalCommand` and `RemoteCommand`.
   private var mandatoryOptions: [(String, String)] {
     [
       ("IgnoreUnknown", "ForkAfterAuthentication"), ("ForkAfterAuthentication", "no"),
@@ -63,7 +65,9 @@ struct OpenSSHArguments: Sendable {
     ]
   }
 
-  /// Defaults that inventory arguments can override but config files cannot, as these target interactive logins.
+  /// The default options that only inventory arguments can override.
+  ///
+  /// Config files cannot override them, because those files are written for interactive logins.
   private var overridableDefaults: [(String, String)] { [("ForwardAgent", "no")] }
 
   /// The options that apply the same host key policy as the libssh2 transport.
@@ -96,7 +100,9 @@ struct OpenSSHArguments: Sendable {
     return options
   }
 
-  /// The `ProxyCommand` option; `ProxyJump` is not used, because it would not apply our options to jump hosts.
+  /// The `ProxyCommand` option for the host's route.
+  ///
+  /// `ProxyJump` is not used, because it would not apply our options to jump hosts.
   private var proxyOptions: [(String, String)] {
     if let jumpHost = settings.jumpHost {
       let role = Role.jumpHost(host: settings.address, port: settings.port)
@@ -126,14 +132,16 @@ struct OpenSSHArguments: Sendable {
   private func path(_ path: String) -> String { "\"\(Tokens.escaped(path))\"" }
 }
 
-/// The inventory's `ssh` arguments, excluding those that conflict with the mandatory options.
+/// The inventory's `ssh` arguments, filtered to avoid conflicts with the mandatory options.
 struct InventoryArguments {
-  /// The verbosity flags, which are removed because errors are diagnosed from the log.
+  /// The verbosity flags to remove.
+  ///
+  /// They would change the log that is used to diagnose errors.
   private static let verbosityFlags: Set<Unicode.Scalar> = ["q", "v"]
 
   private(set) var list: [String] = []
 
-  /// - Parameter call: Arguments, `--` and the destination.
+  /// - Parameter call: The `ssh` arguments, followed by `--` and the destination.
   init(_ call: [String]) {
     // Remove -J: the route is already set with ProxyCommand, and ssh does not accept both.
     list = SSHArgument.list(of: call)
@@ -155,7 +163,9 @@ struct OpenSSHEnvironment: Hashable, Sendable {
     OpenSSHEnvironment(lines: ChildProcess.currentEnvironment())
   }
 
-  /// The path of the first `ssh` in `PATH`; blocks.
+  /// The path of the first `ssh` in `PATH`.
+  ///
+  /// The lookup performs blocking I/O.
   var sshProgram: String? {
     let directories = (self["PATH"] ?? "/usr/bin:/bin").split(separator: ":")
     return directories.map { "\($0)/ssh" }.first { access($0, X_OK) == 0 }

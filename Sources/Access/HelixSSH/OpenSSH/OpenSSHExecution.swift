@@ -1,7 +1,7 @@
 import Glibc
 import HelixSystem
 
-/// A command that runs through an `ssh` master, with the local ends of its pipes.
+/// The state and local pipe ends of a command that runs through an `ssh` master.
 ///
 /// Confined to the session's actor.
 final class OpenSSHExecution {
@@ -20,7 +20,9 @@ final class OpenSSHExecution {
   }
 
   var streams: CommandStreams
-  /// Whether the request was sent to the master, in which case the command may have run.
+  /// Whether the request was sent to the master.
+  ///
+  /// If true, the command may have run.
   private(set) var isRequested = false
   /// Whether the master has sent the command to the host.
   private(set) var isOpened = false
@@ -35,7 +37,9 @@ final class OpenSSHExecution {
   /// The timer that fails the session if an abandoned command does not exit.
   var cleanupTimer: Timers.ID?
   var inputFailure: SSHError?
-  /// The size of the input, if standard input must stay open after it (`RemoteScript.withLifeline`).
+  /// The input size in bytes, set only if stdin must stay open after the input is written.
+  ///
+  /// See `RemoteScript.withLifeline`.
   var lifelineInputSize: Int?
 
   private let loop: EventLoop
@@ -63,7 +67,9 @@ final class OpenSSHExecution {
 // MARK: - Opening and closing
 
 extension OpenSSHExecution {
-  /// Creates the pipes and sends the request to the master; `handler` runs on the loop's thread for each I/O event.
+  /// Creates the pipes and sends the request to the master.
+  ///
+  /// `handler` runs on the loop's thread for each I/O event.
   func open(
     _ socket: ControlSocket, _ request: [UInt8], _ handler: @escaping @Sendable () -> Void
   ) throws(SystemError) {
@@ -148,7 +154,9 @@ extension OpenSSHExecution {
     return received
   }
 
-  /// Reads until the stream would block or the read budget is spent; returns true if it read data or EOF.
+  /// Reads until the stream would block or the read budget is spent.
+  ///
+  /// Returns true if any data was read or the stream reached EOF.
   private func read(
     _ stream: ReferenceWritableKeyPath<OpenSSHExecution, WatchedDescriptor>,
     _ take: (UnsafeRawBufferPointer) -> Void

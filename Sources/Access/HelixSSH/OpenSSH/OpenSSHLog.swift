@@ -11,7 +11,9 @@ struct OpenSSHLog: Sendable {
   /// The `debug1` lines, without their prefix.
   private var debugLines: [String] = []
 
-  /// The number of SSH banners received; jump hosts send theirs before the target.
+  /// The number of SSH banners received.
+  ///
+  /// The banners of jump hosts arrive before the target's banner.
   private var greetings = 0
 
   init(_ lines: [String]) {
@@ -32,7 +34,7 @@ struct OpenSSHLog: Sendable {
     greetings += 1
   }
 
-  /// Returns whether a line is blank, the border of a warning, or the version that `-v` prints.
+  /// Returns whether a line can be ignored: a blank line, a warning's border, or the version line from `-v`.
   private static func isDecoration(_ line: String) -> Bool {
     line.hasPrefix("OpenSSH_") || line.allSatisfy { $0 == "@" || $0 == " " || $0 == "\u{FFFD}" }
   }
@@ -50,7 +52,7 @@ struct OpenSSHLog: Sendable {
     return .dial
   }
 
-  /// The remote address; nil before authentication or with a proxy.
+  /// The remote address, or nil if ssh has not authenticated yet or uses a proxy.
   var address: String? {
     for line in messages where Self.isAuthentication(line) {
       guard let from = line.firstRange(of: "([")?.upperBound,
@@ -96,7 +98,7 @@ struct OpenSSHLog: Sendable {
 // MARK: - Errors
 
 extension OpenSSHLog {
-  /// Returns the cause of a failed login, which may have occurred at a jump host or proxy.
+  /// Returns the cause of a failed login, including failures at a jump host or proxy.
   func error(_ settings: SSHSettings) -> SSHError {
     guard greetings <= settings.jumps.count else { return directError(settings) }
     if let command = settings.proxyCommand {

@@ -1,4 +1,6 @@
-/// A login error from the system's `ssh`, which logs fingerprints rather than full keys.
+/// A login error from the system's `ssh`.
+///
+/// Presented keys are identified by fingerprint, because ssh does not log full keys.
 enum OpenSSHProblem: Hashable, Sendable {
   /// A host key as it appears in the ssh log.
   struct PresentedKey: Hashable, Sendable {
@@ -21,7 +23,7 @@ enum OpenSSHProblem: Hashable, Sendable {
 }
 
 extension OpenSSHProblem {
-  /// Returns the problem with details from known_hosts and the pinned key.
+  /// Returns a copy of the problem with added details from known_hosts and the pinned key.
   func completed(with check: HostKeyCheck) -> OpenSSHProblem {
     let answer = check.knownEntries
     switch (self, check.pinned) {

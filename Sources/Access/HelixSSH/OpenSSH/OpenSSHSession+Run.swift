@@ -3,10 +3,14 @@ import HelixModel
 import HelixSystem
 
 extension OpenSSHSession: RemoteSession {
-  /// The time limit for cleaning up an abandoned command, after which the session fails.
+  /// The time limit for cleaning up an abandoned command.
+  ///
+  /// If the cleanup takes longer, the session fails.
   private static let abandonedCommandTimeout = Duration.seconds(30)
 
-  /// Runs a command; on timeout or cancellation, kills the command in the background and keeps the session usable.
+  /// Runs a command.
+  ///
+  /// On timeout or cancellation, the command is killed in the background and the session stays usable.
   func run(
     _ request: RemoteRequest, onRequest: @escaping @Sendable () -> Void
   ) async throws -> RemoteResult {
@@ -86,14 +90,18 @@ extension OpenSSHSession: RemoteSession {
 // MARK: - Multiplexed sessions
 
 extension OpenSSHSession {
-  /// The retry delays for a session that is refused while no other command is running.
+  /// The delays between retries if the server refuses a session while no other command is running.
   ///
   /// The server counts a closed session toward its limit until the session's process is reaped.
   private static let retryDelays: [Duration] = [.milliseconds(50), .milliseconds(200)]
-  /// The retry delays for a persistent master, whose sessions other runs may be using; one minute in total.
+  /// The retry delays for a persistent master, which add up to one minute.
+  ///
+  /// The wait is longer because other runs may be using the master's sessions.
   private static let persistentRetryDelays = [Duration](repeating: .milliseconds(200), count: 300)
 
-  /// Opens a session through the master, waiting while the server's session limit is reached.
+  /// Opens a session through the master.
+  ///
+  /// If the server's session limit is reached, waits for a free slot.
   private func open(
     _ execution: OpenSSHExecution, _ onRequest: @Sendable () -> Void
   ) async throws(SSHError) {
@@ -106,7 +114,7 @@ extension OpenSSHSession {
       } catch {
         execution.close()
         returnSlot()
-        // A refusal while other sessions are open means that the server's limit is lower than assumed.
+        // If the server refused while other sessions are open, its limit is lower than assumed. Reduce ours and retry.
         guard case .channelRefused = error else { throw error }
         if channels > 0 {
           channelLimit = channels
@@ -169,9 +177,10 @@ extension OpenSSHSession {
     await kill(execution)
   }
 
-  /// Reads output until the command reports its PID, so that a command abandoned right after starting can be killed.
+  /// Reads output until the command reports its PID.
   ///
-  /// `abandonedCommandTimeout` limits the wait.
+  /// The PID is needed to kill a command that was abandoned right after it started. `abandonedCommandTimeout` limits
+  /// the wait.
   private func readProcessID(of execution: OpenSSHExecution) async {
     while execution.streams.process == nil, failure == nil {
       switch execution.readAvailable() {
@@ -291,7 +300,7 @@ extension OpenSSHSession {
 extension RemoteInput {
   /// Returns the input size in bytes, if it is known in advance.
   ///
-  /// Returns nil for an upload, whose receiver exits at EOF and so does not need `RemoteScript.withLifeline`.
+  /// Returns nil for an upload. The receiving script exits at EOF, so it does not need `RemoteScript.withLifeline`.
   fileprivate func size() async -> Int? {
     switch self {
     case .nothing: 0

@@ -1,13 +1,13 @@
 import Glibc
 import HelixSystem
 
-/// A tunnel through an `ssh` master, which stays open as long as its control connection.
+/// A tunnel through an `ssh` master.
 ///
-/// Confined to the session's actor.
+/// The tunnel stays open until its control connection closes. Confined to the session's actor.
 final class OpenSSHTunnel {
   let control: ControlSocket
   var watch: EventLoop.WatchID?
-  /// Settled when the master opens or refuses the tunnel.
+  /// A promise that completes when the master opens or refuses the tunnel.
   let answer = Promise<Void>()
   private var replies = ControlProtocol.Reader()
 

@@ -1,13 +1,16 @@
 import Glibc
 
-/// A connection held by an `ssh` ControlMaster process; each command is a client of the control socket.
+/// An SSH connection held by an `ssh` ControlMaster process.
 ///
-/// The event loop retains the session, so the owner must call `close`.
+/// Each command connects to the master's control socket. The event loop retains the session, so the owner must call
+/// `close`.
 actor OpenSSHSession {
   nonisolated let loop: EventLoop
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
 
-  /// The error that ended the session, which all later operations throw.
+  /// The error that ended the session.
+  ///
+  /// All later operations throw this error.
   private(set) var failure: SSHError?
   var folder: PrivateFolder?
   /// The commands that are running or being killed.
@@ -15,19 +18,25 @@ actor OpenSSHSession {
   var tunnels: [ObjectIdentifier: OpenSSHTunnel] = [:]
   /// The number of multiplexed sessions that are open or opening.
   var channels = 0
-  /// The session limit: sshd's default of ten, minus one reserved for killing commands.
+  /// The maximum number of concurrent sessions.
+  ///
+  /// sshd allows ten by default, and one session is reserved for killing commands.
   var channelLimit = 9
   var slotQueue: [CheckedContinuation<Void, Never>] = []
 
   let settings: SSHSettings
   let environment: OpenSSHEnvironment
-  /// Set if the master outlives the session.
+  /// The persistence settings, or nil if the master exits with the session.
   let persistence: Persistence?
-  /// The connection to a persistent master that keeps it from expiring.
+  /// A control connection held open so that the persistent master does not expire.
   var lease: (socket: ControlSocket, watch: EventLoop.WatchID?)?
-  /// The `ssh` that this session started; with `persistence` it exits after the login.
+  /// The `ssh` process started by this session.
+  ///
+  /// If `persistence` is set, this process exits after the login and leaves the master in the background.
   var master: ChildProcess?
-  /// The write end of a pipe whose closure stops the master, even if this process is killed.
+  /// The write end of the watchdog pipe.
+  ///
+  /// The master stops when the pipe closes, which happens even if this process is killed.
   var watchdogPipe: Int32 = -1
   /// The pending login; nil after it succeeds.
   var login: Promise<Void>?
@@ -58,10 +67,12 @@ actor OpenSSHSession {
     self.onTouch = onTouch
   }
 
-  /// The master's control socket, once it has been started.
+  /// The path of the master's control socket, available once the master has been started.
   var socketPath: String? { persistence?.master.socket ?? folder?.socket }
 
-  /// The environment passed to the master with each command; empty unless an argument sets `SendEnv`.
+  /// The environment variables passed to the master with each command.
+  ///
+  /// The list is empty unless an SSH argument sets `SendEnv`.
   var sentVariables: [String] {
     InventoryArguments.sendVariables(settings.openSSHArguments) ? environment.lines : []
   }
@@ -83,7 +94,9 @@ extension OpenSSHSession {
     wakeSlotWaiters()
   }
 
-  /// Stops the master, unless it is persistent, and removes its files; later calls do nothing.
+  /// Stops a non-persistent master and removes the session's temporary files.
+  ///
+  /// Later calls do nothing.
   func close() async {
     guard !isClosing else { return }
     isClosing = true
@@ -101,7 +114,9 @@ extension OpenSSHSession {
     if let folder { await blocking { folder.remove() } }
   }
 
-  /// Stops the master through its control socket, because it can take seconds to react to a signal.
+  /// Asks the master to exit through its control socket.
+  ///
+  /// A signal is not used, because the master can take seconds to react to signals.
   private func requestMasterExit() async {
     guard let folder, let socket = ControlSocket(folder.socket) else { return }
     defer { socket.close() }

@@ -4,7 +4,9 @@ import HelixSystem
 
 /// A temporary directory for a master's control socket, accessible only to the current user.
 struct PrivateFolder: Sendable {
-  /// The length limit for the parent directory: a socket path has 108 bytes, and ssh appends a temporary suffix.
+  /// The length limit for the parent directory's path.
+  ///
+  /// A socket path must fit in 108 bytes, including the temporary suffix that ssh appends.
   private static let lengthLimit = 80
 
   let path: String
@@ -17,7 +19,9 @@ struct PrivateFolder: Sendable {
   var question: String { "\(path)/question" }
   var answer: String { "\(path)/answer" }
 
-  /// Creates the directory; this method and the methods below block.
+  /// Creates the directory.
+  ///
+  /// This method and the methods below perform blocking I/O.
   static func make(runtimeFolder: String?) -> Result<PrivateFolder, SystemError> {
     let places = [runtimeFolder, "/tmp"].compactMap { $0 }
       .filter { $0.hasPrefix("/") && $0.utf8.count < lengthLimit }
@@ -54,7 +58,9 @@ struct PrivateFolder: Sendable {
     }
   }
 
-  /// Removes the directory and its files; ssh creates no subdirectories.
+  /// Removes the directory and its files.
+  ///
+  /// The removal is not recursive, because ssh creates no subdirectories.
   func remove() {
     for name in LocalFile.names(in: path) { unlink("\(path)/\(name)") }
     rmdir(path)

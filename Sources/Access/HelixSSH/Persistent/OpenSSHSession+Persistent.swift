@@ -2,10 +2,12 @@ import Glibc
 import HelixSystem
 
 extension OpenSSHSession {
-  /// The time that another run may take to start the master; its user may be typing a passphrase.
+  /// The time to wait for another run to start the master.
+  ///
+  /// The timeout is long because that run may be waiting for a passphrase.
   private static let startLockTimeout = Duration.seconds(300)
 
-  /// Uses a persistent master, and starts it if it is not running.
+  /// Attaches to a persistent master, starting the master if necessary.
   ///
   /// - Returns: The login, or nil if the master was already running.
   /// - Throws: an `SSHError`, or `CancellationError`.
@@ -15,12 +17,12 @@ extension OpenSSHSession {
     var isRemoved = false
     do {
       result = try await FileLock.withLock(master.record, within: Self.startLockTimeout) { file in
-        // `connections --close` may have removed the record while this run waited for its lock.
+        // `connections --close` may have deleted the record file while this run waited for the lock.
         var status = stat()
         isRemoved = fstat(file, &status) == 0 && status.st_nlink == 0
         if isRemoved { return nil }
         if try await takeLease(on: master) { return nil }
-        // A master that was killed leaves its socket, and ssh does not replace one.
+        // Remove any stale socket left by a killed master, because ssh does not replace an existing socket.
         unlink(master.socket)
         try master.describe(settings, in: file)
         let login = try await logIn(keyStore)
@@ -38,10 +40,10 @@ extension OpenSSHSession {
     throw SSHError.cannotStart(program: "ssh", reason: "another run has locked \(master.record)")
   }
 
-  /// Connects to the master for the duration of the session; returns false if it is not running.
+  /// Holds a control connection to the master for the duration of the session.
   ///
-  /// The ControlPersist timer does not run while a client is connected, and the end of the
-  /// connection shows that the master has exited.
+  /// Returns false if the master is not running. The open connection keeps the ControlPersist timer from running. It
+  /// also detects the master's exit, which closes the connection.
   private func takeLease(on master: PersistentMaster) async throws -> Bool {
     guard let socket = ControlSocket(master.socket) else { return false }
     let greeted = Promise<Bool>()
@@ -54,7 +56,9 @@ extension OpenSSHSession {
       within: settings.loginTimeout, on: loop, otherwise: .failure(timeout))
   }
 
-  /// Reads from the lease socket, on which a master sends a greeting and then nothing more.
+  /// Reads from the lease socket to detect the master's greeting or exit.
+  ///
+  /// The master sends nothing after the greeting.
   private func readLease(_ greeted: Promise<Bool>) {
     while let descriptor = lease?.socket.descriptor {
       let count = read(descriptor, loop.scratch.baseAddress, loop.scratch.count)
@@ -70,7 +74,7 @@ extension OpenSSHSession {
     }
   }
 
-  /// Disconnects from the master, which starts its ControlPersist timer.
+  /// Disconnects from the master, so that its ControlPersist timer can start.
   func releaseLease() {
     guard let (socket, watch) = lease else { return }
     if let watch { loop.unwatch(socket.descriptor, watch) }

@@ -1,6 +1,8 @@
 import HelixModel
 
-/// Prompts for the passphrase of each key once in a run, although every `ssh` process asks for it.
+/// Caches key passphrases, so that the user is prompted once per key in a run.
+///
+/// Without the cache, every `ssh` process would prompt again.
 actor PassphraseCache: Prompter {
   private static let prefix = "Enter passphrase for key '"
 
@@ -29,9 +31,10 @@ actor PassphraseCache: Prompter {
     }
   }
 
-  /// Prompts again after a wrong passphrase, which would otherwise fail the login to every host.
+  /// Prompts for a passphrase, verifies it, and prompts again if it is wrong.
   ///
-  /// The first answer is returned unverified if only ssh can read the key.
+  /// A wrong passphrase in the cache would fail the login to every host. If only ssh can read the key, the answer is
+  /// returned without verification.
   private func verifiedPassphrase(_ question: String) async throws(PromptFailure) -> SecretValue {
     let path = String(question.dropFirst(Self.prefix.count).prefix { $0 != "'" })
     guard case .success(let file?) = await blocking({ KeyFile.load(path) }),

@@ -1,17 +1,19 @@
 import HelixModel
 import HelixSystem
 
-/// Describes how the connection to one host is kept open after the run.
+/// The settings for keeping a host's connection open after the run.
 struct Persistence: Sendable {
-  /// The variables that a login may need.
+  /// The environment variables that a master inherits because a login may need them.
   ///
-  /// A master outlives its run, so it inherits no others: they may hold secrets.
+  /// All other variables are dropped, because they may hold secrets and the master outlives the run.
   private static let variables = [
     "DISPLAY", "HOME", "KRB5CCNAME", "KRB5_CONFIG", "LOGNAME", "PATH", "SHELL", "SSH_AUTH_SOCK",
     "SSH_SK_HELPER", "SSH_SK_PROVIDER", "TMPDIR", "USER", "WAYLAND_DISPLAY", "XAUTHORITY",
     "XDG_RUNTIME_DIR",
   ]
-  /// A socket's path has at most 107 bytes, and ssh appends 17 for a temporary name.
+  /// The maximum length of the control socket path.
+  ///
+  /// Linux allows 107 bytes, and ssh appends a temporary suffix of 17 bytes.
   private static let socketPathLimit = 90
 
   let master: PersistentMaster
@@ -20,14 +22,18 @@ struct Persistence: Sendable {
   /// The master's environment.
   let environment: OpenSSHEnvironment
 
-  /// Returns the reason why only libssh2 can connect to a host, or nil if `ssh` can; blocks.
+  /// Returns the reason that `ssh` cannot be used for a host, or nil if it can be used.
+  ///
+  /// This method performs blocking I/O.
   static func obstacle(for settings: SSHSettings, _ environment: OpenSSHEnvironment) -> String? {
     if settings.transport == .libssh2 { return "the host sets transport: libssh2" }
     if settings.password != nil { return "the host uses password login" }
     return environment.sshProgram == nil ? "ssh is not in PATH" : nil
   }
 
-  /// Finds the master that all runs with the same login share; blocks.
+  /// Determines the master for a login.
+  ///
+  /// Runs with identical login settings share one master. This initializer performs blocking I/O.
   ///
   /// - Throws: when the directory is not private, or its path is too long.
   init(
@@ -38,7 +44,8 @@ struct Persistence: Sendable {
       lines: Self.variables.compactMap { name in
         connections.environment[name].map { "\(name)=\($0)" }
       })
-    // Relative paths depend on the working directory. ControlPersist cannot be changed later.
+    // Include the working directory, because relative paths depend on it. Include the duration, because ControlPersist
+    // cannot be changed after the master starts.
     let identity =
       [settings.host.rawValue, LocalFile.workingFolder, "\(duration)"] + environment.lines
       + settings.loginIdentity
@@ -55,7 +62,9 @@ struct Persistence: Sendable {
 }
 
 extension SSHSettings {
-  /// The values that determine the credentials, route and trusted host keys of a login; blocks.
+  /// The values that determine a login's credentials, route and trusted host keys.
+  ///
+  /// This property performs blocking I/O.
   fileprivate var loginIdentity: [String] {
     let arguments = OpenSSHArguments(
       settings: self, program: "ssh", folder: PrivateFolder(path: ""))

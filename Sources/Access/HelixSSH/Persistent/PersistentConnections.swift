@@ -5,7 +5,7 @@ import HelixSystem
 /// A connection that stays open between runs.
 package struct PersistentConnection: Hashable, Sendable {
   package var host: HostName
-  /// `user@address`, with the port unless it is 22.
+  /// The login target as `user@address`, including the port if it is not 22.
   package var target: String
   /// The time since the login.
   package var age: Duration
@@ -15,9 +15,9 @@ package struct PersistentConnection: Hashable, Sendable {
 
 /// The private directory with the control sockets of a user's persistent connections.
 package struct PersistentConnections: Sendable {
-  /// The stop request of the connection daemon that earlier releases started.
+  /// The request that stops a connection daemon left running by an earlier release.
   ///
-  /// It is a frame's length, type and request number. The daemon accepts it without a greeting.
+  /// The bytes are the frame's length, type and request number. The daemon accepts the request without a greeting.
   private static let stopDaemonRequest: [UInt8] = [0, 0, 0, 5, 7, 0, 0, 0, 1]
 
   let environment: OpenSSHEnvironment
@@ -36,7 +36,7 @@ package struct PersistentConnections: Sendable {
     return all.sorted { ($0.host, $0.target) < ($1.host, $1.target) }
   }
 
-  /// Closes all connections, including those that a daemon of an earlier release holds.
+  /// Closes all persistent connections, and stops any connection daemon from an earlier release.
   ///
   /// - Throws: a `Diagnostic` when the directory is not private.
   package func closeAll() async throws {
@@ -67,7 +67,9 @@ package struct PersistentConnections: Sendable {
 // MARK: - The directory
 
 extension PersistentConnections {
-  /// `$XDG_RUNTIME_DIR/helix-infra`, or a directory in /tmp if the former is unset or not private.
+  /// The socket directory, which is normally `$XDG_RUNTIME_DIR/helix-infra`.
+  ///
+  /// If the runtime directory is unset or not private, a directory in /tmp is used instead.
   private var directory: String {
     if let runtime = environment["XDG_RUNTIME_DIR"], runtime.hasPrefix("/"),
       Self.exposure(of: runtime) == nil
@@ -77,7 +79,9 @@ extension PersistentConnections {
     return "/tmp/helix-infra-\(geteuid())"
   }
 
-  /// Creates the directory if it is missing, and returns its path; blocks.
+  /// Creates the directory if it is missing, and returns its path.
+  ///
+  /// This method performs blocking I/O.
   func prepareDirectory() throws(Diagnostic) -> String {
     let directory = directory
     mkdir(directory, 0o700)
@@ -94,7 +98,9 @@ extension PersistentConnections {
         + " 700")
   }
 
-  /// Returns the reason why other users could use or replace sockets in a directory, or nil if it is private.
+  /// Returns the reason that a directory is not private, or nil if it is private.
+  ///
+  /// Other users could use or replace the sockets in a non-private directory.
   private static func exposure(of path: String) -> String? {
     var status = stat()
     guard lstat(path, &status) == 0 else { return SystemError.current.reason }

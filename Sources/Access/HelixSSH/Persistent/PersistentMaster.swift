@@ -2,19 +2,24 @@ import Glibc
 import HelixModel
 import HelixSystem
 
-/// The files of one `ssh` master with ControlPersist, whether or not it is running.
+/// The files that belong to an `ssh` master with ControlPersist.
+///
+/// The master is not necessarily running.
 struct PersistentMaster: Sendable {
   static let recordSuffix = ".host"
 
-  /// The file with the host's name and login, for `connections`.
+  /// The path of the record file, which stores the host name and login target for the `connections` command.
   ///
-  /// Its modification time is that of the last command. A run locks it while it starts the master.
+  /// The file's modification time is the time of the last remote command. A run locks the file while starting the
+  /// master.
   let record: String
 
   /// The master's control socket.
   var socket: String { "\(record.dropLast(Self.recordSuffix.count)).mux" }
 
-  /// The open connection, or nil if the master is not running; blocks.
+  /// The open connection, or nil if the master is not running.
+  ///
+  /// This property performs blocking I/O.
   var connection: PersistentConnection? {
     guard ControlSocket.isListening(at: socket), let bytes = try? LocalFile.read(record),
       let age = Self.age(of: socket), let idle = Self.age(of: record)
@@ -24,21 +29,25 @@ struct PersistentMaster: Sendable {
     return PersistentConnection(host: HostName(fields[0]), target: fields[1], age: age, idle: idle)
   }
 
-  /// Writes the record through its locked descriptor.
+  /// Writes the host name and login target to the locked record file.
   func describe(_ settings: SSHSettings, in file: Int32) throws(SystemError) {
     guard ftruncate(file, 0) == 0 else { throw .current }
     try LocalFile.write("\(settings.host.rawValue)\0\(settings.target)".utf8, to: file)
   }
 
-  /// Resets the idle time that `connections` shows.
+  /// Resets the idle time shown by the `connections` command.
   func markUsed() { utimes(record, nil) }
 
-  /// Stops the master, which also terminates the commands of other runs that use it.
+  /// Stops the master.
+  ///
+  /// If other runs are using the master, their commands are terminated too.
   func stop() async {
     await ControlSocket.stopListener(at: socket, with: ControlProtocol.terminateRequest())
   }
 
-  /// Stops the master and removes its files, unless a run is starting another.
+  /// Stops the master and removes its files.
+  ///
+  /// The files are kept if a run is already starting a new master.
   func remove() async {
     await stop()
     _ = try? await FileLock.withLock(record) { _ in
@@ -55,13 +64,13 @@ struct PersistentMaster: Sendable {
 }
 
 extension ControlSocket {
-  /// Time for a process to exit after a request.
+  /// The time to wait for a process to exit after a stop request.
   private static let stopTimeoutMilliseconds: Int32 = 10_000
 
   /// Returns whether a process listens on a Unix stream socket.
   ///
-  /// A connection would restart a master's ControlPersist timer. A datagram socket never connects:
-  /// Linux returns EPROTOTYPE if there is a listener, and ECONNREFUSED if there is none.
+  /// The check uses a datagram socket, because a real connection would restart the master's ControlPersist timer. The
+  /// `connect` call always fails: with EPROTOTYPE if there is a listener, and with ECONNREFUSED otherwise.
   static func isListening(at path: String) -> Bool {
     let probe = socket(AF_UNIX, Int32(SOCK_DGRAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     guard probe >= 0 else { return false }
@@ -69,13 +78,15 @@ extension ControlSocket {
     return UnixAddress(path)?.connect(probe) == -1 && errno == EPROTOTYPE
   }
 
-  /// Sends a request to the listener of a socket, if there is one, and waits until it disconnects.
+  /// Sends a stop request to a socket and waits for the listener to disconnect.
+  ///
+  /// Does nothing if no process is listening.
   static func stopListener(at path: String, with request: [UInt8]) async {
     await blocking {
       guard let socket = ControlSocket(path) else { return }
       defer { socket.close() }
       guard socket.send(request, streams: []) else { return }
-      // POLLHUP is always reported, so replies need not be read.
+      // Wait for the hangup without reading replies. `poll` reports POLLHUP even if no events are requested.
       var hangup = pollfd(fd: socket.descriptor, events: 0, revents: 0)
       while poll(&hangup, 1, stopTimeoutMilliseconds) < 0, errno == EINTR {}
     }

@@ -1,6 +1,6 @@
 private import CLibSSH2
 
-/// The algorithms to offer, limited to those that the linked libssh2 supports.
+/// The algorithms that the client can offer with the linked libssh2.
 ///
 /// Algorithms that use SHA-1, MD5, CBC or DSA are never offered.
 enum Algorithms {
@@ -66,7 +66,9 @@ extension Algorithms.Purpose {
     }
   }
 
-  /// The libssh2 method constants; ciphers and MACs have one per direction.
+  /// The libssh2 method constants for this purpose.
+  ///
+  /// Ciphers and MACs have a separate constant for each direction.
   var methods: [Int32] {
     switch self {
     case .keyExchange: [LIBSSH2_METHOD_KEX]
@@ -81,12 +83,16 @@ extension Algorithms.Purpose {
 struct AlgorithmMismatch: Hashable, Sendable {
   let purpose: String
   let offered: [String]
-  /// The algorithms that libssh2 offered; nil for the system's `ssh`, which reports only the server's list.
+  /// The algorithms that libssh2 offered.
+  ///
+  /// Nil for the system's `ssh`, which logs only the server's algorithms.
   let clientAlgorithms: [String]?
 }
 
 extension AlgorithmMismatch {
-  /// Finds the first purpose without a common algorithm; returns nil if there is none.
+  /// Finds the first category in which the client and server share no algorithm.
+  ///
+  /// Returns nil if every category has a common algorithm.
   init?(offer: Greeting.Offer, ours: Greeting.Offer) {
     let purpose = Algorithms.Purpose.allCases.first {
       Set(offer[$0] ?? []).isDisjoint(with: ours[$0] ?? [])

@@ -5,10 +5,14 @@ import HelixModel
 struct ShellQuery: Sendable {
   let script: [UInt8]
   let input: [UInt8]
-  /// Whether the script was passed on stdin; such a script may contain secrets and must not appear in arguments.
+  /// Whether the script was passed on stdin.
+  ///
+  /// Such a script may contain secrets, so it must not appear in process arguments.
   let isSensitive: Bool
 
-  /// Creates a query; the input of `sh -s` runs directly in the persistent shell, which saves two processes.
+  /// Creates a query.
+  ///
+  /// If the command is `sh -s`, its input runs directly in the persistent shell. This avoids starting two processes.
   init(_ command: String, input: [UInt8] = []) {
     isSensitive = command == "sh -s" && !input.isEmpty
     script = isSensitive ? input : Array(command.utf8)
@@ -24,7 +28,9 @@ struct ShellQuery: Sendable {
 enum PersistentShellScript {
   static let loop = renderScript(PackageResources.query_loop_sh)
 
-  /// The maximum size of a script that the shell reads line by line; a separate process reads longer scripts faster.
+  /// The size limit for scripts that the shell reads line by line.
+  ///
+  /// Longer scripts are read by a separate process, which is faster.
   private static let lineLimit = 512
 
   /// Returns the arguments that embed the first query in the shell's command line.
@@ -38,7 +44,7 @@ enum PersistentShellScript {
 
   /// Returns the stdin data of the first query.
   ///
-  /// A marker line precedes a script, to detect whether the login shell has consumed any input.
+  /// A script is preceded by a marker line, so that the loop can detect input consumed by the login shell.
   static func initialInput(of query: ShellQuery, mark: String) -> [UInt8] {
     query.isSensitive ? Array("\(mark)\n".utf8) + query.script : query.input
   }
@@ -77,7 +83,7 @@ struct QueryOutputReader: Sendable {
     guard let start = markerIndex() else { return release(held.count - pattern.count + 1) }
     release(start)
     guard let end = held.dropFirst(pattern.count).firstIndex(of: UInt8(ascii: "\n")) else {
-      // Limit the length of the marker line, which only a malicious host would exceed.
+      // Give up if the marker line is too long. Only a malicious host would send such a line.
       if held.count > pattern.count + Self.trailerLimit { finishWithoutStatus() }
       return
     }
@@ -109,7 +115,9 @@ struct QueryOutputReader: Sendable {
     }
   }
 
-  /// Passes bytes that cannot belong to the marker to the collector.
+  /// Moves the first `count` buffered bytes to the collector.
+  ///
+  /// The caller has checked that these bytes are not part of the end marker.
   private mutating func release(_ count: Int) {
     guard count > 0 else { return }
     held.withUnsafeBytes { collector.take(UnsafeRawBufferPointer(rebasing: $0[..<count])) }

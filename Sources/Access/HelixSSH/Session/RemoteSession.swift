@@ -58,7 +58,9 @@ struct RemoteResult: Sendable {
   /// The script that was run; nil for a query in a persistent shell.
   var script: RemoteScript?
 
-  /// The reason why sudo or doas did not run the command; nil if it ran, or failed before the escalation.
+  /// The reason that sudo or doas did not run the command.
+  ///
+  /// Nil if the command ran, or if the failure occurred before privilege escalation.
   var becomeProblem: BecomeProblem? {
     guard !hasStarted, let script, let escalation = script.escalation else { return nil }
     let lines = output.noiseLines + errors.noiseLines
@@ -71,6 +73,7 @@ struct RemoteResult: Sendable {
 
   /// Whether the command printed its start marker on either stream.
   ///
-  /// sudo quotes the marker when it denies a command, but with more text after it.
+  /// On stderr, the marker must end the line. When sudo denies a command, its error message quotes the marker followed
+  /// by more text.
   var hasStarted: Bool { output.markerPayload != nil || errors.markerPayload == "" }
 }

@@ -10,7 +10,7 @@ enum LoginOutcome: Hashable, Sendable {
 }
 
 extension SSHSession {
-  /// Tries the login methods, in the order of the settings, until one succeeds.
+  /// Tries the authentication methods in the configured order until the login succeeds.
   func authenticate(_ settings: SSHSettings, _ files: KeyFiles) async throws(SSHError) {
     let agent = settings.agentSocket.map { AgentConnection(path: $0, loop: loop) }
     self.agent = agent
@@ -46,7 +46,7 @@ extension SSHSession {
     return stage == .run
   }
 
-  /// Returns the authentication methods that the server allows; empty if it lists none.
+  /// Returns the authentication methods that the server allows, which may be an empty list.
   private func methods(for user: String) async throws(SSHError) -> [String] {
     try await drive("list the authentication methods") {
       handle throws(SSHError) -> Step<[String]> in
@@ -128,7 +128,7 @@ extension SSHSession {
         handle, user, signature.blob, signature.blob.count, Signature.callback, &context)
       if case .failed(let error) = signature.state { throw error }
       if let data = signature.takeRequest() { sign(data, signature, key, files) }
-      // Before a signature is requested, this code means that the server did not reply.
+      // If no signature has been requested yet, PUBLICKEY_UNVERIFIED means that the server did not reply.
       if case .idle = signature.state, code == LIBSSH2_ERROR_PUBLICKEY_UNVERIFIED {
         return .failed(LIBSSH2_ERROR_SOCKET_DISCONNECT)
       }

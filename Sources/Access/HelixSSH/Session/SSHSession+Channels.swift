@@ -1,7 +1,9 @@
 private import CLibSSH2
 
 extension SSHSession {
-  /// Opens a channel, waiting while the server's session limit is reached.
+  /// Opens a channel.
+  ///
+  /// If the server's session limit is reached, waits for a free slot.
   func openChannel(for execution: Execution) async throws(SSHError) {
     var pauses = Self.channelRetryDelays[...]
     while true {
@@ -21,7 +23,7 @@ extension SSHSession {
         returnSlot()
         guard case .channelRefused = error else { throw error }
         if channels > 0 {
-          // A refusal while other channels are open means that the server's limit is lower than assumed.
+          // The server refused while other channels are open, so its limit is lower than assumed. Reduce our limit.
           channelLimit = channels
         } else if let pause = pauses.popFirst() {
           await sleep(pause)
@@ -32,7 +34,9 @@ extension SSHSession {
     }
   }
 
-  /// The retry delays for a refused channel; the server may count an abandoned command until its processes exit.
+  /// The delays between retries if the server refuses a channel.
+  ///
+  /// An abandoned command may count toward the server's session limit until its processes exit.
   private static let channelRetryDelays: [Duration] = [
     .milliseconds(50), .milliseconds(200), .milliseconds(750),
   ]
@@ -103,9 +107,10 @@ extension SSHSession {
     await killer.value
   }
 
-  /// Reads output until the command reports its PID, so that a command abandoned right after starting can be killed.
+  /// Reads output until the command reports its PID.
   ///
-  /// `abandonedCommandTimeout` limits the wait.
+  /// The PID is needed to kill a command that was abandoned right after it started. `abandonedCommandTimeout` limits
+  /// the wait.
   private func readProcessID(of execution: Execution) async throws(SSHError) {
     try await drive("get a command's process ID") { _ throws(SSHError) -> Step<Void> in
       while execution.streams.process == nil {

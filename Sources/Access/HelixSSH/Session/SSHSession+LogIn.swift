@@ -51,7 +51,7 @@ extension SSHSession {
     for purpose in Algorithms.Purpose.allCases {
       let defaults = purpose == .hostKey ? hostKeys : purpose.defaults
       let usable = prefer(settings.algorithms.applied(purpose, to: defaults), for: purpose)
-      // With an empty list, libssh2 would fall back to its own defaults.
+      // Fail if the list is empty, because libssh2 would fall back to its own defaults.
       guard !usable.isEmpty else {
         throw .noCommonAlgorithm(
           .init(purpose: purpose.rawValue, offered: [], clientAlgorithms: []))
@@ -76,8 +76,8 @@ extension SSHSession {
     // Filter unsupported names here, because libssh2 1.10 removes them with a memcpy on overlapping memory.
     let supported = Algorithms.supported(by: handle, for: purpose)
     let usable = names.filter(supported.contains)
-    // libssh2 1.11.0 omits these unless they are listed, which breaks RSA logins and strict key exchange
-    // (libssh2/libssh2 issue 1326). Later versions add them.
+    // List the extensions explicitly for libssh2 1.11.0, which otherwise omits them and breaks RSA logins and strict
+    // key exchange (libssh2/libssh2 issue 1326). Later versions add the extensions automatically.
     let extensions = ["ext-info-c", "kex-strict-c-v00@openssh.com"].filter {
       supported.contains($0) && libssh2_version(0x010b01) == nil
     }
@@ -117,10 +117,14 @@ struct Deadline {
   let limit: Duration
   var left: Duration
   var since = ContinuousClock.now
-  /// Whether the user was prompted, which may have exceeded the server's `LoginGraceTime`.
+  /// Whether the user was prompted during the login.
+  ///
+  /// A prompt can last longer than the server's `LoginGraceTime`.
   var wasUserPrompted = false
   var timer: Timers.ID?
-  /// The number of active pauses; the timer runs only at zero.
+  /// The number of active pauses.
+  ///
+  /// The timer runs only while this count is zero.
   var pauses = 1
 
   init(limit: Duration) {

@@ -26,7 +26,9 @@ private final class PendingQuery {
   var output: QueryOutputReader
   var errors: QueryOutputReader
 
-  /// Encodes a query; for a shell's first query, omits the part that is in the command line.
+  /// Encodes a query.
+  ///
+  /// For a shell's first query, the part already passed on the command line is omitted.
   init(_ query: ShellQuery, isFirst: Bool, outputLimit: Int) {
     mark = "helix-" + RemoteScript.freshNonce()
     self.query =
@@ -100,7 +102,9 @@ extension SSHSession {
     return try await finalOutput(of: shell)
   }
 
-  /// Returns a new shell's script and pending query; the query is embedded in the command line if it fits.
+  /// Returns the script and the first query for a new shell.
+  ///
+  /// The query is embedded in the command line if it fits.
   private func prepareFirstQuery(
     _ query: ShellQuery, _ escalation: PrivilegeEscalation?
   ) -> (RemoteScript, PendingQuery) {
@@ -144,7 +148,9 @@ extension SSHSession {
     }
   }
 
-  /// Returns whether any bytes were written; errors are ignored, because the next read detects a closed shell.
+  /// Writes the query's pending input, and returns whether any bytes were written.
+  ///
+  /// Write errors are ignored, because the next read detects a closed shell.
   private func write(_ exchange: PendingQuery, to execution: Execution) -> Bool {
     let bytes = exchange.next(&execution.streams)
     guard !bytes.isEmpty else { return false }
@@ -193,7 +199,7 @@ extension SSHSession {
   func retireIdleShell() {
     guard let index = shells.firstIndex(where: { !$0.isBusy }) else { return }
     let shell = shells.remove(at: index)
-    // Let the shell exit, because the server counts a session until its process exits.
+    // Shut the shell down cleanly. The server counts the session toward its limit until the shell exits.
     Task { _ = try? await finalOutput(of: shell) }
   }
 }

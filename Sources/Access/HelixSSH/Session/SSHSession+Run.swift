@@ -36,10 +36,14 @@ extension SSHSession: RemoteSession {
   /// The maximum number of bytes to keep from each output stream.
   static let outputLimit = 4 * 1024 * 1024
 
-  /// The time limit for cleaning up an abandoned command, after which the session fails.
+  /// The time limit for cleaning up an abandoned command.
+  ///
+  /// If the cleanup takes longer, the session fails.
   private static let abandonedCommandTimeout = Duration.seconds(30)
 
-  /// Runs a command; on timeout or cancellation, kills the command in the background and keeps the session usable.
+  /// Runs a command.
+  ///
+  /// On timeout or cancellation, the command is killed in the background and the session stays usable.
   func run(
     _ request: RemoteRequest, onRequest: @escaping @Sendable () -> Void
   ) async throws -> RemoteResult {
@@ -75,7 +79,7 @@ extension SSHSession: RemoteSession {
     abandonedCommands.begin()
     wakeAll()
     wakeSlotWaiters()
-    // A pending libssh2 request cannot be cancelled, so the session is unusable if the server never replies.
+    // Fail the session if the server never replies, because a pending libssh2 request cannot be cancelled.
     task.cleanupTimer = loop.schedule(after: Self.abandonedCommandTimeout) {
       self.assumeIsolated { $0.fail(.timedOut(.run, after: Self.abandonedCommandTimeout)) }
     }
@@ -132,7 +136,9 @@ final class Execution {
   var isStarted = false
   /// Whether the caller has stopped waiting for the result.
   var isAbandoned = false
-  /// Whether the server has closed the channel, after which remaining input is discarded.
+  /// Whether the server has closed the channel.
+  ///
+  /// Any remaining input is then discarded.
   var isOver = false
   var inputFailure: SSHError?
 

@@ -39,7 +39,9 @@ extension SSHSession {
     }
   }
 
-  /// Waits for the channel to close, because a command can close its output and continue to read input.
+  /// Waits for the channel to close.
+  ///
+  /// EOF is not enough, because a command can close its output and continue to read input.
   private func waitClosed(_ channel: OpaquePointer?) -> Step<Void> {
     switch libssh2_channel_wait_closed(channel) {
     case 0: .done(())
@@ -60,12 +62,14 @@ extension SSHSession {
       take(UnsafeRawBufferPointer(rebasing: buffer[..<count]))
     }
     let code = Int32(truncatingIfNeeded: count)
-    // Fail the session on a fatal error now, because later reads would silently skip the lost data.
+    // Fail the session immediately on a fatal error. Later reads would silently skip the lost data.
     if code < 0, code != LIBSSH2_ERROR_EAGAIN { _ = error(of: code, in: "read from a command") }
     return code
   }
 
-  /// Closes the channel and returns the exit status, which is reliable only after the close.
+  /// Closes the channel and returns the exit status.
+  ///
+  /// The status is reliable only after the channel has closed.
   func finish(_ execution: Execution) async throws(SSHError) -> Int {
     try await driveCode("close a channel") { _ in libssh2_channel_close(execution.channel) }
     let status = exitStatus(of: execution.channel)

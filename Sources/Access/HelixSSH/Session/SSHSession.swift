@@ -10,15 +10,21 @@ actor SSHSession {
 
   let transport: Transport
   var stage = SSHError.Stage.greet
-  /// The error that ended the session, which all later operations throw.
+  /// The error that ended the session.
+  ///
+  /// All later operations throw this error.
   private(set) var failure: SSHError?
-  /// The libssh2 session, until it is freed.
+  /// The libssh2 session handle, or nil after it is freed.
   private(set) var handle: OpaquePointer?
-  /// The algorithms that the client offered, for negotiation errors.
+  /// The algorithms that the client offered, kept for negotiation error messages.
   var clientAlgorithms: Greeting.Offer = [:]
-  /// The agent connection during login, kept so that a session failure can abort its requests.
+  /// The ssh-agent connection used during login.
+  ///
+  /// It is stored so that pending agent requests can be aborted if the session fails.
   var agent: AgentConnection?
-  /// The running signing task, which may be waiting for a passphrase.
+  /// The task that is computing a signature.
+  ///
+  /// The task may be waiting for a passphrase.
   var signing: Task<Void, Never>?
   /// The login timeout.
   var deadline: Deadline?
@@ -48,7 +54,9 @@ actor SSHSession {
     transport = Transport(descriptor: descriptor)
   }
 
-  /// `libssh2_init` is not thread-safe; a `static let` runs once.
+  /// Whether libssh2 was initialized successfully.
+  ///
+  /// `libssh2_init` is not thread-safe, so a `static let` ensures that it runs only once.
   static let isLibraryReady = libssh2_init(0) == 0
 
   /// Creates the libssh2 session and registers the socket with the event loop.
@@ -72,7 +80,9 @@ extension SSHSession {
   /// The result of one attempt at a libssh2 call.
   enum Step<Value: Sendable> {
     case done(Value)
-    /// The call would block, and must be retried after a socket event or progress in another call.
+    /// The call would block.
+    ///
+    /// Retry it after a socket event, or after another call makes progress.
     case again
     case failed(Int32)
   }
@@ -85,8 +95,8 @@ extension SSHSession {
 
   /// Retries a step until it completes, suspending between attempts until there is I/O progress.
   ///
-  /// Steps are synchronous, so libssh2 calls never overlap. A call may read packets that belong to another operation,
-  /// which then gets no socket event, so a step that receives data wakes all other operations.
+  /// Steps are synchronous, so libssh2 calls never overlap. A step may read packets that belong to another operation,
+  /// and that operation then gets no socket event. Therefore, all operations are woken whenever a step receives data.
   func drive<Value: Sendable>(
     _ operation: String, _ step: (OpaquePointer) throws(SSHError) -> Step<Value>
   ) async throws(SSHError) -> Value {
@@ -155,7 +165,7 @@ extension SSHSession {
 
   private func socketReady(_ readiness: EventLoop.Readiness) {
     transport.handleReadiness(readiness)
-    // An idle session has no reader to detect the disconnect.
+    // Fail an idle session on hangup, because no active read would detect the disconnect.
     if readiness.contains(.hangup), stage == .run, activeOperations == 0 {
       fail(.disconnected(.run, serverMessage: nil))
     }
@@ -177,7 +187,9 @@ extension SSHSession {
     wakeSlotWaiters()
   }
 
-  /// Sends a disconnect message if the session is usable, and frees its resources; later calls do nothing.
+  /// Closes the session and frees its resources.
+  ///
+  /// If the session is still usable, a disconnect message is sent first. Later calls do nothing.
   func close() async {
     guard !isClosing else { return }
     isClosing = true
@@ -238,9 +250,13 @@ extension SSHSession {
   }
 }
 
-/// Counts cancelled commands that may still be running, so that a session can wait for them before closing.
+/// Counts the cancelled commands that may still be running.
+///
+/// A session waits for these commands before it closes.
 final class AbandonedCommands {
-  /// The maximum wait, which is long enough for the host to kill a command that ignores SIGTERM.
+  /// The maximum time to wait for cleanup.
+  ///
+  /// It is long enough for the host to kill a command that ignores SIGTERM.
   private static let limit = Duration.seconds(8)
 
   private var pendingCount = 0
@@ -267,7 +283,9 @@ final class AbandonedCommands {
 // MARK: - Error mapping
 
 extension SSHSession {
-  /// Maps a libssh2 code to an error using the connection state, and fails the session if the connection is broken.
+  /// Converts a libssh2 error code to an `SSHError`, based on the connection state.
+  ///
+  /// Also fails the session if the connection is broken.
   func error(of code: Int32, in operation: String) -> SSHError {
     if let failure { return failure }
     let greeting = transport.greeting

@@ -23,7 +23,7 @@ struct CommandStreams: Sendable {
   /// Whether input can be written without sudo reading it as a password.
   var mayWriteInput: Bool { script.escalation?.mayPrompt != true || output.markerPayload != nil }
 
-  /// Returns the password and a newline for the first prompt only.
+  /// Returns the password and a newline if sudo is waiting at its first prompt, and nil otherwise.
   mutating func takePassword() -> [UInt8]? {
     guard let password = script.escalation?.password, promptsAnswered < min(answers, prompts) else {
       return nil
@@ -32,7 +32,9 @@ struct CommandStreams: Sendable {
     return password.reveal() + [UInt8(ascii: "\n")]
   }
 
-  /// Whether sudo printed a prompt that gets no answer, because the password was wrong or is withheld.
+  /// Whether sudo is waiting at a prompt that will not be answered.
+  ///
+  /// This happens if the password was wrong or is being withheld.
   var isPromptUnanswered: Bool { prompts > answers }
 
   private var answers: Int { script.escalation?.answers ?? 0 }
@@ -42,7 +44,7 @@ struct CommandStreams: Sendable {
   /// libssh2 reports success if a channel closes without an exit status, so only the script's final status line
   /// proves that the command finished.
   ///
-  /// - Throws: `missingExitStatus` for a success without that line.
+  /// - Throws: `missingExitStatus` if libssh2 reports success but the status line is missing.
   func result(status: Int) throws(SSHError) -> RemoteResult {
     var errors = errors
     if let own = errors.removeLine(script.endMarker).flatMap({ Int($0) }) {
@@ -53,7 +55,7 @@ struct CommandStreams: Sendable {
     return RemoteResult(status: status, output: output, errors: errors, script: script)
   }
 
-  /// The number of password prompts received; zero after the command has started.
+  /// The number of password prompts received, or zero once the command has started.
   private var prompts: Int {
     output.markerPayload == nil ? errors.count(ofNoise: script.prompt) : 0
   }

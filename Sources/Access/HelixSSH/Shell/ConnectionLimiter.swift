@@ -3,7 +3,7 @@
 /// sshd drops connections at random once it reaches `MaxStartups` (ten by default), and many hosts may share one
 /// address. The total limit bounds memory, because a session allocates most of its memory during the handshake.
 actor ConnectionLimiter {
-  /// Allows one handshake; the holder must return it with `leave`.
+  /// A permit for one handshake, which the holder must release with `releasePermit`.
   struct Permit: Sendable {
     fileprivate let address: String
     fileprivate let number: Int
@@ -11,8 +11,9 @@ actor ConnectionLimiter {
 
   private let addressLimit: Int
   private let totalLimit: Int
-  /// The time after which a handshake no longer counts toward the total limit, so that hosts that accept a
-  /// connection and never respond cannot block the others.
+  /// The time after which a handshake stops counting toward the total limit.
+  ///
+  /// Without this timeout, hosts that accept a connection but never respond could block all other hosts.
   private let handshakeTimeout: Duration
 
   private var atAddress: [String: Int] = [:]
@@ -28,7 +29,7 @@ actor ConnectionLimiter {
     self.handshakeTimeout = handshakeTimeout
   }
 
-  /// Waits for a permit at an address.
+  /// Waits for a permit to connect to an address.
   func enter(_ address: String) async -> Permit {
     if let permit = issuePermit(at: address) { return permit }
     return await withCheckedContinuation { entry in
@@ -37,7 +38,7 @@ actor ConnectionLimiter {
     }
   }
 
-  /// Returns a permit, and admits waiting connections.
+  /// Releases a permit and admits waiting connections.
   func leave(_ permit: Permit) {
     counted.remove(permit.number)
     let left = atAddress[permit.address, default: 1] - 1

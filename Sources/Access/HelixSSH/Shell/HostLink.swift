@@ -8,7 +8,7 @@ actor HostLink {
   let settings: SSHSettings
   private let keyStore: KeyStore
   private let limiter: ConnectionLimiter
-  /// Set if the connection stays open after the run.
+  /// The persistence settings, or nil if the connection closes at the end of the run.
   private let persistence: Persistence?
   private let jumpHosts: JumpHostLinks
   private let report: @Sendable (SSHEvent) -> Void
@@ -54,7 +54,9 @@ actor HostLink {
     Task { await broken.close() }
   }
 
-  /// Closes the session and prevents reconnection; a persistent master keeps running.
+  /// Closes the session and prevents reconnection.
+  ///
+  /// A persistent master keeps running.
   func retire() async {
     isRetired = true
     await closeSession()
@@ -98,7 +100,9 @@ extension HostLink {
     return try await trySession()
   }
 
-  /// Connects with libssh2 if possible, and otherwise uses the system's `ssh` for the lifetime of the link.
+  /// Connects with libssh2 if possible, or falls back to the system's `ssh`.
+  ///
+  /// After a fallback, this link always uses `ssh`.
   private func trySession() async throws -> any RemoteSession {
     if persistence != nil { return try await tryOpenSSHSession(nil) }
     switch TransportSwitch(settings) {
@@ -185,7 +189,9 @@ extension HostLink {
       .acceptedHostKey(settings.host, fingerprint: accepted.fingerprint, file: accepted.file))
   }
 
-  /// Converts a disconnect before the SSH banner to a `ProxyCommand` failure, if a proxy is in use.
+  /// Returns a `ProxyCommand` failure if a proxied connection closed before the SSH banner.
+  ///
+  /// Other errors are returned unchanged.
   private func attributingError(_ error: any Error, on proxy: ChildProcess?) async -> any Error {
     guard let proxy, let error = error as? SSHError, error.isMaxStartupsRejection else {
       return error
@@ -204,8 +210,8 @@ extension HostLink {
 
   /// Runs a command, and reconnects if necessary.
   ///
-  /// An idle connection may have been lost undetected, so a command that was not sent is retried once on a new
-  /// connection. A query is retried even if it was sent.
+  /// An idle connection can be lost without notice. If the loss is detected before the command is sent, the command is
+  /// retried once on a new connection. A query is retried even if it was already sent.
   func run(_ request: RemoteRequest) async throws -> RemoteResult {
     let end = ContinuousClock.now + request.limit
     var pauses = Self.queryRetryDelays.prefix(request.isQuery ? .max : 1)
@@ -242,7 +248,9 @@ extension HostLink {
 /// The choice between libssh2 and the system's `ssh`.
 enum TransportSwitch: Hashable, Sendable {
   case libssh2
-  /// The system's `ssh`, with the fallback reason unless the user selected this transport.
+  /// The system's `ssh`, with the reason for the fallback.
+  ///
+  /// The reason is nil if the user selected this transport.
   case openSSH(String?)
 
   /// Selects the initial transport.
@@ -257,9 +265,11 @@ enum TransportSwitch: Hashable, Sendable {
     }
   }
 
-  /// Returns the reason to retry with the system's `ssh`, or nil if a fallback is disabled or would also fail.
+  /// Returns the reason to retry with the system's `ssh`.
+  ///
+  /// Returns nil if fallback is disabled or `ssh` would fail too.
   static func reason(for error: SSHError, _ settings: SSHSettings) -> String? {
-    // A password cannot be passed to ssh, so the fallback would fail with a less useful error.
+    // Do not fall back for a password login. ssh cannot be given the password, and would report a less useful error.
     guard settings.transport == .auto, settings.password == nil else { return nil }
     switch error {
     case .noCommonAlgorithm(let mismatch):

@@ -3,7 +3,9 @@
 /// Login shells and their startup files may print text before a command runs. The command wrapper therefore prints a
 /// marker line first, and everything before that line is treated as noise.
 struct OutputCollector {
-  /// The maximum number of bytes before the marker to keep for error messages.
+  /// The size limit for the output that precedes the marker.
+  ///
+  /// That output is kept only for error messages.
   private static let noiseLimit = 64 * 1024
 
   private let marker: [UInt8]
@@ -80,7 +82,7 @@ struct OutputCollector {
     return printable(kept[start.upperBound..<end])
   }
 
-  /// The command's own output; invalid UTF-8 is replaced.
+  /// The command's output as text, with invalid UTF-8 replaced.
   var text: String { String(decoding: kept, as: UTF8.self) }
 
   /// Returns the number of occurrences of `text` before the marker.
@@ -103,7 +105,7 @@ struct OutputCollector {
 
 /// Formats a line of remote output for a diagnostic.
 ///
-/// A long line is omitted instead of truncated, because part of a secret cannot be redacted later.
+/// A long line is omitted entirely. Truncating it could leave a partial secret that redaction would miss.
 func printableLine(_ bytes: some Collection<UInt8>) -> String {
   bytes.count > printableLimit ? "(a line of \(bytes.count) bytes)" : printable(bytes)
 }

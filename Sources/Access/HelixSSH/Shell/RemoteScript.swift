@@ -3,9 +3,9 @@ import HelixSystem
 
 /// A command wrapped with start and end markers and optional privilege escalation.
 struct RemoteScript: Sendable {
-  /// The maximum length of the command line, which allows 30 KiB for the command in addition to the launcher.
+  /// The maximum length of the command line, enough for the launcher plus a 30 KiB command.
   ///
-  /// A request is one packet, and servers need only accept 32768 bytes (RFC 4253, section 6.1).
+  /// The request must fit in one packet, and servers may reject more than 32768 bytes (RFC 4253, section 6.1).
   static let lengthLimit = 32_000
 
   let escalation: PrivilegeEscalation?
@@ -50,7 +50,7 @@ struct RemoteScript: Sendable {
     RemoteScript("\(killCommand)\nhelix_kill_command \(process)", escalation: escalation)
   }
 
-  /// Wraps a command so that it is killed when standard input is closed while it runs.
+  /// Wraps a command so that closing stdin kills the command.
   ///
   /// The caller writes exactly `inputSize` bytes, and then leaves standard input open.
   static func withLifeline(_ command: String, inputSize: Int) -> String {

@@ -78,7 +78,7 @@ struct Route: Sendable {
 }
 
 extension SSHSettings {
-  /// The last jump host, with the preceding hops as its own `jumps`.
+  /// The settings of the last jump host, whose `jumps` property lists the earlier hops.
   var jumpHost: SSHSettings? {
     guard var jumpHost = jumps.last else { return nil }
     jumpHost.jumps = Array(jumps.dropLast())

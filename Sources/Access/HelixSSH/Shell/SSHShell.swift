@@ -67,7 +67,9 @@ struct SSHShell: Shell {
       method: settings.becomeMethod.method, user: wanted, password: settings.becomeMethod.password)
   }
 
-  /// The timeout for a password check, which includes PAM's delay after a failure.
+  /// The timeout for checking a sudo password.
+  ///
+  /// It allows for PAM's delay after a wrong password.
   private static let checkTimeout = Duration.seconds(120)
 
   private func perform(_ request: RemoteRequest) async throws -> CommandOutput {

@@ -1,7 +1,9 @@
 package import HelixModel
 
 extension SSHShellProvider {
-  /// A login that failed because the key of `owner`, the host or one of its jump hosts, is unknown.
+  /// A login failure caused by an unknown host key.
+  ///
+  /// `owner` is the host that presented the key: either the target or one of its jump hosts.
   private struct Rejection: Sendable {
     let owner: SSHSettings
     let key: HostKey?
@@ -9,17 +11,17 @@ extension SSHShellProvider {
 
   /// Collects the unknown keys of all hosts, and stores them if `confirm` returns true.
   ///
-  /// It connects only to hosts that lack an entry in known_hosts. The hosts behind an unknown jump host can be reached
-  /// only after its key is accepted, so they get a further prompt.
+  /// Only hosts without a known_hosts entry are contacted. If a jump host is unknown, its key must be accepted first.
+  /// The keys of the hosts behind it are then confirmed in a separate prompt.
   ///
-  /// - Returns: The keys that remain unknown. The caller reports them; the errors of their hosts are marked as reported.
+  /// - Returns: The keys that remain unknown, for the caller to report. Their login errors are marked as reported.
   /// - Throws: a `Diagnostic` when a known_hosts file cannot be written.
   package func reviewHostKeys(
     of hosts: [Host], confirm: @Sendable ([UnknownHostKey]) async -> Bool
   ) async throws(Diagnostic) -> [UnknownHostKey] {
     var pending: [SSHSettings] = []
     for host in hosts {
-      // The first command reports invalid settings.
+      // Skip hosts with invalid settings. The error is reported when the first command runs.
       if let settings = try? await resolution.settings(of: host) { pending.append(settings) }
     }
     var (accepted, remaining): ([UnknownHostKey], [UnknownHostKey]) = ([], [])
@@ -70,7 +72,9 @@ extension SSHShellProvider {
     return found
   }
 
-  /// Tries to log in; the first command reuses the connection, or gets the error.
+  /// Tries to log in, and returns the details if the login fails on an unknown host key.
+  ///
+  /// The connection or the error is saved for the host's first command.
   private func rejection(of target: SSHSettings) async -> Rejection? {
     do {
       _ = try await link(to: target).liveSession()
@@ -87,14 +91,15 @@ extension SSHShellProvider {
   }
 
   private func store(_ unknown: UnknownHostKey) async throws(Diagnostic) {
-    // Several hosts may share one entry, and another process may have added it during the prompt.
+    // Check again that the key is unknown. Several hosts may share one entry, and another process may have added the
+    // entry during the prompt.
     guard let file = unknown.file, await keyStore.isUnknown(unknown.key, of: unknown.settings)
     else { return }
     do {
       try await keyStore.files.append(unknown.key, name: unknown.address, to: file)
     } catch {
       var failure = error.diagnostic(unknown.settings)
-      // The address may be a secret.
+      // Omit the address from the error, because it may be a secret.
       failure.place = .host(unknown.host, address: nil)
       throw failure
     }

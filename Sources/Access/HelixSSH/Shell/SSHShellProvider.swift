@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixSystem
 
-/// Opens shells over SSH; each host has one connection, which all callers share.
+/// Opens shells over SSH, using one shared connection per host.
 package actor SSHShellProvider: ShellProvider {
   let resolution: HostSettingsCache
   let report: @Sendable (SSHEvent) -> Void
@@ -9,7 +9,7 @@ package actor SSHShellProvider: ShellProvider {
   private let keepDuration: Duration?
   private let connections: PersistentConnections
   private let passphrases: PassphraseCache
-  /// The key store of persistent connections, which prompts through `passphrases`.
+  /// The key store for persistent connections, which prompts through the passphrase cache.
   private let persistentKeyStore: KeyStore
   private var hasReportedNotPersistent = false
   let limiter = ConnectionLimiter()
@@ -18,14 +18,16 @@ package actor SSHShellProvider: ShellProvider {
   private var links: [SSHSettings: HostLink] = [:]
   /// The links to jump hosts; all hosts behind a jump host share one link.
   private var jumpHosts: [SSHSettings: HostLink] = [:]
-  /// The logins that failed in `reviewHostKeys`, which the next command does not repeat.
+  /// The login errors from `reviewHostKeys`.
+  ///
+  /// A host's next command throws the saved error instead of repeating the login.
   var reviewFailures: [SSHSettings: Diagnostic] = [:]
 
   /// - Parameters:
-  ///   - hostKeys: The policy for host keys that are in no known_hosts file.
+  ///   - hostKeys: The policy for host keys that are not listed in known_hosts.
   ///   - local: The user whose keys, agent and known hosts are used.
   ///   - prompter: Prompts for the passphrases of keys.
-  ///   - keepDuration: How long connections stay open after the run; nil closes them with it.
+  ///   - keepDuration: The time that connections stay open after the run, or nil to close them when the run ends.
   ///   - connections: The directory of the persistent connections.
   ///   - sudoPasswords: The run's record of accepted and refused sudo passwords.
   ///   - report: Receives events for connections, new host keys and every command sent. It is called on an
@@ -50,7 +52,7 @@ package actor SSHShellProvider: ShellProvider {
   package func shell(to host: Host) async throws -> any Shell {
     let settings = try await resolution.settings(of: host)
     if let failure = reviewFailures[settings] {
-      // A key that was reported as unknown stays untrusted; other failures may be temporary.
+      // Keep the error for a key that was reported as unknown. Clear any other error, because it may be temporary.
       if !failure.isReported { reviewFailures[settings] = nil }
       throw failure
     }
@@ -67,7 +69,7 @@ package actor SSHShellProvider: ShellProvider {
   package func closeAll() async {
     await retire(links.values)
     links = [:]
-    // Jump hosts close last, when no connection uses them.
+    // Close jump hosts last, after the connections that run through them.
     await retire(jumpHosts.values)
     jumpHosts = [:]
     await passphrases.close()
@@ -79,7 +81,7 @@ package actor SSHShellProvider: ShellProvider {
     }
   }
 
-  /// Returns nil if the connection to a host closes with the run.
+  /// Returns a host's persistence settings, or nil if its connection closes at the end of the run.
   private func persistence(of settings: SSHSettings) async throws -> Persistence? {
     guard let keepDuration else { return nil }
     let connections = connections
@@ -130,7 +132,7 @@ actor HostSettingsCache {
   func settings(of host: Host) async throws -> SSHSettings {
     if let known = known[host.name], known.connection == host.connection { return known.settings }
     let (local, policy, files) = (local, policy, files)
-    // This blocks, because configuration files are read on first use.
+    // Use the blocking queue, because the first call reads the config files.
     let settings = try await blocking {
       Result { () throws(Diagnostics) in
         try SSHSettings(host, local: local, policy: policy, files: files)
@@ -141,17 +143,21 @@ actor HostSettingsCache {
   }
 }
 
-/// Events of connections, for progress output and statistics.
+/// A connection event, used for progress output and statistics.
 package enum SSHEvent: Hashable, Sendable {
   case connected(HostName, address: String)
   /// An unknown host key was recorded because the policy accepts new keys.
   case acceptedHostKey(HostName, fingerprint: String, file: String)
   /// The host needs a feature that libssh2 lacks, so the system's `ssh` is used from now on.
   case openSSHFallback(HostName, reason: String)
-  /// A connection cannot be kept open after the run; reported only for the first such host.
+  /// A host's connection cannot be kept open after the run.
+  ///
+  /// This event is reported only for the first such host.
   case notPersistent(HostName, reason: String)
   /// A hardware key is waiting for a touch.
   case touchNeeded(HostName, key: String)
-  /// A command was sent, which costs one round trip in addition to opening the channel.
+  /// A command was sent to the host.
+  ///
+  /// Each command costs one round trip, not counting the opening of its channel.
   case requested(HostName)
 }

@@ -69,7 +69,9 @@ extension HostKey {
     self.init(blob: blob)
   }
 
-  /// Returns whether a blob is complete; a truncated key would never match, and would look like an attack.
+  /// Returns whether a key blob is complete.
+  ///
+  /// A truncated pinned key would never match the host's key, and the mismatch would look like an attack.
   private static func isComplete(_ blob: [UInt8]) -> Bool {
     var reader = WireReader(blob)
     var count = 0

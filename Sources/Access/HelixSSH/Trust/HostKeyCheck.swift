@@ -17,15 +17,17 @@ struct HostKeyCheck: Sendable {
   /// The key pinned in the inventory; if set, no other key is trusted.
   var pinned: HostKey?
 
-  /// Returns the host key algorithms to offer, with known key types first so that the host presents a known key.
+  /// Returns the host key algorithms to offer.
+  ///
+  /// Key types listed in known_hosts come first, so that the host presents a known key.
   func algorithms(supported: [String]) -> Result<[String], HostKeyProblem> {
     if let refusal = preflightProblem(supported: supported) { return .failure(refusal) }
     let wanted = Self.preferred.filter(supported.contains)
     if let pinned {
       return .success(wanted.filter(Self.signatures(with: pinned.algorithm).contains))
     }
-    // Like ssh (order_hostkeyalgs in sshconnect2.c), prefer key types without a revoked key, even if the host also
-    // has a valid key of the revoked type.
+    // Rank a key type lower if any known key of that type is revoked, even if another is valid. ssh does the same
+    // (order_hostkeyalgs in sshconnect2.c).
     let known = knownEntries.keys + knownEntries.portless
     let good = signatures(with: known.filter { !isRevoked($0.key) })
     let withRevokedKey = signatures(with: known.filter { isRevoked($0.key) })
@@ -57,7 +59,7 @@ struct HostKeyCheck: Sendable {
     {
       return .onlyAuthority(name: name, at: place)
     }
-    // If all known keys are revoked, connect anyway so that the error names the key that the host presents.
+    // If all known keys are revoked, connect anyway. The error can then name the key that the host presents.
     let good = knownEntries.keys.filter { !isRevoked($0.key) }
     return good.isEmpty || good.contains { isUsable($0.key) }
       ? nil : .onlyUnsupported(name: name, known: good)

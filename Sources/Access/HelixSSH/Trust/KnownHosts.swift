@@ -19,7 +19,9 @@ struct KnownHosts: Sendable {
   /// The entries that match one host.
   struct LookupResult: Hashable, Sendable {
     var keys: [KnownKey] = []
-    /// The keys listed for the hostname without the port; a match is trusted, but a mismatch is not a changed key.
+    /// The keys listed under the hostname without a port.
+    ///
+    /// A matching key is trusted. A mismatch with these keys is not reported as a changed host key.
     var portless: [KnownKey] = []
     var revoked: [KnownKey] = []
     var authorities: [Place] = []
@@ -28,7 +30,7 @@ struct KnownHosts: Sendable {
   private enum Marker { case none, revoked, authority }
 
   private enum Names {
-    /// Patterns with `*`, `?` and a leading `!`.
+    /// Hostname patterns, which may contain the wildcards `*` and `?` or start with `!`.
     case patterns([String])
     case hashed(salt: [UInt8], hash: [UInt8])
   }

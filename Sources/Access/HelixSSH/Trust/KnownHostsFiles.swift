@@ -40,7 +40,8 @@ final class KnownHostsFiles: Sendable {
       switch Result(catching: { () throws(SystemError) in
         try LocalFile.read(path, limit: 64 * 1024 * 1024)
       }) {
-      // Do not skip such a file: its hosts would become unknown, and any new key could be accepted for them.
+      // Reject a file with NUL bytes. If it were skipped, its hosts would be unknown and could be accepted with any
+      // key.
       case .success(let bytes?) where bytes.contains(0):
         return .failure(
           .unreadable(path: path, reason: "the file is not UTF-8 text (it may be UTF-16)"))

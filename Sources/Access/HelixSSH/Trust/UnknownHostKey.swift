@@ -1,6 +1,8 @@
 package import HelixModel
 
-/// A key that a host or a jump host has presented, and that no known_hosts file has an entry for.
+/// A host key that is not listed in any known_hosts file.
+///
+/// The key was presented by a target host or a jump host.
 package struct UnknownHostKey: Hashable, Sendable {
   /// The settings of the host or jump host that presented the key.
   let settings: SSHSettings
@@ -24,7 +26,9 @@ package struct UnknownHostKey: Hashable, Sendable {
 }
 
 extension SSHError {
-  /// Returns the host or jump host whose key is unknown, and the key unless the system's `ssh` has rejected it.
+  /// Returns the affected host or jump host and its key, if this is an unknown host key error.
+  ///
+  /// The key is nil if the error came from the system's `ssh`.
   func unknownHostKey(_ settings: SSHSettings) -> (owner: SSHSettings, key: HostKey?)? {
     switch self {
     case .hostKey(.unknown(let key, _, _)): (settings, key)
@@ -36,10 +40,10 @@ extension SSHError {
 }
 
 extension KeyStore {
-  /// Returns whether the files lack an entry that the host or one of its jump hosts needs.
+  /// Returns whether known_hosts lacks a required entry for the host or any of its jump hosts.
   func lacksEntry(for settings: SSHSettings) async -> Bool {
     for hop in settings.jumps + [settings] where hop.hostKeyPolicy == .strict {
-      // The login reports an unreadable file.
+      // Ignore an unreadable file here. The error is reported during login.
       guard hop.pinnedKey == nil, let answer = try? await check(for: hop).knownEntries else {
         continue
       }
@@ -48,7 +52,9 @@ extension KeyStore {
     return false
   }
 
-  /// Returns whether a key is neither trusted nor revoked, and does not contradict a known or pinned key.
+  /// Returns whether a key is unknown.
+  ///
+  /// Returns false if the key is trusted, is revoked, or conflicts with a known or pinned key.
   func isUnknown(_ key: HostKey, of settings: SSHSettings) async -> Bool {
     guard case .refused(.unknown)? = try? await check(for: settings).verdict(on: key) else {
       return false
@@ -56,9 +62,10 @@ extension KeyStore {
     return true
   }
 
-  /// Fetches a host's key with the system's `ssh`, and offers that host no credentials.
+  /// Fetches a host's key with the system's `ssh`, without offering credentials to the host.
   ///
-  /// ssh logs only fingerprints, so it stores the key in a temporary file. ssh-keyscan does not support proxies.
+  /// The key is read from a temporary known_hosts file, because the ssh log contains only fingerprints. ssh-keyscan is
+  /// not used, because it does not support proxies.
   func fetchWithOpenSSH(
     keyOf settings: SSHSettings, limiter: ConnectionLimiter,
     report: @escaping @Sendable (SSHEvent) -> Void

@@ -1,7 +1,9 @@
 private import CLibSSH2
 import HelixModel
 
-/// Streams a file to one command from a given block, until EOF or until compression would be faster.
+/// Streams a file to a remote command, starting at a given block.
+///
+/// The feed ends at EOF, or earlier if switching to compression would be faster.
 actor PieceFeed: InputFeed {
   private let file: SharedFile
   private let level: Int?
@@ -11,12 +13,16 @@ actor PieceFeed: InputFeed {
   private var number: Int
   private var halfway: ContinuousClock.Instant?
   private var sampling: Task<[Compression.Sample], Never>?
-  /// The error that stopped the feed, which is more specific than the command's error.
+  /// The error that stopped the feed.
+  ///
+  /// This error is more specific than the error from the remote command.
   private(set) var failure: SSHError?
   /// The compression level for the rest of the file.
   private(set) var nextLevel: Int?
 
-  /// Creates a feed; with `mayCompress` and no `level`, the feed may stop early to switch to compression.
+  /// Creates a feed.
+  ///
+  /// If `mayCompress` is true and `level` is nil, the feed may stop early so that the upload can switch to compression.
   init(
     _ file: SharedFile, from block: Int, level: Int?, mayCompress: Bool, meter: ProgressMeter
   ) {
@@ -29,7 +35,7 @@ actor PieceFeed: InputFeed {
     nextLevel = level
   }
 
-  /// The file offset up to which pieces have been returned.
+  /// The file offset of the next piece.
   var position: Int { min(file.size, number * SharedFile.pieceSize) }
 
   func next() async throws(SSHError) -> [UInt8]? {
@@ -41,15 +47,16 @@ actor PieceFeed: InputFeed {
       return piece
     } catch {
       failure = error
-      // Only `inputUnreadable` aborts the command; the session treats other errors as a closed stdin.
+      // Throw `inputUnreadable` to abort the command. The session would treat any other error as a closed stdin.
       if case .inputUnreadable = error { throw error }
       throw .inputUnreadable(path: file.path, reason: "the file changed during the upload")
     }
   }
 
-  /// Returns whether the connection is slow enough for compression; checks after 1, 4, 16 blocks and so on.
+  /// Returns whether the connection is slow enough to benefit from compression.
   ///
-  /// Throughput is measured over the second half of a block, because the first half fills the network buffers.
+  /// The check runs after 1, 4, 16 blocks and so on. Throughput is measured over the second half of a block, because
+  /// the first half fills the network buffers.
   private func shouldStartCompressing() async throws(SSHError) -> Bool {
     guard mayCompress else { return false }
     let (blocks, pieces) = (number - start).quotientAndRemainder(
@@ -78,7 +85,9 @@ actor PieceFeed: InputFeed {
   }
 }
 
-/// Reports transfer progress, which never decreases, at a limited rate.
+/// Reports transfer progress at a limited rate.
+///
+/// The reported byte count never decreases.
 final class ProgressMeter: Sendable {
   private struct State {
     var reported = -1
@@ -121,7 +130,9 @@ final class ProgressMeter: Sendable {
 enum Compression {
   /// The zlib levels to consider: the fastest level and gzip's default.
   static let levels = [1, 6]
-  /// The minimum speedup factor and seconds saved that justify starting another command with compression.
+  /// The minimum speedup and time saving required to switch to compression.
+  ///
+  /// Switching has a cost, because it starts a new remote command.
   private static let minimumSpeedup = 1.25
   private static let minimumSecondsSaved = 0.3
 
@@ -146,7 +157,9 @@ enum Compression {
     return best.0
   }
 
-  /// Compresses bytes into one gzip member; concatenated members decompress to the concatenated data.
+  /// Compresses bytes into one gzip member.
+  ///
+  /// Members can be concatenated and decompressed as a single stream.
   static func gzip(_ bytes: [UInt8], level: Int) -> [UInt8] {
     let room = helix_gzip_bound(bytes.count)
     return [UInt8](unsafeUninitializedCapacity: room) { member, count in

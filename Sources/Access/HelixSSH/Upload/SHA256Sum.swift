@@ -10,7 +10,7 @@ enum SHA256Sum {
     return hexadecimal(digest)
   }
 
-  /// Returns the checksum of an open file, reading it in chunks; blocks.
+  /// Returns the checksum of an open file, reading it in chunks with blocking I/O.
   static func ofFile(_ descriptor: Int32) throws(SystemError) -> String {
     let context = EVP_MD_CTX_new()
     defer { EVP_MD_CTX_free(context) }

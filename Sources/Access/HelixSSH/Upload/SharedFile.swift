@@ -2,7 +2,7 @@ private import CLibSSH2
 import Glibc
 import HelixSystem
 
-/// The local files being uploaded, so that each is read once for all hosts.
+/// A registry of the local files being uploaded, so that each file is read once for all hosts.
 actor SharedFiles {
   private struct WeakFile {
     weak var file: SharedFile?
@@ -24,9 +24,10 @@ actor SharedFiles {
   }
 }
 
-/// A local file being uploaded, with a cache of recently read and compressed pieces that all hosts share.
+/// A local file that is being uploaded to one or more hosts.
 ///
-/// Evicted pieces are read again for a slow host, so that it neither delays other hosts nor increases memory use.
+/// All hosts share a cache of recently read and compressed pieces. If a slow host needs an evicted piece, the piece is
+/// read again. A slow host therefore does not delay other hosts or increase memory use.
 actor SharedFile {
   /// The granularity at which an interrupted transfer resumes.
   static let blockSize = 4 * 1024 * 1024

@@ -13,7 +13,9 @@ struct Upload {
   private let meter: ProgressMeter
   private let deadline: ContinuousClock.Instant
   private var retryPolicy = RetryPolicy()
-  /// Whether the host has responded at least once, after which connection failures are treated as transient.
+  /// Whether the host has responded at least once.
+  ///
+  /// If so, connection failures are treated as transient.
   private var hasConnected = false
   /// The compression level; nil for uncompressed data.
   private var level: Int?
@@ -111,7 +113,9 @@ extension Upload {
     }
   }
 
-  /// Removes the partial upload, because the disk may be full, and returns the write error.
+  /// Removes the partial upload and returns the write error.
+  ///
+  /// The partial upload is not kept, because the disk may be full.
   private func discardAndReport(_ output: CommandOutput) async -> SSHError {
     _ = try? await run(UploadScripts.discard(transfer.destination))
     return writeFailed(output)
@@ -151,14 +155,16 @@ struct RetryPolicy {
   private var failures = 0
   private var blocks = 0
 
-  /// Records the number of valid blocks on the host; a new maximum resets the failure count.
+  /// Records the number of valid blocks on the host, and resets the failure count if the upload has advanced.
   mutating func noteProgress(blocks count: Int) {
     guard count > blocks else { return }
     blocks = count
     failures = 0
   }
 
-  /// Returns the delay before the next retry, which doubles each time, or nil if no retries remain.
+  /// Returns the delay before the next retry, or nil if no retries remain.
+  ///
+  /// The delay doubles with each retry.
   mutating func pause() -> Duration? {
     guard failures < Self.tries else { return nil }
     defer { failures += 1 }

@@ -10,13 +10,15 @@ enum UploadScripts {
     static let concurrentWrite = 67
   }
 
-  /// Prints the `UploadState` of a destination for a file of this size.
+  /// Returns a script that prints the `UploadState` of a destination, given the file's size.
   static func readState(of path: String, size: Int) -> String {
     renderScript(
       PackageResources.upload_state_sh, ["path": path, "total": size, "bs": SharedFile.blockSize])
   }
 
-  /// Appends standard input to the first blocks at the destination, and verifies a complete file.
+  /// Returns a script that keeps the given number of blocks at the destination and appends stdin.
+  ///
+  /// Once the file is complete, the script verifies its checksum.
   static func receive(
     _ transfer: FileTransfer, size: Int, keeping blocks: Int, checksummer: String, unpacker: String
   ) -> String {
@@ -29,13 +31,13 @@ enum UploadScripts {
       ])
   }
 
-  /// Removes the partial files of an upload.
+  /// Returns a script that removes an upload's partial files.
   static func discard(_ path: String) -> String {
     "rm -f \(shellQuoted(path)) \(shellQuoted("\(path).helix-"))*"
   }
 }
 
-/// The tools and the existing blocks that an upload can use on a host.
+/// The state of a host before an upload: its available tools and the blocks already uploaded.
 struct UploadState: Hashable, Sendable {
   /// The command that prints the SHA-256 of its input.
   private(set) var checksummer = "sha256sum"
