@@ -172,7 +172,7 @@ struct AgeKeysTests {
 
   @Test("rejects low-order points")
   func lowOrder() throws {
-    // The point with y = 1, and zero.
+    // Test the points with y = 1 and y = 0.
     for first in [UInt8(1), 0] {
       let point = [first] + [UInt8](repeating: 0, count: 31)
       let key = SSHPublicKey(

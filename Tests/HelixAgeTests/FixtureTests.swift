@@ -54,7 +54,7 @@ struct FixtureTests {
     #expect(plain == (try fixture("greeting")))
   }
 
-  @Test("encrypted keys do not prompt for files with other recipients")
+  @Test("does not prompt for a key's passphrase if the key is not needed")
   func skipsUnneededPrompt() throws {
     let prompt = ScriptedPrompt("open sesame")
     let locked = try prompt.keys.identities("ed25519-locked")

@@ -32,7 +32,7 @@ struct FormatTests {
     }
   }
 
-  @Test("armor is detected after white space, and distinguished from binary files")
+  @Test("detects armor surrounded by a limited amount of whitespace")
   func detection() throws {
     let identities = try keys.identities("classic.txt")
     let armored = try fixture("armored.age")

@@ -3,7 +3,9 @@ import HelixAge
 import Synchronization
 import Testing
 
-/// Short fuzz runs; scripts/fuzz-secrets runs any number of inputs and also measures resource use.
+/// Short fuzz runs.
+///
+/// Use scripts/fuzz-secrets for longer runs that also measure resource use.
 @Suite("mutated age files")
 struct FuzzTests {
   @Test("parses or rejects mutated files without crashing", arguments: FuzzTarget.age.map(\.name))

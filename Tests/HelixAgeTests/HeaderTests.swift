@@ -3,7 +3,7 @@ import Testing
 
 @testable import HelixAge
 
-/// Cases that overlap with the age test vectors, for checkouts where the vectors are not available.
+/// Tests that duplicate some of the age test vectors, because the vectors are not available in every checkout.
 @Suite("strict header and payload parsing")
 struct HeaderTests {
   @Test("stanzas of unknown types are ignored")
@@ -134,6 +134,8 @@ struct HeaderTests {
   }
 }
 
-/// The base64 encoding of 32 zero bytes, which is also the size of a wrapped key.
+/// The base64 encoding of 32 zero bytes.
+///
+/// A wrapped file key is also 32 bytes long.
 private let zero = String(repeating: "A", count: 43)
 private let line = String(repeating: "A", count: 64)

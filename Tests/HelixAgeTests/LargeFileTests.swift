@@ -5,7 +5,7 @@ import Testing
 
 @testable import HelixAge
 
-/// A smaller version of Benchmarks/age-speed, which uses a gigabyte.
+/// A smaller version of the one-gigabyte benchmark in Benchmarks/age-speed.
 @Suite(
   "large files",
   .enabled(

@@ -7,7 +7,9 @@ import Testing
 
 private let python = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map { "\($0)/bin/python" }
 
-/// Each test requires Debian's age or pyrage in `HELIX_ORACLES`, and is skipped if its program is missing.
+/// Tests against Debian's age package and against pyrage from `HELIX_ORACLES`.
+///
+/// A test is skipped if its program is missing.
 @Suite("compatibility with age and pyrage, in both directions")
 struct OracleTests {
   private static let sizes = [0, 1, 65_535, 65_536, 65_537, 1_048_576]

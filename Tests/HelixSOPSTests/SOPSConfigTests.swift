@@ -92,7 +92,7 @@ struct SOPSConfigTests {
     #expect(all[1].selectionRule == .standard)
   }
 
-  @Test("key groups support merging and override the rule's other keys")
+  @Test("merges key groups and ignores keys outside the groups")
   func groups() throws {
     let text = """
       creation_rules:
@@ -282,7 +282,7 @@ struct RuleDecisionTests {
   }
 
   @Test(
-    "selects the first rule that matches the relative path, or the absolute path for outside files",
+    "selects the first rule that matches the file's path",
     arguments: [
       ("secrets/a.yaml", "/repo", 1, "secrets/a.yaml"),
       ("../secrets/a.yaml", "/repo/x", 1, "secrets/a.yaml"),
@@ -340,7 +340,7 @@ struct ConfigSearchTests {
     #expect(search.warnings.isEmpty)
   }
 
-  @Test("prefers an explicit path to SOPS_CONFIG, and both to the search")
+  @Test("tries an explicit path, then SOPS_CONFIG, then the directory search")
   func named() throws {
     let files = [".sops.yaml", "x.yaml", "y.yaml"]
     #expect(try find(files, named: "x.yaml", variable: "y.yaml").config?.file == "x.yaml")

@@ -45,7 +45,7 @@ struct AnsibleVaultTests {
   }
 
   @Test(
-    "decrypts or rejects the same data as Ansible, including modified files",
+    "matches Ansible's result for valid and modified vault files",
     .enabled(if: oracles != nil, "ansible is not in $HELIX_ORACLES/bin"))
   func sameAsAnsible() throws {
     var generator = SeededGenerator(seed: 34)
@@ -108,7 +108,7 @@ struct AnsibleVaultTests {
     }
   }
 
-  @Test("passes passwords to Ansible in files so that it does not prompt again")
+  @Test("passes passwords to Ansible through files to avoid a second prompt")
   func environment() throws {
     try folder.write("horse", to: "file")
     var settings = VaultSettings()

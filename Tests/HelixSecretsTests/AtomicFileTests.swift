@@ -82,7 +82,7 @@ struct AtomicFileTests {
     #expect(names == ["a", "b", "c"])
   }
 
-  @Test("a new file never overwrites another")
+  @Test("never overwrites an existing file when creating a file")
   func newFile() throws {
     try NewFile.write([65], to: path("a"))
     #expect(throws: Diagnostic.self) { try NewFile.write([66], to: path("a")) }

@@ -14,7 +14,7 @@ struct EditorTempFileTests {
     return path
   }
 
-  @Test("removes files left by a killed edit session without following symlinks")
+  @Test("cleans up after a killed edit session and does not follow symlinks")
   func stale() throws {
     let scratch = try ScratchFolder()
     let elsewhere = try scratch.write("not ours to wipe", to: "elsewhere")

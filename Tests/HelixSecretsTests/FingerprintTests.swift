@@ -46,7 +46,7 @@ struct FingerprintTests {
       try fingerprinter.fingerprint(of: named) == fingerprinter.fingerprint(of: filled))
   }
 
-  @Test("fingerprints the part of a secret after a prefix only if the prefix matches")
+  @Test("fingerprints a secret without its prefix, or returns nil if the prefix does not match")
   func afterPrefix() throws {
     let token = SecretName("token")
     #expect(
@@ -63,12 +63,12 @@ struct FingerprintTests {
     #expect(try otherFingerprinter.fingerprint(of: "x") != fingerprinter.fingerprint(of: "x"))
   }
 
-  @Test("text with a value that is not known yet has no fingerprint")
+  @Test("returns no fingerprint if the text contains an unresolved value")
   func learned() throws {
     #expect(try fingerprinter.fingerprint(of: "a\(learned: LearnedName("id"))") == nil)
   }
 
-  @Test("an unknown secret is an error even where another value is not known yet")
+  @Test("reports an unknown secret even if the text also contains an unresolved value")
   func unknown() throws {
     let text: TemplateText = "\(learned: LearnedName("id"))\(secret: SecretName("tokem"))"
     let problem = try #require(throws: Diagnostic.self) {
@@ -78,7 +78,7 @@ struct FingerprintTests {
     #expect(!debugOutput(problem).contains("canary"))
   }
 
-  @Test("omits the contents of unknown store errors from diagnostics")
+  @Test("does not copy the details of an unexpected store error into the diagnostic")
   func unknownStoreError() throws {
     let leaky = KeyedFingerprinter(key: key, secrets: LeakyStore())
     let problem = try #require(throws: Diagnostic.self) {
@@ -93,7 +93,7 @@ struct FingerprintTests {
     #expect(fingerprinter.digest(of: text) == line)
   }
 
-  @Test("a fingerprinter shows neither key nor value when it is printed")
+  @Test("omits the key from debug output")
   func printed() {
     #expect(!debugOutput(fingerprinter).contains(String(decoding: key.reveal(), as: UTF8.self)))
   }
@@ -147,7 +147,7 @@ struct FingerprintKeyFileTests {
     #expect(!debugOutput(problem).contains("canary"))
   }
 
-  @Test("a key that others can read is refused")
+  @Test("rejects a key file that other users can read")
   func openMode() throws {
     let path = try scratch.write(
       String(repeating: "a", count: 64), to: "fingerprint-key", mode: 0o644)

@@ -4,7 +4,9 @@ import HelixSecrets
 import TestSupport
 import Testing
 
-/// A secret that must never appear in output, stored in the files that the tests expect to be rejected.
+/// A secret value that must never appear in output.
+///
+/// The tests write it to the files that the store should reject.
 private let canary = "canary-7f3c9a51"
 
 @Suite("secrets directory")
@@ -39,7 +41,7 @@ struct FolderSecretStoreTests {
     #expect(try store.value(of: SecretName("token")).reveal() == Array(canary.utf8))
   }
 
-  @Test("suggests a similar name and a command to store the value for an unknown secret")
+  @Test("for an unknown secret, suggests a similar name and a command to store the value")
   func unknown() throws {
     try scratch.write(canary, to: "secrets/k3s-token")
     let problem = try refusal(of: "k3s-tokn")
@@ -111,7 +113,7 @@ struct FolderSecretStoreTests {
   }
 
   @Test(
-    "a name that is not a plain file name is refused",
+    "rejects secret names that are not plain file names",
     arguments: ["", ".", "..", "../outside", "a/b", "/etc/shadow", ".hidden", "a\0b", "a\nb"])
   func names(name: String) throws {
     try scratch.write(canary, to: "outside")
@@ -158,7 +160,7 @@ struct FolderSecretStoreTests {
     #expect(try store.names() == [SecretName("a"), SecretName("b")])
   }
 
-  @Test("a store shows no value when it is printed")
+  @Test("omits secret values from debug output")
   func printed() throws {
     try scratch.write(canary, to: "secrets/token")
     let value = try store.value(of: SecretName("token"))
@@ -166,7 +168,7 @@ struct FolderSecretStoreTests {
     #expect(!debugOutput(store).contains(canary))
   }
 
-  /// Returns the error for a name, after checking that it does not contain the canary.
+  /// Returns the error from looking up a secret, and checks that the error does not contain the canary.
   private func refusal(
     of name: String, in other: FolderSecretStore? = nil,
     sourceLocation: Testing.SourceLocation = #_sourceLocation

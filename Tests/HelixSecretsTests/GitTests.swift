@@ -27,7 +27,7 @@ struct GitTests {
     _ = try store.value(of: SecretName("token"))
   }
 
-  @Test("a file that git tracks is refused", arguments: [["add", "-f"], ["add", "-f", "-N"]])
+  @Test("rejects a file tracked by git", arguments: [["add", "-f"], ["add", "-f", "-N"]])
   func tracked(how: [String]) throws {
     try inRepository(how + ["project/secrets/token"])
     let problem = try #require(throws: Diagnostic.self) {
@@ -36,7 +36,7 @@ struct GitTests {
     #expect(problem.summary.hasSuffix("project/secrets/token is tracked by git"))
   }
 
-  @Test("ignores a tracked file whose path only shares a suffix")
+  @Test("does not mistake a secret for a tracked file with the same path suffix")
   func sharedSuffix() throws {
     try scratch.folder("copy/project/secrets")
     try scratch.write("x", to: "copy/project/secrets/token")

@@ -59,7 +59,7 @@ struct IdentitySourcesTests {
     #expect(found.allSatisfy { $0.problem == nil })
   }
 
-  @Test("an unreadable source is reported, and the others are still used")
+  @Test("reports an unreadable source and still loads the remaining sources")
   func unreadable() throws {
     let pair = try key()
     let found = sources(
@@ -71,7 +71,7 @@ struct IdentitySourcesTests {
     #expect(!"\(found.compactMap(\.problem))".contains("BROKEN"))
   }
 
-  @Test("a personal key does not replace a project key that Flux cannot use")
+  @Test("does not fall back to a personal key when Flux cannot use the project key")
   func unusableProjectKey() throws {
     let pair = try key()
     let configured = IdentityFinding(
@@ -83,7 +83,7 @@ struct IdentitySourcesTests {
     #expect(throws: Diagnostic.self) { try cluster.text() }
   }
 
-  @Test("the cluster gets the identities of cluster.yaml as a key file, with public keys")
+  @Test("formats the configured identities as a key file for the cluster")
   func clusterText() throws {
     let pair = try key()
     let found = sources(

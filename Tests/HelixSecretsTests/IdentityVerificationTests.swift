@@ -43,7 +43,7 @@ struct IdentityVerificationTests {
       .verify()
   }
 
-  @Test("counts matching files, decrypts one per rule, and lists files for other recipients")
+  @Test("decrypts one file per rule and lists the files encrypted for other recipients")
   func succeeds() throws {
     for name in ["a1.yaml", "a2.yaml", "b.yaml"] { try encrypt(name, for: own) }
     try encrypt("c.yaml", for: other)
@@ -56,7 +56,7 @@ struct IdentityVerificationTests {
     #expect(proof.closedFiles.map { $0.suffix(6) } == ["c.yaml"])
   }
 
-  @Test("fails if a file lacks the cluster recipient that its rule lists")
+  @Test("fails if the cluster's recipient is in a file's rule but missing from the file")
   func missingRecipient() throws {
     try encrypt("a.yaml", for: other)
     let proof = try proof(["a.yaml"], rules: [("^a", own)])
@@ -64,7 +64,7 @@ struct IdentityVerificationTests {
     #expect(proof.problems.first?.summary.contains("is not encrypted for") == true)
   }
 
-  @Test("fails if no rule or no file lists the cluster's recipients")
+  @Test("fails if the cluster's recipients are missing from all rules or from all files")
   func noMatchingRuleOrFile() throws {
     try encrypt("a.yaml", for: other)
     #expect(try proof(["a.yaml"], rules: [("^a", other)]).problems.count == 1)

@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests {
   @Suite(
-    "adoption of clusters that other tools installed", .long,
+    "adoption of clusters installed by other tools", .long,
     .disabled(if: Lab.isOfficialK3s, "the layouts lack the lab's settings for the official k3s"))
   struct AdoptionTests {
     @Test("get.k3s.io: adopts repeated flags, drop-ins and config.yaml.d")
@@ -16,7 +16,7 @@ extension EndToEndTests {
       try adoption.upgrade(to: Lab.patchRelease)
     }
 
-    @Test("k3sup: adopts a custom data-dir, and reset keeps the user's file in it")
+    @Test("k3sup: adopts a custom data-dir and keeps user files during a reset")
     func k3sup() throws {
       let adoption = try Adoption(
         "k3sup", servers: [.server("kube-server")], agent: .agent("kube-agent"))
@@ -32,7 +32,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "restores a snapshot on unmigrated nodes, and migrates them during a certificate rotation")
+      "restores a snapshot and rotates certificates on newly adopted nodes")
     func restoreBeforeMigration() throws {
       let adoption = try Adoption(
         "k3sup", servers: [.server("kube-server")], agent: .agent("kube-agent"))
@@ -75,7 +75,7 @@ extension EndToEndTests {
       #expect(try adoption.versions().keys.sorted() == cluster.servers.map(\.name))
     }
 
-    @Test("xanmanning.k3s: adopts an agent in k3s.service, and rolls back its failed migration")
+    @Test("xanmanning.k3s: rolls back the failed migration of an agent running as k3s.service")
     func xanmanning() throws {
       let adoption = try Adoption(
         "xanmanning", servers: [.server("kube-0")], agent: .agent("kube-1", unit: "k3s.service"))
@@ -87,7 +87,9 @@ extension EndToEndTests {
   }
 }
 
-/// The test steps that all layouts share, with the cluster's state before adoption.
+/// The test steps shared by all installer layouts.
+///
+/// Also stores the cluster's state before adoption, for comparison.
 private struct Adoption {
   let cluster: ForeignCluster
   private let workingCopy: WorkingCopy
@@ -135,7 +137,7 @@ private struct Adoption {
     try expectConverged(on: Lab.release)
   }
 
-  /// Applies a setting that crashes k3s; the rollback must restore the installer's command line.
+  /// Applies a setting that crashes k3s, and checks that the rollback restores the installer's command line.
   func failFirstRestartOfAgent() throws {
     let text = try workingCopy.clusterText()
     let invocations = try cluster.nodes.map(cluster.invocationID(of:))
@@ -157,7 +159,7 @@ private struct Adoption {
     try expectConverged(on: Lab.release)
   }
 
-  /// Adds a setting, which migrates every node; each must keep its other settings.
+  /// Adds a setting to trigger the migration of every node, and checks that existing settings are preserved.
   func changeSetting() throws {
     let before = try cluster.nodes.map(cluster.settings(of:))
     for role in ["server", "agent"] {
@@ -232,7 +234,9 @@ private struct Adoption {
     return result
   }
 
-  /// Sets a mirror, because the lab cannot reach GitHub, and shortens the one-minute canary watch.
+  /// Configures the lab's mirror and shortens the one-minute canary watch.
+  ///
+  /// The mirror is needed because the lab cannot reach GitHub.
   private func addLabSettings() throws {
     workingCopy.clusterPath = try runInRepository("find . -name cluster.yaml")
     try workingCopy.editClusterFile { text in
@@ -270,7 +274,7 @@ private struct Adoption {
   private func expectNoCredentialStaged() throws {
     let staged = try runInRepository("git -c core.excludesFile= add -A && git diff --cached --text")
     #expect(staged.contains("old-installer-ran"), "the repository was not staged")
-    // Some repositories ignore the inventory directory, and cluster.yaml with it.
+    // Also check cluster.yaml directly. It is not staged if the repository ignores the inventory directory.
     let text = try staged + workingCopy.clusterText()
     #expect(credentials.filter { text.contains($0) }.isEmpty)
   }

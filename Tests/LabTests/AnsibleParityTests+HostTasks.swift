@@ -29,7 +29,7 @@ extension EndToEndTests.AnsibleParityTests {
     #expect(again.status == 0, "\(again.all)")
   }
 
-  /// Returns the state of a host with its name and the kernel parameters that the tasks change.
+  /// Returns a host's state, including its hostname and the kernel parameters changed by the tasks.
   private func settings(of host: String) throws -> Set<String> {
     let names = RandomHostTasks.parameterNames.joined(separator: " ")
     let result = try lab.shell(host, "hostnamectl --static; hostname; sysctl \(names)")

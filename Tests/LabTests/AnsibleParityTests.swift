@@ -5,7 +5,7 @@ import Testing
 let ansiblePlaybook = ProcessInfo.processInfo.environment["HELIX_ORACLES"]
   .map { "\($0)/bin/ansible-playbook" }
 
-/// Applies the same playbook with Ansible and helix-infra to two identical hosts, and compares the results.
+/// Applies a playbook to two identical hosts, one with Ansible and one with helix-infra, and compares the results.
 extension EndToEndTests {
   @Suite("parity with Ansible", .long)
   struct AnsibleParityTests {
@@ -19,7 +19,7 @@ extension EndToEndTests {
       lab = try Lab.acquire()
       try lab.install([Self.ansibleHost, Self.helixHost])
       for host in [Self.ansibleHost, Self.helixHost] {
-        // Reset the value that earlier tests set, because a host's network namespace survives reinstallation.
+        // Reset ip_forward, which earlier tests may have set. A host's network namespace survives reinstallation.
         _ = try lab.shell(host, "sysctl -qw net.ipv4.ip_forward=0")
       }
       folder = try ScratchFolder()
@@ -49,7 +49,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "Ansible and helix-infra produce the same state, and neither changes the other's result",
+      "Ansible and helix-infra converge to the same host state",
       .enabled(if: ansiblePlaybook != nil, "ansible is not in $HELIX_ORACLES/bin"),
       arguments: ["systemd", "files", "packages"])
     func matchesAnsible(name: String) throws {
@@ -68,7 +68,7 @@ extension EndToEndTests {
       }
       let crossCheck = try ansible(playbook, on: Self.helixHost)
       #expect(crossCheck.status == 0, "\(crossCheck.all)")
-      // Ansible restarts a service and refreshes package lists in every run.
+      // Count the tasks that Ansible always reports as changed: service restarts and package list refreshes.
       let alwaysChangedCount = try String(contentsOfFile: playbook, encoding: .utf8).split(
         separator: "\n"
       )
@@ -139,7 +139,8 @@ extension EndToEndTests {
     private func runInLab(_ program: String, _ arguments: [String]) throws -> ProcessResult {
       var environment = ProcessInfo.processInfo.environment
       environment["ANSIBLE_NOCOLOR"] = "1"
-      // Ansible shares SSH connections by address, and all labs use the same addresses.
+      // Use a separate SSH control directory. Ansible reuses connections by address, and all labs have the same
+      // addresses.
       environment["ANSIBLE_HOME"] = folder.path
       environment["ANSIBLE_SSH_CONTROL_PATH_DIR"] = folder.path
       environment["ANSIBLE_SSH_ARGS"] = "-o ControlMaster=auto -o ControlPersist=5s"

@@ -27,7 +27,7 @@ extension EndToEndTests {
     }
   }
 
-  @Suite("plays delegated to Ansible on servers", .long)
+  @Suite("delegated Ansible plays on servers", .long)
   struct AnsibleTests {
     @Test("reboots servers one at a time and loses no acknowledged write")
     func reboot() throws {

@@ -2,15 +2,17 @@ import Foundation
 import TestSupport
 import Testing
 
-/// The database, web app, webhook and operator of `Tests/Lab/fixture`, on a new cluster with CoreDNS.
+/// The sample workloads from `Tests/Lab/fixture`: a database, a web app, a webhook and an operator.
+///
+/// They run on a new cluster with CoreDNS enabled.
 struct Applications {
   private static let program = repository.appending(path: "Tests/Lab/fixture").path
-  /// A drain that skips the database, whose budget allows no eviction.
+  /// Drain settings that skip the database pod, because its PodDisruptionBudget forbids eviction.
   static let drain = "{ timeout: 300s, pod-selector: app!=db }"
 
   private let workingCopy: WorkingCopy
 
-  /// Forms the inventory's cluster from bare machines, and waits until the applications run on it.
+  /// Creates the cluster from bare machines, and waits until the applications are running.
   init(formingClusterOf workingCopy: WorkingCopy) throws {
     self.workingCopy = workingCopy
     try workingCopy.enableCoreDNS()
@@ -19,7 +21,9 @@ struct Applications {
     try #require(installed.status == 0, "\(installed.all)")
   }
 
-  /// Adds rows through the web app during a scenario, then expects a working cluster and an empty plan.
+  /// Runs `scenario` while a client inserts database rows through the web app.
+  ///
+  /// Afterwards, the cluster must work and the plan must be empty.
   func expectToSurvive(playbooks: [String] = [], _ scenario: () throws -> Void) throws {
     let writer = try workingCopy.start(Self.program, ["write"])
     let result = Result<Void, any Error> { try scenario() }

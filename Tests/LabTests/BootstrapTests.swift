@@ -55,7 +55,7 @@ extension EndToEndTests {
       try expectUnverifiedIdentityRefused()
     }
 
-    @Test("an unrelated key in the operator's key file does not reach the cluster")
+    @Test("does not install unrelated keys from the operator's key file")
     func unrelatedKey() throws {
       _ = try lab.shell("master-1", "k3s kubectl delete namespace flux-system --ignore-not-found")
       _ = try prepare()

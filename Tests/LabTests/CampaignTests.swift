@@ -5,9 +5,9 @@ import Testing
 extension EndToEndTests {
   @Suite("fault campaign", .long, .injectsFault)
   struct CampaignTests {
-    @Test("a cluster converges after a fault, without a lost write or an unsafe stop")
+    @Test("a cluster recovers from an injected fault with no lost writes or unsafe stops")
     func oneRound() throws {
-      // The campaign creates its own lab; this one is held only to limit the load on the machine.
+      // Reserve a lab only to limit the load on the machine. The campaign creates a separate lab.
       let idle = try Lab.acquire()
       try idle.install([])
       let directory = FileManager.default.temporaryDirectory

@@ -11,7 +11,7 @@ final class APIWriter {
     /// Secrets that a running server failed to return.
     let unreadable: [String]
     let mostAway: Int
-    /// The errors of the write that failed on the most servers.
+    /// The errors from the worst write, meaning the write that failed on the largest number of servers.
     let worst: [String]
     let longestGap: Double
   }
@@ -25,7 +25,9 @@ final class APIWriter {
     running = try workingCopy.startClient("writer", ["0.5", report.path])
   }
 
-  /// Stops the writer, and expects no lost or failed writes and at most one unavailable server at a time.
+  /// Stops the writer and checks that no write was lost or failed.
+  ///
+  /// Also checks that at most one server was unavailable at a time.
   func expectNoLostWrites() throws {
     running.signal(SIGTERM)
     let result = running.finish()
@@ -78,7 +80,7 @@ final class WebApp {
 }
 
 extension WorkingCopy {
-  /// Starts a program of Tests/Lab/programs with a kubeconfig, its arguments and the servers' addresses.
+  /// Starts a client from Tests/Lab/programs, passing a kubeconfig, `arguments` and the server addresses.
   fileprivate func startClient(_ name: String, _ arguments: [String]) throws -> RunningProcess {
     let config = try lab.shell("master-1", "cat /etc/rancher/k3s/k3s.yaml")
     try write(config.output, to: "\(name).kubeconfig")

@@ -31,7 +31,7 @@ extension EndToEndTests {
     ]
 
     @Test(
-      "rolls back invalid settings and rolls out a valid one without interrupting clients",
+      "rolls back invalid settings and applies a valid setting without client downtime",
       .long)
     func rollout() throws {
       let app = try WebApp(workingCopy)
@@ -42,7 +42,7 @@ extension EndToEndTests {
       #expect(try app.expectNoDowntime().count == 3, "a restart of k3s replaced a pod")
     }
 
-    /// Checks that each invalid setting is applied to only one node, and is not retried until it is edited.
+    /// Checks that each invalid setting reaches only one node, and that a rolled-back setting is not retried.
     private func rollBackWrongSettings() throws {
       let cluster = try workingCopy.clusterText()
       let before = try configs()
@@ -72,7 +72,8 @@ extension EndToEndTests {
 
     /// Restarts k3s on all nodes with a valid change.
     ///
-    /// The etcd leader transfers its leadership first, so that no other server loses its leases and exits.
+    /// The etcd leader must transfer leadership before restarting. Otherwise, other servers could lose their leases and
+    /// exit.
     private func restartAllNodes() throws {
       let before = try startTimes()
       try workingCopy.editClusterFile { $0 = $0.replacing("threshold=55", with: "threshold=56") }
@@ -100,7 +101,7 @@ extension EndToEndTests {
       try workingCopy.apply(killedAt: "worker-1/k3s-service#restart") {
         try configs()["worker-1"] != before["worker-1"]
       }
-      // An apply that starts before the rollback has finished reports it and fails, by design.
+      // Wait for the rollback to finish. By design, an apply started earlier would report the rollback and fail.
       let steps = "systemctl list-units --no-legend --state=activating,active 'helix-step-*'"
       let isRolledBack = try pollBlocking {
         try configs() == before && lab.shell("worker-1", steps).output.isEmpty

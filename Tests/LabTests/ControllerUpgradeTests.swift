@@ -32,7 +32,7 @@ extension EndToEndTests {
       try workingCopy.setRelease(Lab.patchRelease)
       try upgrade(to: Lab.patchRelease)
 
-      // The newest controller cannot decode the drain timeouts that were written for the oldest one.
+      // Also upgrade the controller. The newest version cannot decode drain timeouts written for the oldest version.
       try workingCopy.setRelease(Lab.nextMinor)
       let channel = try workingCopy.channel(to: Lab.nextMinor)
       try configure("controller: { version: v0.20.1 }\n  channel: \(channel)")

@@ -16,7 +16,8 @@ extension EndToEndTests {
           .output.components(separatedBy: "\0")
       }
 
-      // Nodes installed by an earlier helix-infra release lack k3s-service-files; a no-op apply creates it.
+      // Simulate a node from an earlier helix-infra release, which has no k3s-service-files. An apply creates that file
+      // even if the plan is empty.
       _ = try lab.shell(
         "worker-1", "rm /var/lib/helix-infra/k3s-service-files; echo A=1 >/etc/default/k3s-agent")
       try workingCopy.expectEmptyPlan()

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  /// The tasks that work offline run in `ExampleProjectTests`.
+  /// Tests the example tasks that need hosts; `ExampleProjectTests` covers the offline tasks.
   @Suite("the tasks of the example project", .long)
   struct ExampleTaskTests {
     private let lab: Lab
@@ -21,7 +21,7 @@ extension EndToEndTests {
       linode = try LabLinode(lab)
     }
 
-    @Test("the tasks install and upgrade a cluster, add a Linode, and fail over to EC2 and back")
+    @Test("the example tasks cover installation, upgrade, failover, failback and adding a Linode")
     func lifecycle() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.editClusterFile { $0 += "rollout: { watch: 5s }\n" }

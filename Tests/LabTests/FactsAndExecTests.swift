@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  @Suite("facts and exec", .long)
+  @Suite("the facts and exec commands", .long)
   struct FactsAndExecTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
@@ -14,7 +14,7 @@ extension EndToEndTests {
       try workingCopy.reuseOrCreateCluster()
     }
 
-    @Test("facts prints JSON that matches the schema, and reports an unreachable host")
+    @Test("the facts command prints valid JSON and reports an unreachable host")
     func facts() throws {
       try lab.control("cut", "worker-2")
       defer { _ = try? lab.control("mend", "worker-2") }

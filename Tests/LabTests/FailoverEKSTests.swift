@@ -3,7 +3,10 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  /// A k3s cluster on master-4 serves the API of moto's EKS, and Tests/Doubles/Velero simulates Velero in both clusters.
+  /// Tests failover to a simulated EKS cluster.
+  ///
+  /// moto simulates the AWS API, and a k3s cluster on master-4 provides the Kubernetes API. Tests/Doubles/Velero
+  /// simulates Velero in both clusters.
   @Suite("failover to EKS", .long)
   struct FailoverEKSTests {
     private var site: FailoverLab
@@ -120,7 +123,7 @@ extension EndToEndTests {
       try #require(try workingCopy.helix("etcd", "save", "--auto-approve").status == 0)
     }
 
-    @Test("a drill, a failover and a failback move a namespace with its data")
+    @Test("moves a namespace and its data during a drill, a failover and a failback")
     func failoverAndFailback() throws {
       defer { for server in velero { server.signal(SIGTERM) } }
       try backUpShop()
@@ -153,7 +156,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "fails over from a lost site, retries a failed restore, and keeps the nodes when the template changes"
+      "fails over from a lost site and retries a failed restore"
     )
     func lostSite() throws {
       defer { for server in velero { server.signal(SIGTERM) } }

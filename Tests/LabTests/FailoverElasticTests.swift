@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  /// cluster-autoscaler cannot be installed, so the test scales the group up itself.
+  /// The test scales the group directly, because cluster-autoscaler cannot be installed in the lab.
   @Suite("the elastic group of an EC2 target", .long)
   struct FailoverElasticTests {
     private static let group = "helix-helix-pilot-light"
@@ -26,7 +26,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "a new instance joins automatically, a lost agent is replaced, and the failback removes the token"
+      "joins new instances automatically and replaces a lost agent"
     )
     func scalesAndReplacesInstances() throws {
       try site.declareTarget(["autoscale: { min: 0, max: 2 }"])

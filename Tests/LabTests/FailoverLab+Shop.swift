@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// An application that serves the file /data/orders of a local volume.
+/// A sample shop application that serves /data/orders from a local volume.
 extension FailoverLab {
   private static let application = """
     apiVersion: v1
@@ -44,7 +44,9 @@ extension FailoverLab {
     try String(contentsOf: repository.appending(path: path), encoding: .utf8)
   }
 
-  /// The manifest of the local-path provisioner; empty with the official k3s, which includes it.
+  /// The manifest of the local-path provisioner.
+  ///
+  /// The manifest is empty for the official k3s, which already includes the provisioner.
   static var provisioner: String {
     get throws { Lab.isOfficialK3s ? "" : try text(of: "Tests/Lab/local-path.yaml") }
   }
@@ -66,7 +68,7 @@ extension FailoverLab {
       server, "-n shop exec deployment/shop -- sh -c 'echo \(text) >>/data/orders'")
   }
 
-  /// Returns what the last health check wrote to the file `answer`, and deletes it.
+  /// Reads the output of the last health check from the file `answer`, then deletes the file.
   func takeCheckOutput() throws -> String {
     let file = workingCopy.folder.appending(path: "answer")
     defer { try? FileManager.default.removeItem(at: file) }

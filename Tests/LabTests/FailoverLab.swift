@@ -2,7 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A two-node cluster with the failover target pilot-light in moto; EC2 instances boot as worker-3 and worker-4.
+/// A two-node cluster with a failover target named pilot-light.
+///
+/// moto simulates AWS, and the target's EC2 instances boot on the lab machines worker-3 and worker-4.
 struct FailoverLab {
   let lab: Lab
   let workingCopy: WorkingCopy
@@ -20,7 +22,9 @@ struct FailoverLab {
     try workingCopy.writeInventory(servers: 1, agents: 1)
   }
 
-  /// Starts a program against moto; helix-infra is restricted to the IAM policy that `failover policy` prints.
+  /// Starts a program with moto as its AWS endpoint.
+  ///
+  /// helix-infra is restricted to the IAM policy printed by `failover policy`.
   func start(_ program: String, _ arguments: [String]) throws -> RunningProcess {
     var environment = moto.environment.merging(environment) { $1 }
     environment["PATH"] = "\(repository.path)/Tests/Doubles/AWS:\(environment["PATH"] ?? "")"

@@ -3,7 +3,9 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  /// moto simulates AWS; EC2 instances boot in the lab with Debian's cloud-init and their user data.
+  /// Tests failover to AWS as simulated by moto.
+  ///
+  /// EC2 instances boot in the lab, where Debian's cloud-init runs their user data.
   @Suite("failover to AWS")
   struct FailoverTests {
     private let site: FailoverLab
@@ -13,7 +15,7 @@ extension EndToEndTests {
     init() throws { site = try FailoverLab() }
 
     private func declareTarget() throws {
-      // A drill's cluster is temporary, so the health check records its replica counts.
+      // Record the replica counts during the health check, because the drill cluster is deleted afterwards.
       let getReplicas = "k3s kubectl get deployments -o jsonpath='{.items[*].spec.replicas}'"
       try workingCopy.write(
         """
@@ -50,7 +52,9 @@ extension EndToEndTests {
         .filter { !$0.contains("kube-root") }
     }
 
-    /// Checks that a drill scales the `quiet` workloads to zero in its copy, and does not change the primary site.
+    /// Checks that a drill scales the `quiet` workloads to zero in the drill cluster only.
+    ///
+    /// The primary site must remain unchanged.
     private func drill() throws {
       let drilled = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(
@@ -87,7 +91,9 @@ extension EndToEndTests {
       try lab.shell(host, "systemctl start helix-place; systemctl is-active k3s").output
     }
 
-    /// Deletes the cluster record, checks that apply detects this from the server's state, and recreates the record.
+    /// Deletes the cluster record, checks that apply reports it as missing, and recreates the record.
+    ///
+    /// apply detects the deletion from state stored on the server.
     private func deleteAndRepairRecord() throws {
       try uploadRecord(place: "home", generation: Int(Date().timeIntervalSince1970))
       #expect(try stateAfterCheck("master-1") == "active\n")
@@ -117,7 +123,9 @@ extension EndToEndTests {
       try workingCopy.write(declared, to: "inventory/aws.yaml")
     }
 
-    /// Removes the token hash from the snapshots' metadata; old k3s versions store none, and copies can lose it.
+    /// Removes the token hash from the metadata of every snapshot.
+    ///
+    /// Old k3s versions do not store the hash, and copying a snapshot can drop it.
     private func removeTokenHashes() throws {
       _ = try site.aws(
         "s3", "cp", "--recursive", "--metadata-directive", "REPLACE", "--metadata", "copied=yes",
@@ -132,7 +140,7 @@ extension EndToEndTests {
         _ = try site.aws(
           "ec2", "create-tags", "--resources", "\(id)", "--tags", "Key=helix-host-key,Value=")
       }
-      // EC2 lists a changed tag only after some requests.
+      // Send extra requests, because EC2 returns the updated tag only after a few calls.
       for _ in 1...2 { _ = try site.aws("ec2", "describe-instances") }
     }
 
@@ -154,7 +162,9 @@ extension EndToEndTests {
       "history", "--cluster", "--inventory", "inventory/hosts-pilot-light.yaml", "last",
     ]
 
-    /// Interrupts a failover at its health check, after all phases on the servers have succeeded, and resumes it.
+    /// Interrupts a failover during the health check, then resumes the failover.
+    ///
+    /// At that point, all phases on the servers have succeeded.
     private func failOverWithInterruption() throws -> ProcessResult {
       let running = try site.start(
         helixInfra, ["failover", "apply", "--auto-approve", "pilot-light"])
@@ -219,7 +229,7 @@ extension EndToEndTests {
       #expect(try stateAfterCheck("worker-3") == "active\n")
       _ = try lab.shell("master-1", "systemctl start k3s")
       #expect(try stateAfterCheck("master-1") == "inactive\n")
-      // Simulate a primary site whose k3s version is older than that of the snapshot.
+      // Simulate a primary site that runs an older k3s version than the snapshot.
       if !Lab.isOfficialK3s {
         _ = try lab.shell(
           "master-1",
@@ -238,7 +248,8 @@ extension EndToEndTests {
       site.expectNoDeniedRequest()
       try workingCopy.expectEmptyPlan()
 
-      // A primary site that the operator cannot reach stops k3s itself when the record names another site.
+      // When the record names another site, the primary site stops k3s automatically. This works even if the operator
+      // cannot reach the primary site.
       try uploadRecord(place: "pilot-light", generation: Int(Date().timeIntervalSince1970) + 60)
       #expect(try stateAfterCheck("master-1") == "inactive\n")
     }

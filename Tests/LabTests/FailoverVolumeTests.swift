@@ -3,7 +3,9 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  /// A real pod writes to a local volume, which the shipped restic recipe backs up to moto.
+  /// Tests failover with a real pod that writes to a local volume.
+  ///
+  /// The bundled restic recipe backs up the volume to moto.
   @Suite("failover with volumes", .long)
   struct FailoverVolumeTests {
     private let site: FailoverLab
@@ -11,7 +13,7 @@ extension EndToEndTests {
 
     init() throws {
       site = try FailoverLab()
-      // With the file `fail`, the restore fails. With `hold`, it waits until that file is deleted.
+      // If the file `fail` exists, the restore fails. If the file `hold` exists, the restore waits for its deletion.
       try workingCopy.write(
         """
         [ ! -e fail ] || exit 1
@@ -53,7 +55,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "preserves volume data through a failover and a failback that is killed during the restore")
+      "preserves volume data through a failover and an interrupted failback")
     func lostSite() throws {
       for host in workingCopy.hosts { try site.lab.control("kill", host) }
       let moved = try site.failover("apply", "--auto-approve", "pilot-light")
@@ -86,7 +88,7 @@ extension EndToEndTests {
       site.expectNoDeniedRequest()
     }
 
-    @Test("a drill restores the data, and a failback after a failed restore loses nothing")
+    @Test("restores volumes in a drill, and fails back without data loss after a failed restore")
     func failedRestore() throws {
       let drill = try site.failover("drill", "--auto-approve", "pilot-light")
       #expect(drill.output.contains("volumes   1 bound to nodes"), "\(drill.all)")

@@ -2,7 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A cluster that another tool installed in the lab, from a directory of `Layouts`.
+/// A lab cluster that imitates an installation by another tool.
+///
+/// Its files come from a subdirectory of `Layouts`.
 struct ForeignCluster {
   struct Node {
     /// The name of the lab machine.
@@ -139,7 +141,7 @@ extension ForeignCluster {
   func settings(of node: Node) throws -> [String] {
     let path = #"{.metadata.annotations.k3s\.io/node-args}"#
     let json = try kubectl("get node \(node.name) -o jsonpath='\(path)'")
-    // `--cluster-init` is the only flag without a value in the layouts.
+    // Remove `--cluster-init` so that only flag-value pairs remain. Every other flag in the layouts has a value.
     let pairs = json.replacing(/,"--cluster-init"(?:,"true")?/, with: "")
     let words = try JSONDecoder().decode([String].self, from: Data(pairs.utf8))
     var settings: [String] = []
@@ -153,7 +155,7 @@ extension ForeignCluster {
   }
 }
 
-/// Pods that generate a random text once, keep it in an `emptyDir` volume and serve it.
+/// Test pods that each serve a random string, generated once and stored in an `emptyDir` volume.
 extension ForeignCluster {
   private var nodesWithData: [Node] { [servers[0], agent] }
 
@@ -181,7 +183,7 @@ extension ForeignCluster {
                   exec httpd -f -p 8080 -h /data
         END
         """
-      // Pods are refused until the namespace has its service account.
+      // Retry, because the API rejects pods until the namespace's service account exists.
       let isCreated = try pollBlocking { try lab.shell(servers[0].machine, create).status == 0 }
       try #require(isCreated)
     }

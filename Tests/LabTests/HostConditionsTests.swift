@@ -21,7 +21,9 @@ extension EndToEndTests {
 
     // MARK: - Logins and sudo
 
-    @Test("commands arrive unchanged through other login shells", arguments: ["fish", "tcsh"])
+    @Test(
+      "passes commands unchanged through the fish and tcsh login shells",
+      arguments: ["fish", "tcsh"])
     func loginShell(_ shell: String) throws {
       try installHosts()
       try lab.applyProfile(shell, to: "worker-1")
@@ -44,7 +46,7 @@ extension EndToEndTests {
       #expect(wrong.mentions("sudo refused the password of ops"), "\(wrong.all)")
     }
 
-    @Test("a slow login is not reported as a wrong clock")
+    @Test("does not report a slow login as clock skew")
     func slowLogin() throws {
       try installHosts()
       try prepare("worker-1", "sed -i '1i sleep 5' /home/ops/.bashrc")
@@ -64,7 +66,7 @@ extension EndToEndTests {
       #expect(!planned.mentions("os-update up to date"), "\(planned.all)")
     }
 
-    @Test("an apt task waits for the lock of the package lists")
+    @Test("an apt task waits while the package lists are locked")
     func lockedPackageLists() throws {
       try installHosts()
       try prepare(
@@ -106,7 +108,7 @@ extension EndToEndTests {
       let planned = try workingCopy.helix("plan", Self.playbook)
       #expect(planned.mentions("~ k3s-service"), "\(planned.all)")
 
-      // No proxy listens there, so every request that is sent to it fails.
+      // Configure a proxy that is not running, so that any proxied request fails.
       try lab.applyProfile("behind-proxy", to: "master-1", proxy: "http://10.77.0.11:8888")
       let status = try workingCopy.helix("status")
       #expect(status.status == 0, "\(status.all)")
@@ -114,7 +116,7 @@ extension EndToEndTests {
 
     // MARK: - Native tasks
 
-    @Test("a sysctl file that is not read at boot causes a warning")
+    @Test("warns if the sysctl file is not read at boot")
     func unreadSysctlFile() throws {
       try installHosts()
       try writeTasks("{ ansible.posix.sysctl: { name: net.ipv4.tcp_fin_timeout, value: '33' } }")
@@ -122,7 +124,7 @@ extension EndToEndTests {
       #expect(planned.mentions("/etc/sysctl.conf is not read at boot"), "\(planned.all)")
     }
 
-    @Test("with uutils, a restarted service is not restarted again")
+    @Test("does not plan a second service restart on a host with uutils")
     func restartWithUutils() throws {
       try installHosts()
       try lab.applyProfile("sudo-rs", to: "worker-1", password: "right")
@@ -135,7 +137,7 @@ extension EndToEndTests {
 
     // MARK: - Kernel, firewall and disks
 
-    @Test("a missing memory cgroup defers the node if an earlier play edits cmdline.txt")
+    @Test("defers a node without a memory cgroup if an earlier play edits cmdline.txt")
     func memoryCgroup() throws {
       try installHosts()
       try prepare(
@@ -155,17 +157,17 @@ extension EndToEndTests {
       #expect(planned.status == 0 && planned.mentions("deferred"), "\(planned.all)")
     }
 
-    @Test("a firewall that blocks the API is reported by the plan")
+    @Test("plan reports a firewall that blocks the API")
     func firewall() throws {
       try installHosts()
-      // Firewall rules belong to the node's network namespace, so they would survive a reinstallation.
+      // Disable the firewall afterwards. Its rules belong to the node's network namespace and survive a reinstallation.
       defer { _ = try? lab.shell("master-1", "ufw disable") }
       try prepare("master-1", "apt-get install --yes ufw; ufw allow 22/tcp; ufw --force enable")
       let planned = try workingCopy.helix("plan", Self.k3s)
       #expect(planned.mentions("ufw on master-1 blocks 6443/tcp"), "\(planned.all)")
     }
 
-    @Test("a data directory that is mounted noexec is refused")
+    @Test("refuses a data directory mounted with noexec")
     func noexecDataDirectory() throws {
       try installHosts()
       try prepare(

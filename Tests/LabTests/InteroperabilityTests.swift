@@ -37,7 +37,8 @@ extension EndToEndTests {
         [
           "-i", "inventory/hosts.yaml", "playbooks/prepare.yaml", "--check", "--diff", "--limit",
           "worker-2",
-          // Ansible's modprobe reads /proc/modules, which a kernel without loadable modules lacks.
+          // Skip kernel modules. Ansible's modprobe reads /proc/modules, which is missing if the kernel has no loadable
+          // modules.
           "-e", #"{"kernel_modules": []}"#,
         ])
       #expect(result.status == 0, "\(result.all)")

@@ -23,7 +23,7 @@ extension EndToEndTests {
       }
       try #require(killed.status != 0, "the run finished within \(delay) s: \(killed.all)")
       var applied = try workingCopy.helix("apply", "--auto-approve")
-      // apply refuses a server that has created its CA but no data yet, and advises waiting, so retry.
+      // Retry while k3s is starting. If a server has a CA but no data yet, apply refuses to run and advises waiting.
       _ = try pollBlocking {
         guard applied.status == 4, applied.all.contains("k3s has just started") else { return true }
         #expect(applied.all.contains("Nothing was applied."), "\(applied.all)")

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension Lab {
-  /// Runs a script of Tests/Lab/profiles on a node.
+  /// Runs a script from Tests/Lab/profiles on a node.
   func applyProfile(_ name: String, to host: String, password: String = "", proxy: String = "")
     throws
   {

@@ -8,11 +8,13 @@ import Testing
 /// reset between tests.
 final class Lab {
   static let script = repository.appendingPathComponent("Tests/Lab/lab").path
-  /// The k3s version in the cluster.yaml that `Tests/Lab/example` writes.
+  /// The default k3s version, which `Tests/Lab/example` writes to cluster.yaml.
   static let release = ProcessInfo.processInfo.environment["LAB_K3S_VERSION"] ?? "v1.29.4+k3s1"
-  /// Whether the nodes run the official k3s binary, into which no fault can be injected.
+  /// Whether the nodes run the official k3s binary, which does not support fault injection.
   static let isOfficialK3s = ProcessInfo.processInfo.environment["LAB_K3S"] == "official"
-  /// A later version of the same minor; conda-forge has only one patch version of Kubernetes 1.29.
+  /// A newer k3s release with the same minor version.
+  ///
+  /// For the k3s stand-in, only the suffix differs, because conda-forge has only one patch version of Kubernetes 1.29.
   static let patchRelease = isOfficialK3s ? "v1.29.5+k3s1" : "v1.29.4+k3s2"
   static let nextMinor = "v1.30.3+k3s1"
   /// The newest k3s version whose components are available on conda-forge.
@@ -20,7 +22,9 @@ final class Lab {
   /// The token of all test clusters; the value is unique, so that tests can search for leaks.
   static let token = "canary0f00d5ecre7of-the-labs"
   static let rootFolder = repository.appendingPathComponent(".build/lab-test")
-  /// The number of labs, which matches the parallelism of scripts/test; more would overload two cores.
+  /// The number of labs, which matches the parallelism of scripts/test.
+  ///
+  /// More labs would overload a two-core machine.
   private static let count = 3
 
   /// The reason why this machine cannot run a lab, or nil if it can.
@@ -31,12 +35,16 @@ final class Lab {
   }()
 
   let folder: URL
-  /// The lab's machine-wide name, which includes a hash of the repository path so that clones do not collide.
+  /// The lab's name, unique on this machine.
+  ///
+  /// It includes a hash of the repository path, so that different clones use different labs.
   let name: String
   /// The descriptor of the lock file, held while a test uses this lab.
   private let lock: Int32
 
-  /// The fingerprint of the cluster that the next test may repair and reuse, or empty if there is none.
+  /// The fingerprint of the current cluster, or an empty string if the cluster cannot be reused.
+  ///
+  /// The next test may repair and reuse a cluster with a matching fingerprint.
   var reusableCluster: String {
     get { (try? String(contentsOf: folder.appending(path: "cluster"), encoding: .utf8)) ?? "" }
     set { try? Data(newValue.utf8).write(to: folder.appending(path: "cluster")) }
@@ -122,7 +130,7 @@ final class Lab {
       Self.script, ["exec", node, "--name", name, "--dir", folder.path, "--", "sh", "-c", command])
   }
 
-  /// Returns the arguments for `script` that run a program in the lab's network.
+  /// Returns the arguments that make `script` run a program in the lab's network.
   func runArguments(_ program: String, _ arguments: [String]) -> [String] {
     ["run", "--name", name, "--dir", folder.path, "--", program] + arguments
   }

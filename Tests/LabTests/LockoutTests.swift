@@ -30,7 +30,7 @@ extension EndToEndTests {
         """, to: Self.playbook)
     }
 
-    @Test("rolls back a broken sshd_config or network file on the first host, and skips the second")
+    @Test("rolls back an SSH lockout on the first host and leaves the second host unchanged")
     func lockedOut() throws {
       // A minimal substitute for ifupdown that sets the address from a file.
       let networking = """

@@ -3,13 +3,15 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  /// Two bare hosts, on which a script in place of k3s writes to the real journal.
+  /// Tests `logs` on two bare hosts, where a fake k3s writes to the real journal.
   @Suite("logs", .long)
   struct LogsTests {
     private let lab: Lab
     private let workingCopy: WorkingCopy
 
-    /// Installs a fake k3s that crashes once, then logs 300 lines and every line appended to /run/say.
+    /// A script that installs a fake k3s.
+    ///
+    /// The fake crashes once. After restarting, it logs 300 lines, and then logs each line appended to /run/say.
     private static let service = #"""
       cat >/usr/local/bin/k3s <<'END'
       #!/bin/sh

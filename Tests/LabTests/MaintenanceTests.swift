@@ -17,7 +17,7 @@ extension EndToEndTests {
 
     /// The test modifies machines directly only to simulate incidents; helix-infra performs all maintenance.
     @Test(
-      "performs a series of maintenance tasks from the project files, with an empty plan after each",
+      "converges after each of several routine maintenance tasks",
       .long)
     func routineTasks() throws {
       let summary = try workingCopy.helix("apply", "--auto-approve", "--summary")
@@ -86,7 +86,9 @@ extension EndToEndTests {
       }
     }
 
-    /// Makes a change, applies, and expects an empty plan, no warnings, and a drift report only if `isDrift` is set.
+    /// Makes a change, runs apply, and expects no warnings and an empty plan.
+    ///
+    /// The output must report drift if and only if `isDrift` is true.
     private func expectConvergence(
       _ label: String, isDrift: Bool = false, after change: () throws -> Void
     ) throws {

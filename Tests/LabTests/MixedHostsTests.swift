@@ -7,7 +7,7 @@ extension EndToEndTests {
   @Suite("a cluster of heterogeneous hosts")
   struct MixedHostsTests {
     private static let password = "canary sudo's \\password"
-    /// The host that runs the proxy, which is not part of the cluster.
+    /// The proxy host, which is not part of the cluster.
     private static let proxyHost = "worker-4"
     private static let proxy = "http://10.77.0.24:8888"
     private let lab: Lab
@@ -18,7 +18,7 @@ extension EndToEndTests {
       workingCopy = try WorkingCopy(lab)
     }
 
-    @Test("installs and resets three hosts that together use all profiles", .long)
+    @Test("installs and resets a three-node cluster covering all host profiles", .long)
     func combinedProfiles() throws {
       try prepare([
         "master-1": ["sudo-rs", "behind-proxy"], "worker-1": ["hardened", "german", "tcsh"],
@@ -30,7 +30,7 @@ extension EndToEndTests {
       try expectOnlyPackagesUsedTheProxy()
     }
 
-    @Test("six different hosts pass install, rollback, OS update and reset", .long)
+    @Test("installs, rolls back, updates and resets six differently configured hosts", .long)
     func lifecycle() throws {
       try prepare([
         "master-1": ["hardened"], "master-2": ["sudo-rs"], "master-3": ["behind-proxy"],
@@ -139,7 +139,8 @@ extension EndToEndTests {
         try lab.publishUpdate(on: host, "touch /run/reboot-required")
       }
       let boots = try workingCopy.hosts.map(lab.bootID)
-      // Delete the package lists, as image builders do. The first run refreshes them, and the second updates.
+      // Delete the package lists, as image builders do. The first run refreshes the lists, and the second run installs
+      // the updates.
       _ = try workingCopy.runOnAllHosts("rm -rf /var/lib/apt/lists/*")
       try workingCopy.apply(playbook, expecting: 3)
       try workingCopy.apply(playbook)

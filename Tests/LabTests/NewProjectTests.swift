@@ -25,7 +25,9 @@ extension EndToEndTests {
       try scratch.folder("home")
     }
 
-    /// Options for the lab's key and an empty known_hosts file, needed because SSH ignores `HOME` to find `~/.ssh`.
+    /// Options that select the lab's SSH key and an empty known_hosts file.
+    ///
+    /// Setting `HOME` is not enough, because SSH does not use `HOME` to locate `~/.ssh`.
     private var sshOptions: [String] {
       let variables = [
         "ansible_ssh_private_key_file=\(lab.folder.path)/id_ed25519",
@@ -56,7 +58,7 @@ extension EndToEndTests {
       #expect(nodes == "node/agent-1\nnode/server-1\nnode/server-2\nnode/server-3\n")
     }
 
-    /// Configures the lab's mirror and a k3s version that it has, because the lab has no internet access.
+    /// Configures the lab's mirror and a mirrored k3s version, because the lab has no internet access.
     private func useMirror() throws {
       let path = "project/inventory/cluster.yaml"
       let mirror = #"  artifacts: { mirror: "http://10.77.0.1:8000" }"#
@@ -67,7 +69,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "init, apply and kubectl work from an empty directory, and kubeconfig works while the first server is down",
+      "creates a working cluster and kubeconfig from an empty directory",
       .needsKubectl, .disabled(if: Lab.isOfficialK3s, "needs the lab's images and snapshotter"))
     func fromEmptyDirectory() throws {
       try lab.install(["master-1", "master-2", "master-3", "worker-1"])

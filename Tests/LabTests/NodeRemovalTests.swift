@@ -89,7 +89,7 @@ extension EndToEndTests {
 
     /// Checks that status, drift and apply suggest `--lost` even for servers that were removed from the inventory.
     ///
-    /// apply must refuse instead of waiting.
+    /// apply must fail immediately instead of waiting for the lost servers.
     private func expectAdviceToRecover(from servers: [String]) throws {
       let command = "helix-infra apply" + servers.map { " --lost \($0)" }.joined()
       let hosts = workingCopy.folder.appendingPathComponent("inventory/hosts.yaml")

@@ -59,7 +59,7 @@ extension EndToEndTests {
       workingCopy = try WorkingCopy(lab)
       try workingCopy.setRelease(Lab.newestRelease)
       try workingCopy.reuseOrCreateCluster()
-      // An earlier test may have left fields of this ConfigMap owned by another field manager.
+      // Delete the ConfigMap, because an earlier test may have assigned its fields to another field manager.
       try kubectl("delete configmap settings --namespace shop --ignore-not-found")
       try workingCopy.editClusterFile { $0 += "\nmanifests:\n  files: [manifests]\n" }
       try workingCopy.write(

@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  /// Each drill causes an outage, and pastes the command of the reported `fix:` line into a shell.
+  /// Each drill causes an outage, then runs the command suggested in the `fix:` line.
   @Suite("outage drills", .long)
   struct OutageDrillTests {
     private let lab: Lab
@@ -22,7 +22,7 @@ extension EndToEndTests {
       try lostQuorum()
     }
 
-    @Test("the suggested commands explain a crash loop and a full disk, and open a firewall")
+    @Test("the suggested commands work for a crash loop, a full disk and a blocking firewall")
     func brokenHosts() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.newCluster()
@@ -73,7 +73,9 @@ extension EndToEndTests {
       try requireHealthy()
     }
 
-    /// Fills a small file system with a local volume; the k3s directories are too large, so they are bind-mounted.
+    /// Fills a small file system by writing to a local volume, and runs the suggested command.
+    ///
+    /// The k3s directories do not fit on that file system, so they are bind-mounted.
     private func fullDisk() throws {
       let volume = "/var/lib/rancher/k3s/storage/pvc-drill"
       try prepare(
@@ -98,9 +100,9 @@ extension EndToEndTests {
     }
 
     private func firewall() throws {
-      // Firewall rules belong to the node's network namespace, so they would survive a reinstallation.
+      // Disable the firewall afterwards. Its rules belong to the node's network namespace and survive a reinstallation.
       defer { _ = try? lab.shell("master-1", "ufw disable") }
-      // The rules admit the workstation and the load balancer, which share an address, but no node.
+      // Block all nodes. Allow only 10.77.0.1, the address of both the workstation and the load balancer.
       try prepare(
         "master-1", "apt-get install --yes ufw; ufw allow from 10.77.0.1; ufw --force enable")
       // Restart the agent, because the firewall does not block established connections.
@@ -112,15 +114,16 @@ extension EndToEndTests {
       try requireHealthy()
     }
 
-    // MARK: - Following a fix
+    // MARK: - Running suggested commands
 
-    /// Waits until a command reports a problem, and returns the command that ends its `fix:` line.
+    /// Runs `subcommand` until it reports `problem`, and returns the command suggested in the `fix:` line.
     private func suggestedCommand(for problem: String, reportedBy subcommand: String) throws
       -> String
     {
       var output = ""
       var command: String?
-      // Limit the attempts: the timeout of `waited` counts only its pauses, which would allow hundreds of runs.
+      // Limit the number of attempts. `pollBlocking` counts only sleep time toward its timeout, so it would allow
+      // hundreds of runs.
       var attempts = 60
       _ = try pollBlocking {
         attempts -= 1
@@ -134,7 +137,7 @@ extension EndToEndTests {
       return try #require(command, "no command for \"\(problem)\" in:\n\(output)")
     }
 
-    /// Runs a command line in a terminal, answers its approval prompt if it has one, and returns the screen.
+    /// Runs a command in a terminal, answers any approval prompt, and returns the terminal output.
     @discardableResult
     private func runInTerminal(
       _ command: String, answering answer: String = "", expecting status: Int = 0

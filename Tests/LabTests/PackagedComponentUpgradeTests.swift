@@ -13,7 +13,8 @@ extension EndToEndTests {
       workingCopy = try WorkingCopy(lab)
     }
 
-    @Test("a single node is not rolled back, although its web app needs the new CoreDNS pod")
+    @Test(
+      "does not roll back a single-node upgrade while the web app waits for the new CoreDNS pod")
     func singleNode() throws {
       try workingCopy.writeInventory(servers: 1, agents: 0)
       try workingCopy.setUpgradeSection("  strategy: ssh")
@@ -23,12 +24,12 @@ extension EndToEndTests {
       try workingCopy.expectAllNodesRun(Lab.nextMinor)
     }
 
-    @Test("over SSH, an image that cannot be pulled stops the rollout", .injectsFault)
+    @Test("stops an SSH upgrade if an image cannot be pulled", .injectsFault)
     func missingImageOverSSH() throws {
       try upgradeWithMissingImage(strategy: "ssh", playbook: "playbooks/site.yaml")
     }
 
-    @Test("with the controller, an image that cannot be pulled stops the rollout", .injectsFault)
+    @Test("stops a controller upgrade if an image cannot be pulled", .injectsFault)
     func missingImageWithController() throws {
       try upgradeWithMissingImage(strategy: "controller", playbook: "playbooks/upgrade.yaml")
     }
@@ -36,7 +37,7 @@ extension EndToEndTests {
     private func upgradeWithMissingImage(strategy: String, playbook: String) throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.setUpgradeSection("  strategy: \(strategy)")
-      // Keep user pods off the server; otherwise its own health check would detect the outage first.
+      // Keep user pods off the server. Otherwise, the server's health check would detect the outage first.
       try workingCopy.set(
         "node-taint: [\"CriticalAddonsOnly=true:NoSchedule\"]", of: "server",
         in: try workingCopy.clusterText())
@@ -45,7 +46,7 @@ extension EndToEndTests {
       try applications.expectToSurvive(playbooks: [playbook]) {
         try withoutNewImage {
           try expectStopAfterServer(playbook)
-          // The server needs no upgrade now, so only a repeated check can stop this run.
+          // The server is already upgraded, so the second run stops only if it checks CoreDNS again.
           try expectStopAfterServer(playbook)
         }
         // Recreate the pod to avoid the kubelet's image pull back-off of up to five minutes.

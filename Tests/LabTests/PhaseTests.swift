@@ -5,7 +5,7 @@ import Testing
 extension EndToEndTests {
   @Suite("manifest phases", .long)
   struct PhaseTests {
-    /// Reports every Kustomization as ready, as Flux does after it has applied one.
+    /// A script that simulates Flux by marking every Kustomization as ready.
     private static let fluxController = #"""
       k() { k3s kubectl "$@"; }
       while sleep 2; do
@@ -92,7 +92,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "applies phases in order on bare hosts, hands a chart over to Flux, and reports a failed chart"
+      "applies phases in order and hands a chart over to Flux"
     )
     func appliesPhasesInOrder() throws {
       try lab.install(workingCopy.hosts)
@@ -120,7 +120,8 @@ extension EndToEndTests {
         steps == steps.sorted { position($0, in: order) < position($1, in: order) }, "\(order)")
       try expectNoChanges()
 
-      // A saved plan must not modify the objects of a `once` phase that a later apply has handed over.
+      // Save a plan, then complete the `once` phase with a separate apply. The saved plan must be refused, because the
+      // objects of that phase have been handed over.
       try workingCopy.write(
         Self.chart("dns", "set: { replicas: 2 }"), to: "platform/network/b.yaml")
       let saved = try workingCopy.helix("plan", "--out", "once.plan", Self.playbook)
@@ -139,7 +140,7 @@ extension EndToEndTests {
       try workingCopy.setRelease(Lab.patchRelease)
       try workingCopy.apply(Self.playbook)
       try expectNoChanges()
-      // helm-controller ignores the chart now: the release stays, and is not upgraded.
+      // helm-controller now ignores the chart, so the Helm release stays installed at its old version.
       let image = try lab.shell(
         "master-1", "k3s kubectl -n kube-system get deployment cilium -o jsonpath='{..image}'")
       #expect(image.output == "lab/web:1", "\(image.all)")

@@ -3,7 +3,9 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  /// Instances of the fake Linode API boot in the lab with Debian's cloud-init and their user data.
+  /// Tests pools against a fake Linode API.
+  ///
+  /// Instances boot in the lab, where Debian's cloud-init runs their user data.
   @Suite("pools of Linodes", .long)
   struct PoolTests {
     private let lab: Lab
@@ -80,7 +82,8 @@ extension EndToEndTests {
         "master-1", "k3s kubectl -n kube-system get secrets -o name | grep burst-.*node-password")
       #expect(secrets.output == "secret/burst-1.node-password.k3s\n", "\(secrets.all)")
 
-      // The API lists a deleted instance one more time, and its name cannot be reused until then.
+      // List the instances once to complete the deletion. The API returns a deleted instance one more time, and its
+      // name cannot be reused until then.
       _ = try pool("list")
       try configure { $0.replace("pool: burst }", with: "pool: other }") }
       _ = try pool("scale", "burst", "1", "--auto-approve")
@@ -89,7 +92,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "neither leaks nor duplicates an instance when helix-infra and the API are killed during scaling"
+      "resumes interrupted scaling without leaking or duplicating instances"
     )
     func killedWhileScaling() throws {
       let running = try workingCopy.start(

@@ -42,7 +42,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "plans only a wiped agent; one of two concurrent applies rejoins it, and the other fails on the lock",
+      "rejoins a wiped agent, and rejects a concurrent apply",
       .long)
     func wipedAgent() throws {
       try workingCopy.reuseOrCreateCluster(servers: 3)
@@ -110,7 +110,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "plans are deterministic, and a saved plan is refused if a fact changed or it was already applied",
+      "refuses a saved plan that is stale or already applied",
       .long)
     func savedPlan() throws {
       try workingCopy.reuseOrCreateCluster()
@@ -170,7 +170,7 @@ extension EndToEndTests {
       #expect((1...2).contains(after - before), "\(before) then \(after)")
     }
 
-    @Test("the real kubectl works with the kubeconfig that was fetched", .long, .needsKubectl)
+    @Test("kubectl works with the fetched kubeconfig", .long, .needsKubectl)
     func kubeconfig() throws {
       try workingCopy.reuseOrCreateCluster()
       let path = workingCopy.folder.appendingPathComponent(".helix-infra/kubeconfig")

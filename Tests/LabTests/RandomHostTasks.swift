@@ -1,15 +1,18 @@
 import TestSupport
 
-/// Generates random systemd units and a valid Ansible playbook that changes them and other host settings.
+/// Generates random systemd units and a valid Ansible playbook.
 ///
-/// It has no modprobe task, because Ansible's module fails on a kernel without loadable modules.
+/// The playbook changes the units and other host settings. It has no modprobe task, because Ansible's module fails on a
+/// kernel without loadable modules.
 struct RandomHostTasks {
   private enum Unit: CaseIterable {
     case plain, `static`, indirect, alias, instance, linked, oneshot
     case enabledAtRuntime, masked, maskedAtRuntime
   }
 
-  /// The default value of each parameter, and values that Ansible converts or the kernel reports differently.
+  /// The kernel parameters, each with its default value and its test values.
+  ///
+  /// The test values include forms that Ansible or the kernel normalizes.
   private static let parameters: [(name: String, initial: String, values: [String])] = [
     ("tcp_fin_timeout", "60", ["33", "\" 34 \"", "\"0x23\"", "\"044\""]),
     ("tcp_slow_start_after_idle", "1", ["false", "no", "\"Off\"", "\"n\"", "0"]),
@@ -21,7 +24,9 @@ struct RandomHostTasks {
   /// The names of the kernel parameters that the tasks change.
   static var parameterNames: [String] { parameters.map { "net.ipv4.\($0.name)" } }
 
-  /// A command that resets the kernel parameters, because a node's network namespace survives reinstallation.
+  /// A command that resets the kernel parameters.
+  ///
+  /// Reinstalling a node does not reset them, because its network namespace is preserved.
   static var reset: String {
     parameters.map { "echo '\($0.initial)' >/proc/sys/net/ipv4/\($0.name)" }
       .joined(separator: "\n")
@@ -54,7 +59,7 @@ struct RandomHostTasks {
       + tasks.map { "    - \($0)\n" }.joined()
   }
 
-  /// Adds a unit in a random state to the setup, and returns the name that its task uses.
+  /// Adds a unit with a random state to the setup script, and returns the unit name to use in the task.
   private mutating func define(_ unit: Unit, _ name: String) -> String {
     let service = #"[Service]\nExecStart=/bin/sleep infinity\n"#
     let install = #"[Install]\nWantedBy=multi-user.target\n"#
@@ -96,7 +101,7 @@ struct RandomHostTasks {
     switch unit {
     case .masked: settings.append("masked: false")
     case .maskedAtRuntime: settings = [pick(["masked: true", "masked: false"])]
-    // Never disable a linked unit: that removes it, so a second run fails even with Ansible.
+    // Keep a linked unit enabled. Disabling removes the unit, so a second run would fail even with Ansible.
     case .linked: settings[0] = "enabled: true"
     case .oneshot: settings[1] = "state: started"
     case .plain: settings = pick([settings, ["masked: true", "enabled: false", "state: stopped"]])

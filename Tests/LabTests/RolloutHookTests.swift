@@ -6,7 +6,7 @@ extension EndToEndTests {
   @Suite("rollout hooks", .long, .needsKubectl)
   struct RolloutHookTests {
     @Test(
-      "hooks stop the rollout on failure or timeout, run concurrently, and stay pending after a killed run"
+      "stops the rollout when a hook fails, and runs pending hooks after a killed run"
     )
     func hooks() throws {
       let workingCopy = try WorkingCopy(Lab.acquire())

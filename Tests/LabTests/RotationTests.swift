@@ -10,7 +10,8 @@ extension EndToEndTests {
     private func makeClusterWithWriter() throws -> (WorkingCopy, APIWriter) {
       let workingCopy = try WorkingCopy(Lab.acquire())
       try workingCopy.writeInventory(servers: 3, agents: 1)
-      // Before v1.29.15, servers copy stale keys from each other, so helix-infra refuses to rotate keys.
+      // Use the newest k3s. helix-infra refuses to rotate keys before v1.29.15, where servers copy stale keys from each
+      // other.
       try workingCopy.setRelease(Lab.newestRelease)
       try workingCopy.newCluster()
       return (workingCopy, try APIWriter(workingCopy))
@@ -111,7 +112,7 @@ extension EndToEndTests {
     /// Restores the snapshot from before the rotation, and expects the original CA.
     private func restore(_ workingCopy: WorkingCopy, to first: String) throws {
       let list = try workingCopy.helix("etcd", "list")
-      // Use the oldest snapshot: later ones may contain the new CA, stored by a run that was killed.
+      // Use the oldest snapshot. Later snapshots may already contain the new CA from a killed run.
       let name = try #require(
         list.output.split(whereSeparator: \.isWhitespace).sorted().first {
           $0.hasPrefix("before-certificate-authorities")

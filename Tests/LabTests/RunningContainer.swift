@@ -2,7 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A container as the runtime reports it; after a restore, the API may still have the snapshot's pod statuses.
+/// A running container, as reported by the container runtime.
+///
+/// The Kubernetes API is unreliable after a restore, because it may still return pod statuses from the snapshot.
 struct RunningContainer: Decodable {
   let id: String
   let podSandboxId: String

@@ -3,10 +3,10 @@ import TestSupport
 import Testing
 
 extension EndToEndTests {
-  @Suite("servers that are reached at a second address")
+  @Suite("servers reached through a secondary IP address")
   struct SecondAddressTests {
     @Test(
-      "forms a cluster with an agent token, and does not restart a server for a missing certificate SAN",
+      "forms a cluster, and only warns about a missing certificate SAN",
       .long)
     func formsCluster() throws {
       let lab = try Lab.acquire()

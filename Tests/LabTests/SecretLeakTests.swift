@@ -5,7 +5,9 @@ import Testing
 extension EndToEndTests {
   @Suite("secret leaks", .long)
   struct SecretLeakTests {
-    /// The strings to search for: the Linode token, and the canary prefix as text and at each offset in base64.
+    /// The strings that indicate a leak: the Linode token and the canary prefix.
+    ///
+    /// The prefix is included as plain text and in all three base64 alignments.
     private static let needles: [String] = {
       let canary = Array("canary0f".utf8)
       return ["canary0f", FakeLinode.token]
@@ -16,9 +18,9 @@ extension EndToEndTests {
         }
     }()
 
-    /// Writes the canary secrets, and a delegated and a native play that copy Vault and SOPS values to worker-1.
+    /// Writes the canary secrets and a playbook that copies Vault and SOPS values to worker-1.
     ///
-    /// The vault also holds the sudo password of worker-1.
+    /// The playbook has one delegated play and one native play. The vault also holds the sudo password of worker-1.
     private func writeCanaries(_ workingCopy: WorkingCopy) throws {
       try workingCopy.writeSecret("s3-key", "canary0f-s3")
       try workingCopy.writeSecret("registry", "canary0f-registry")
@@ -72,7 +74,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "leaks no cluster token and no Vault, SOPS, registry, S3, sudo or Linode secret, as text or base64"
+      "does not leak any type of secret as plain text or base64"
     )
     func noSecretLeaks() throws {
       let lab = try Lab.acquire()
@@ -99,7 +101,7 @@ extension EndToEndTests {
             ]))
       }
 
-      /// Applies with the sudo password from the vault, in the layout that Ansible recommends.
+      /// Runs apply with the sudo password stored in the vault, using Ansible's recommended variable layout.
       func applyWithVaultPassword() throws -> ProcessResult {
         try workingCopy.write(
           "ansible_become_password: \"{{ vault_become }}\"\n",
@@ -119,7 +121,7 @@ extension EndToEndTests {
       for result in results[..<2] { #expect(result.output.hasSuffix(" 0\n"), "\(result.all)") }
       #expect(results[2].status == 0, "\(results[2].all)")
       #expect(results[3].status == 0, "\(results[3].all)")
-      // The script that types the sudo password has it in its arguments, which is the only allowed match.
+      // The only allowed match is the test's own script, which receives the sudo password as an argument.
       #expect(watch.scanCount > 3)
       #expect(!watch.matches.isEmpty, "the process watch missed the typed password")
       #expect(watch.matches.allSatisfy { $0.contains("pty.fork") }, "\(watch.matches)")

@@ -16,7 +16,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "refuses to restart a server while another is down, reports why, and resumes in the next run")
+      "refuses to restart a server while another server is down, and resumes in the next run")
     func preservesQuorum() throws {
       let writer = try APIWriter(workingCopy)
       try setSnapshotRetention(7)
@@ -37,7 +37,9 @@ extension EndToEndTests {
       try writer.expectNoLostWrites()
     }
 
-    /// Sets the snapshot retention, which requires a restart of every server but of no agent.
+    /// Sets the snapshot retention.
+    ///
+    /// Changing this setting restarts all servers, but does not restart agents.
     private func setSnapshotRetention(_ count: Int) throws {
       try workingCopy.editClusterFile { text in
         text = text.replacing(
@@ -57,7 +59,7 @@ extension EndToEndTests {
       #expect(applied.status == 0, "\(applied.all)")
     }
 
-    /// Applies, powers off `server` when `step` starts on another server, and expects a quorum error.
+    /// Runs apply, powers off `server` when `step` starts on another server, and expects a quorum error.
     private func expectRunStops(at step: String, poweringOff server: String) throws {
       try workingCopy.makeLastServerLeader()
       var isPoweredOff = false

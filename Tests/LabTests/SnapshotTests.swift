@@ -54,7 +54,7 @@ extension EndToEndTests {
       #expect(try workingCopy.caChecksum(on: "master-3") == identity)
     }
 
-    @Test("the restore of a single server restarts the containers without an apply", .long)
+    @Test("restoring a single server restarts the containers without a separate apply", .long)
     func singleServer() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       let applications = try Applications(formingClusterOf: workingCopy)
@@ -118,7 +118,7 @@ extension EndToEndTests {
 
     /// Expects that all containers were restarted gracefully in their existing sandboxes.
     ///
-    /// Working DNS does not prove a restart, because DNS can also recover without one.
+    /// The containers are checked directly, because DNS can recover even if they were not restarted.
     private func expectGracefulReplacement(of before: [RunningContainer]) throws {
       let after = try RunningContainer.all(in: workingCopy)
       let survivors = Set(before.map(\.id)).intersection(after.map(\.id))

@@ -14,7 +14,7 @@ extension EndToEndTests {
       try workingCopy.reuseOrCreateCluster(servers: 3)
     }
 
-    @Test("a healthy cluster is reported as healthy, as text and as valid JSON")
+    @Test("reports a healthy cluster in both text and JSON")
     func healthy() throws {
       let text = try workingCopy.helix("status")
       #expect(text.status == 0, "\(text.all)")
@@ -38,7 +38,7 @@ extension EndToEndTests {
         """)
     }
 
-    @Test("reports a powered-off server, and that no other server can restart")
+    @Test("reports that no server can safely restart while one server is powered off")
     func serverIsOff() throws {
       try workingCopy.powerOff("master-3")
       let text = try workingCopy.helix("status")

@@ -5,7 +5,7 @@ import Testing
 extension EndToEndTests {
   @Suite("support-bundle", .long)
   struct SupportBundleTests {
-    /// The prefix of all canaries, as text and at each offset in base64.
+    /// The prefix of all canary secrets, as plain text and in all three base64 alignments.
     private static let needles: [String] = {
       let canary = Array("canary0f".utf8)
       return ["canary0f"]
@@ -16,7 +16,9 @@ extension EndToEndTests {
         }
     }()
 
-    /// A log message with the token, secrets stored only on the workstation or the agent, and secrets stored nowhere.
+    /// A log message that contains the cluster token and other secrets.
+    ///
+    /// Some secrets are stored only on the workstation, some only on the agent, and some appear only in this message.
     private static let messageWithSecrets = [
       "planted", Lab.token, "canary0f-stored", "canary0f-sops", "canary0f-registry",
       "canary0f-proxy", "canary0f-s3key", "canary0f-old",
@@ -95,7 +97,7 @@ extension EndToEndTests {
         echo canary0f-old >/var/lib/helix-infra/k3s-tokens
         """)
       for (node, unit) in [("master-1", "k3s"), ("worker-1", "k3s-agent")] {
-        // journald attributes a message to the unit of its sender's cgroup.
+        // Log from the k3s cgroup, because journald uses the sender's cgroup to assign a message to a unit.
         try shell(
           node,
           """

@@ -5,7 +5,7 @@ import Testing
 extension EndToEndTests {
   @Suite("tasks without become, and logins without sudo", .long)
   struct TaskUserTests {
-    @Test("files belong to the user that Ansible would use, and facts needs no sudo")
+    @Test("creates files with the same owner as Ansible, and gathers facts without sudo")
     func fileOwners() throws {
       let lab = try Lab.acquire()
       let workingCopy = try WorkingCopy(lab)

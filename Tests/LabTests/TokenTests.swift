@@ -29,7 +29,7 @@ extension EndToEndTests {
       running.signal(SIGKILL)
       let killed = running.finish()
       try #require(isChanged && isInterrupted, "\(killed.all)")
-      // Every server stores both tokens, because one with only the old token could not restart after a crash.
+      // Every server must store both tokens. With only the old token, a server could not restart after a crash.
       for server in ["master-1", "master-2", "master-3"] {
         let kept = try lab.shell(
           server,

@@ -45,7 +45,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "resumes an SSH upgrade whose connection drops at every step, and loses no write",
+      "resumes an SSH upgrade after a dropped connection at every step",
       .long)
     func interrupted() throws {
       try freshCluster(agents: 2)
@@ -55,7 +55,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "defers and uncordons a node whose drain a PodDisruptionBudget blocks, and evicts no pod",
+      "defers a node's upgrade if a PodDisruptionBudget blocks the drain",
       .long)
     func blockedDrain() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
@@ -151,7 +151,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "a node that fails after its upgrade is rolled back, and no other is upgraded",
+      "rolls back a node that fails after its upgrade, and stops the rollout",
       .long, .injectsFault)
     func rolledBack() throws {
       try freshCluster(agents: 1)
@@ -180,7 +180,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "upgrades across two minor versions with one apply each, resumes killed runs, and loses no write",
+      "upgrades across two minor versions with one apply per version",
       .long
     )
     func acrossTwoMinorVersions() throws {

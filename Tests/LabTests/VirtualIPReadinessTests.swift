@@ -22,7 +22,7 @@ extension EndToEndTests {
       for server in Self.servers { try runChecked(server, "apt-get install -y nftables") }
     }
 
-    @Test("moves the virtual IP only to a ready server, and removes it once it is unused")
+    @Test("moves the virtual IP only to a ready server, and removes an unused virtual IP")
     func followsReadyServer() throws {
       try #require(try pollBlocking { try holders().count == 1 }, "\(logs())")
       try workingCopy.expectEmptyPlan()
@@ -61,7 +61,8 @@ extension EndToEndTests {
             try others.contains(where: isEtcdLeader) && others.allSatisfy(isReady)
           })
       }
-      // k3s exits if a long election makes its controllers lose their leases, and the address then has to move.
+      // Allow the virtual IP to move if k3s exited. A long election can make its controllers lose their leases, which
+      // terminates k3s.
       let hasExited = try lab.shell(before, process).output != pid
       #expect(try holders() == [before] || hasExited, "\(logs())")
     }
@@ -77,7 +78,8 @@ extension EndToEndTests {
 
     /// Checks that status reports the virtual IP as unreachable when its holder has lost etcd.
     ///
-    /// A keepalived check that always passes keeps the address on that server, as a load balancer might.
+    /// The test forces the keepalived check to pass, so the virtual IP stays on the broken server. A load balancer
+    /// might behave the same way.
     private func expectStatusProbesAPI() throws {
       let server = try holder()
       let healthy = try workingCopy.helix("status")
@@ -120,10 +122,10 @@ extension EndToEndTests {
       try workingCopy.expectEmptyPlan()
     }
 
-    /// Drops etcd's peer traffic on some servers, and waits afterwards until all are ready again.
+    /// Runs `body` with etcd peer traffic blocked on `servers`, then waits until all servers are ready again.
     private func withoutEtcd(_ servers: [String], _ body: () throws -> Void) throws {
       do {
-        // The rules would survive a wipe of the node.
+        // Always delete the firewall rules, because they would survive a reinstallation of the node.
         defer { for server in servers { _ = try? lab.shell(server, "nft delete table inet cut") } }
         for server in servers {
           try runChecked(
@@ -135,7 +137,8 @@ extension EndToEndTests {
         try body()
       }
       try #require(try pollBlocking { try Self.servers.allSatisfy(isReady) })
-      // A server needs two passed checks and three advertisement intervals before it could claim the address.
+      // Wait until a recovered server could claim the virtual IP. That takes two successful checks and three
+      // advertisement intervals.
       Thread.sleep(forTimeInterval: 7)
     }
 

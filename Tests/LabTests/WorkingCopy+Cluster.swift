@@ -59,7 +59,7 @@ extension WorkingCopy {
     }
   }
 
-  /// Creates a release channel in the lab's mirror that resolves to a version, and returns its URL.
+  /// Creates a release channel for `release` in the lab's mirror, and returns the channel's URL.
   func channel(to release: String) throws -> String {
     try FileManager.default.createDirectory(
       at: lab.folder.appendingPathComponent("mirror/channel/\(release)"),
@@ -110,7 +110,7 @@ extension WorkingCopy {
   func powerOn(_ server: String) throws {
     try lab.control("start", server)
     let areAllReady = try pollBlocking {
-      // The API responds before the unit is active, and a plan that is saved in between becomes stale.
+      // Wait until the unit is active. The API responds earlier, but a plan saved at that point would become stale.
       guard try lab.shell(server, "systemctl is-active k3s").status == 0 else { return false }
       let nodes = try nodes(from: server)
       return !nodes.isEmpty && nodes.allSatisfy { $0.contains(" Ready=True") }
@@ -161,7 +161,7 @@ extension WorkingCopy {
     (try? FileManager.default.contentsOfDirectory(atPath: runLogFolder.path))?.max()
   }
 
-  /// Returns the steps that the latest run log reports as started after byte `offset`, and advances `offset`.
+  /// Returns the started steps from the latest run log, reading from byte `offset` and advancing it.
   ///
   /// The result is empty while `earlier` is still the latest run log.
   private func startedSteps(after earlier: String?, offset: inout Int) -> [(
@@ -186,7 +186,9 @@ extension WorkingCopy {
     }
   }
 
-  /// Applies, and calls `onStep` whenever a step starts on a host; the run is suspended during the call.
+  /// Runs apply, and calls `onStep` whenever a step starts on a host.
+  ///
+  /// The process is suspended while `onStep` runs.
   func apply(
     _ playbook: String? = nil, onStep: (_ step: String, _ host: String) throws -> Void
   ) throws -> ProcessResult {
@@ -197,7 +199,7 @@ extension WorkingCopy {
     }
   }
 
-  /// Applies, and kills the run with SIGKILL during `step`.
+  /// Runs apply, and kills the process with SIGKILL during `step`.
   ///
   /// Once the step has started, this polls `isInProgress` until it returns true, and sends the signal shortly after.
   @discardableResult

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A copy of the released example, as a user's working directory.
+/// A temporary project directory, copied from the released example.
 final class WorkingCopy {
   let lab: Lab
   let folder = FileManager.default.temporaryDirectory
@@ -17,9 +17,9 @@ final class WorkingCopy {
     let copied = try run(exampleScript, ["--released", folder.path, lab.folder.path])
     try #require(copied.status == 0, "\(copied.all)")
     try writeSecret("k3s-token", Lab.token)
-    // The default one-minute canary watch would dominate the test time.
+    // Shorten the canary watch, because the default of one minute would dominate the test time.
     try editClusterFile { $0 = "rollout: { watch: 5s }\n" + $0 }
-    // Only tests with `Applications` need DNS.
+    // Disable CoreDNS, because only tests that use `Applications` need DNS.
     try editClusterFile { $0 = $0.replacing("disable: [", with: "disable: [coredns, ") }
   }
 
@@ -58,9 +58,10 @@ final class WorkingCopy {
     let environment = [
       // Use a separate cache, because the k3s stand-in has the same name as the official binary.
       "XDG_CACHE_HOME=\(lab.folder.path)/cache",
-      // `init` creates an age key there.
+      // Use a separate config directory, because `init` creates an age key in it.
       "XDG_CONFIG_HOME=\(lab.folder.path)/config",
-      // Ansible shares SSH connections by address, and all labs use the same addresses.
+      // Use a separate SSH control directory. Ansible reuses connections by address, and all labs have the same
+      // addresses.
       "ANSIBLE_SSH_CONTROL_PATH_DIR=\(folder.path)",
     ]
     return try RunningProcess(
@@ -97,7 +98,7 @@ final class WorkingCopy {
       try files.createDirectory(
         at: kubeconfig.deletingLastPathComponent(), withIntermediateDirectories: true)
       try files.copyItem(at: disks.appending(path: "kubeconfig"), to: kubeconfig)
-      // Copying does not preserve the file mode, which a plan would report as a change.
+      // Restore the file mode, which is lost in the copy. Otherwise, the next plan would report a change.
       try files.setAttributes([.posixPermissions: 0o600], ofItemAtPath: kubeconfig.path)
     } else {
       try lab.install(hosts)
@@ -152,7 +153,7 @@ final class WorkingCopy {
     try Dictionary(uniqueKeysWithValues: hosts.map { ($0, try lab.shell($0, command).output) })
   }
 
-  /// Runs a kubectl command that must succeed on the first server, and returns its output.
+  /// Runs kubectl on the first server, requires it to succeed, and returns the output.
   @discardableResult
   func kubectl(_ arguments: String) throws -> String {
     let result = try lab.shell("master-1", "k3s kubectl \(arguments)")
@@ -160,12 +161,16 @@ final class WorkingCopy {
     return result.output
   }
 
-  /// Returns the UID and the pod network of each Node, which change if it is deleted and registers again.
+  /// Returns the UID and pod CIDR of each Node.
+  ///
+  /// These values change if a Node is deleted and registers again.
   func nodeIdentities() throws -> String {
     try kubectl("get nodes -o jsonpath='{.items[*].metadata.uid} {.items[*].spec.podCIDR}'")
   }
 
-  /// The server that tests query by default; master-2 if it exists, because most tests disrupt master-1.
+  /// The server that tests query by default.
+  ///
+  /// master-2 is preferred, because most tests disrupt master-1.
   var queryServer: String { size.servers > 1 ? "master-2" : "master-1" }
 
   /// Returns a cache key for the cluster, derived from the inventory and the build time of helix-infra.
@@ -191,7 +196,9 @@ final class WorkingCopy {
     try Data(text.utf8).write(to: file)
   }
 
-  /// Runs Python assertions, in which `load` reads a JSON file from the working copy.
+  /// Runs Python assertions.
+  ///
+  /// The assertions can call `load` to read a JSON file from the working copy.
   func assertInPython(_ assertions: String) throws {
     let program = """
       import json, jsonschema

@@ -2,7 +2,7 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Changes that leave a node Ready but harm its pods, and pod failures that are unrelated to a change.
+/// Tests changes that break pods while the node stays Ready, and pod failures unrelated to any change.
 extension EndToEndTests {
   @Suite("workload health checks during rollouts")
   struct WorkloadRollbackTests {
@@ -48,7 +48,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "a slow pod, a crash loop, a rolling Deployment and a failing check cause no rollback", .long)
+      "does not roll back because of pod or check failures unrelated to the change", .long)
     func ignoresUnrelatedFailures() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
       try workingCopy.newCluster()
@@ -68,7 +68,8 @@ extension EndToEndTests {
       let isActivated = try pollBlocking {
         try lab.shell("worker-1", "grep -q max-pods /etc/rancher/k3s/config.yaml").status == 0
       }
-      // Keep the slow pod unready for longer than the canary watch and the wait for node pressure conditions.
+      // Keep the slow pod unready for 75 seconds. That outlasts the canary watch and the wait for node pressure
+      // conditions.
       _ = try lab.shell(
         "worker-1",
         """
@@ -98,7 +99,7 @@ extension EndToEndTests {
     }
 
     @Test(
-      "with another network plugin, a node that is no longer Ready is rolled back", .long,
+      "rolls back a node that becomes NotReady with a third-party network plugin", .long,
       .injectsFault)
     func notReadyWithOtherNetwork() throws {
       try workingCopy.writeInventory(servers: 1, agents: 1)
@@ -115,7 +116,9 @@ extension EndToEndTests {
       try expectRollback(of: "worker-1", quoting: /worker-1 is no longer Ready/)
     }
 
-    /// Applies, and expects that only `node` restarts, its config is rolled back, and no pressure condition remains.
+    /// Runs apply, and expects the change to be rolled back on `node`.
+    ///
+    /// No other node may restart, and no pressure condition may remain.
     private func expectRollback(of node: String, quoting evidence: Regex<Substring>) throws {
       let starts = "systemctl show -p ActiveEnterTimestampMonotonic k3s k3s-agent"
       let config = "cat /etc/rancher/k3s/config.yaml"

@@ -39,7 +39,7 @@ package func awkwardTexts(
 }
 
 private let awkwardParts = [
-  // Quotation marks, alone and with combining marks that merge with them into one `Character`.
+  // Quotation marks, with and without a combining mark. A quote and a combining mark form a single `Character`.
   "'", "\"", "`", "'\u{301}", "'\u{FE0F}", "'\u{200D}", "'\u{E31}", "\"\u{5B0}", "\\\u{301}",
   "$(touch odd)", "`touch odd`", "$HOME", "${x}", "\\", "\\n", "%s", "%", "!", "*", "?", "~", "&",
   ";",

@@ -1,7 +1,7 @@
 import Foundation
 package import Testing
 
-/// Returns a component's directory; nil until `Tests/Lab/components` has downloaded it.
+/// Returns the directory of a component downloaded by `Tests/Lab/components`, or nil if it is missing.
 package func component(_ name: String) -> String? {
   let script = repository.appending(path: "Tests/Lab/components").path
   guard let result = try? run(script, ["--cached", name]), result.status == 0 else { return nil }

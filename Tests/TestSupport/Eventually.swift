@@ -15,7 +15,8 @@ package func eventually(_ condition: () async throws -> Bool) async rethrows -> 
 
 /// Blocks the thread until the condition is true; returns false after a timeout.
 ///
-/// A slow check, such as one that starts processes, gets a longer pause so that it does not starve the awaited work.
+/// If the condition is slow to evaluate, for example because it starts processes, the poll interval increases. This
+/// leaves CPU time for the operation under test.
 package func pollBlocking(until condition: () throws -> Bool) rethrows -> Bool {
   var left = Double(maxPolls) * pause
   while left > 0 {

@@ -2,8 +2,8 @@
 package enum ExpectScript {
   /// Returns python3 arguments that run a command in a pseudo-terminal.
   ///
-  /// The script prints the terminal output and the exit status. It first prints `mute` if terminal echo was off after
-  /// the command wrote `echoed`.
+  /// The script prints the terminal output and the exit status. If the command has printed the word `echoed` and
+  /// terminal echo is still off, the script first prints `mute`.
   package static func arguments(
     typing answer: String, at prompt: String, into command: [String]
   ) -> [String] {

@@ -1,6 +1,8 @@
 package import Foundation
 
-/// Runs the fake Linode API in `Tests/Doubles/LinodeAPI` until deinitialization; its state survives server restarts.
+/// A fake Linode API server, from `Tests/Doubles/LinodeAPI`.
+///
+/// The server runs until this object is deinitialized, and keeps its state across restarts.
 package final class FakeLinode {
   package static let token = "linode-token-of-the-tests"
   private static let folder = URL(fileURLWithPath: #filePath)
@@ -11,9 +13,10 @@ package final class FakeLinode {
   private var process = Process()
   private let isChecking: Bool
 
-  /// Starts the server with a new account that has the firewall of the cluster `helix`.
+  /// Starts the server with a new account, which already has a firewall for the cluster `helix`.
   ///
-  /// `checking` validates each request against the schema in `PublicData.linode`, which takes seconds to load.
+  /// If `checking` is true, each request is validated against the schema in `PublicData.linode`. Loading the schema
+  /// takes several seconds.
   package init(checking: Bool = false) throws {
     isChecking = checking
     state = FileManager.default.temporaryDirectory
@@ -53,13 +56,17 @@ package final class FakeLinode {
     try Data(setting.utf8).write(to: state.appending(path: "interfaces"))
   }
 
-  /// The label, interface generation and firewall of each created machine: `burst-1 linode helix-helix`.
+  /// One line per created machine, with its label, interface generation and firewall.
+  ///
+  /// For example: `burst-1 linode helix-helix`.
   package var interfaces: [String] {
     let text = try? String(contentsOf: state.appending(path: "interfaces-log"), encoding: .utf8)
     return (text ?? "").split(separator: "\n").map(String.init)
   }
 
-  /// Disables all firewalls; the fake restarts, and has a new address afterwards.
+  /// Disables all firewalls.
+  ///
+  /// This restarts the server, which changes `address`.
   package func disableFirewalls() throws {
     kill()
     let file = state.appending(path: "state.json")
@@ -69,7 +76,7 @@ package final class FakeLinode {
     try start()
   }
 
-  /// The requests so far: `GET linode/instances page=1`.
+  /// The requests received so far, such as `GET linode/instances page=1`.
   package var requests: [String] {
     let text = try? String(contentsOf: state.appending(path: "log"), encoding: .utf8)
     return (text ?? "").split(separator: "\n").map(String.init)
@@ -84,7 +91,9 @@ package final class FakeLinode {
   /// The path of a `helix-autoscaler` configuration with one pool, `burst`, of up to four machines.
   package static let configuration = folder.appending(path: "config").path
 
-  /// The environment of a server whose k3s sees the machines of this fake as nodes.
+  /// Environment variables that select this API and a fake k3s.
+  ///
+  /// The fake k3s reports the API's machines as nodes.
   package var environment: [String: String] {
     [
       "PATH": "\(Self.folder.appending(path: "bin").path):/usr/bin:/bin", "LINODE_URL": address,
@@ -92,7 +101,7 @@ package final class FakeLinode {
     ]
   }
 
-  /// The labels of all machines, in order.
+  /// The sorted labels of all machines.
   package var machines: [String] {
     struct State: Decodable {
       struct Instance: Decodable { let label: String }

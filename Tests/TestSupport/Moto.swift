@@ -1,6 +1,8 @@
 import Foundation
 
-/// Runs moto, a mock AWS server, for the real aws CLI; its state is discarded when it exits.
+/// Runs moto, a mock AWS server that works with the real aws CLI.
+///
+/// The server's state is discarded on exit.
 package final class Moto {
   private let endpoint: String
   private let folder: ScratchFolder
@@ -42,7 +44,7 @@ package final class Moto {
 
   /// Returns a complete environment that isolates a program from real AWS.
   ///
-  /// Requests go only to loopback; without moto, nothing listens on the endpoint.
+  /// Requests go only to the loopback interface. If `moto` is nil, the endpoint is a closed port.
   package static func environment(home: String, _ moto: Moto? = nil) -> [String: String] {
     ProcessInfo.processInfo.environment.filter { !$0.key.hasPrefix("AWS_") }
       .merging(moto?.environment ?? settings("http://127.0.0.1:9")) { $1 }

@@ -1,8 +1,10 @@
 import Foundation
 
-/// Repeatedly scans the arguments and environments of all local processes, including the nodes', for given strings.
+/// Repeatedly searches the arguments and environments of all local processes for the given strings.
+///
+/// Processes on lab nodes are included.
 package final class ProcessWatch: @unchecked Sendable {
-  // Only the scanning thread writes `matches` and `scanCount`, and they are read after it has exited.
+  // Only the scanning thread writes `matches` and `scanCount`. Callers read them after that thread has exited.
   package private(set) var matches: [String] = []
   package private(set) var scanCount = 0
   private let stopSignal = NSLock()
@@ -25,7 +27,9 @@ package final class ProcessWatch: @unchecked Sendable {
     done.wait()
   }
 
-  /// Scans once, using system calls because a scan with Foundation is too slow to catch most processes.
+  /// Scans all processes once.
+  ///
+  /// This uses system calls directly, because Foundation is too slow to catch most processes before they exit.
   private func scan(for canaries: [String]) {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
     withUnsafeTemporaryAllocation(byteCount: 4 << 20, alignment: 1) { buffer in

@@ -1,7 +1,9 @@
 package import Foundation
 package import Testing
 
-/// Test files that other projects publish, which are not committed; CONTRIBUTING.md lists their sources.
+/// Test files published by other projects.
+///
+/// The files are not committed to this repository. CONTRIBUTING.md lists their sources.
 package enum PublicData: String, Sendable {
   case age = "age/testdata"
   case linode = "linode/split-4.208.1"

@@ -1,6 +1,6 @@
 /// Generates a playbook of random file tasks that Ansible can run in order.
 package struct RandomFiles {
-  /// The files that the playbook needs, by path relative to its directory.
+  /// The source files for the playbook, keyed by path relative to the playbook's directory.
   package static let sources = [
     "files/one.conf": "one\n", "files/tree/top": "top\r\n", "files/tree/sub/leaf": "",
     "templates/plain": "a\r\nb\r\n", "templates/sum": "{# c #}\r\n{{ 1 + 1 }}\r\n\r\n",
@@ -22,7 +22,9 @@ package struct RandomFiles {
   private let texts: [String]
   private var folders: [String]
   private var files: [String] = []
-  /// The paths whose mode a task has set; tasks that set different modes on one path cannot run natively.
+  /// The paths whose mode has already been set by a task.
+  ///
+  /// The native engine cannot run tasks that set different modes on the same path.
   private var pathsWithMode: Set<String> = []
   private var tasks: [String] = []
   private var commands: [String]
@@ -38,7 +40,7 @@ package struct RandomFiles {
     while tasks.count < count { if let task = task() { tasks.append(task) } }
   }
 
-  /// The script that creates the paths that exist before the playbook runs.
+  /// A script that creates the initial files and directories for the playbook.
   package var setup: String { commands.joined(separator: " &&\n") + "\n" }
 
   package var playbook: String {

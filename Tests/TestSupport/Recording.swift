@@ -4,7 +4,9 @@ package import Testing
 /// Whether tests rewrite their golden files (`HELIX_RECORD=1`).
 package let isRecording = ProcessInfo.processInfo.environment["HELIX_RECORD"] == "1"
 
-/// Compares text with a golden file, byte for byte; `HELIX_RECORD=1` rewrites the file and still fails.
+/// Compares text with a golden file, byte for byte.
+///
+/// With `HELIX_RECORD=1`, the file is rewritten and the test fails.
 package func expectRecorded(
   _ text: String, at file: URL, sourceLocation: SourceLocation = #_sourceLocation
 ) throws {

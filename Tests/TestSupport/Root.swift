@@ -1,14 +1,15 @@
 import Foundation
 package import Testing
 
-/// The prefix that runs a command as root: empty for root, and `unshare` with a user namespace for other users.
+/// The command prefix for running a program as root.
 ///
-/// It is nil where the system denies user namespaces, as Ubuntu 24.04 and most containers do.
-/// Root in a user namespace owns the user's files, and cannot give a file to another user.
+/// The prefix is empty if the user is already root. Otherwise, it runs `unshare` with a user namespace. It is nil if
+/// the system denies user namespaces, as Ubuntu 24.04 and most containers do. In a user namespace, root owns the user's
+/// files but cannot change their owner.
 package let rootPrefix: [String]? = {
   guard geteuid() != 0 else { return [] }
   let unshare = ["/usr/bin/unshare", "--map-root-user"]
-  // AppArmor can allow the namespace and deny its capabilities, so the probe uses them.
+  // Probe with privileged operations, because AppArmor may allow the namespace but deny its capabilities.
   let probe = ["--mount", "--net", "--pid", "--fork", "--mount-proc", "true"]
   return (try? run(unshare[0], unshare.dropFirst() + probe))?.status == 0 ? unshare : nil
 }()
@@ -27,7 +28,7 @@ package func unshare(_ arguments: [String]) throws -> ProcessResult {
 }
 
 extension Trait where Self == ConditionTrait {
-  /// Enables a test only if it can act as root, to create root-owned files or to mount.
+  /// Enables a test only if it can run commands as root, for example to create root-owned files or mounts.
   package static var needsRootOrUserNamespace: Self {
     .enabled(if: rootPrefix != nil, "needs root or an unprivileged user namespace")
   }

@@ -34,7 +34,7 @@ package final class RunningProcess {
       .appendingPathComponent("helix-running-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     try Data(input.utf8).write(to: folder.appendingPathComponent("input"))
-    // posix_spawn has no portable way to change the directory, so a shell does it; exec keeps the PID.
+    // Change the directory in a shell, because posix_spawn has no portable way to do so. `exec` preserves the PID.
     let changeDirectory =
       workingFolder.map { ["/bin/sh", "-c", #"cd "$0" && exec "$@""#, $0.path] } ?? []
     pid = try Self.spawn(

@@ -1,20 +1,28 @@
 package import HelixModel
 
-/// A public key or passphrase that a file key is wrapped for; see the age specification, "Recipient stanza".
+/// A public key or passphrase used to encrypt a file key.
+///
+/// See the age specification, "Recipient stanza".
 package protocol AgeRecipient: Sendable {
   /// The text form, such as `age1…` or `ssh-ed25519 AAAA…`; empty for a passphrase.
   var text: String { get }
-  /// Labels that all recipients of a file must share, so that a weaker recipient type cannot weaken the encryption.
+  /// Labels that must be identical for all recipients of a file.
+  ///
+  /// This prevents mixing a strong recipient type with a weaker type.
   var labels: Set<String> { get }
   /// - Throws: an `AgeProblem` if the key cannot be wrapped for this recipient.
   func wrap(_ fileKey: AgeFileKey) throws(AgeProblem) -> AgeStanza
 }
 
-/// A private key or passphrase that decrypts files, and whose description never includes the secret.
+/// A private key or passphrase that decrypts files.
+///
+/// The description of an identity never includes the secret.
 package protocol AgeIdentity: Sendable, CustomStringConvertible, CustomReflectable {
   /// The corresponding recipients in text form; empty for a passphrase.
   var recipients: [String] { get }
-  /// Whether the identity may prompt for a passphrase, in which case it is tried last.
+  /// Whether the identity may prompt for a passphrase.
+  ///
+  /// Identities that may prompt are tried last.
   var mayPrompt: Bool { get }
   /// The identity as a line of an age key file; nil if it has no such encoding.
   var keyText: SecretValue? { get }
@@ -30,7 +38,9 @@ extension AgeIdentity {
   package var customMirror: Mirror { Mirror(self, children: []) }
 }
 
-/// Prompts for a passphrase, showing its purpose, and returns nil if none is entered.
+/// Prompts for a passphrase, and returns nil if the user enters nothing.
+///
+/// The prompt includes `purpose`.
 package typealias AgePassphrase = @Sendable (_ purpose: String) -> SecretValue?
 
 /// An encryption or decryption error, classified as in the age test vectors.
@@ -42,7 +52,9 @@ package enum AgeProblem: Error, Hashable, Sendable {
   /// No identity matches the file's recipients.
   case noMatch
   case hmac
-  /// The payload is corrupt or truncated; any plaintext already written was authenticated.
+  /// The payload is corrupt or truncated.
+  ///
+  /// Any plaintext written before the error has passed authentication.
   case payload(String)
   /// A recipient or identity is invalid, or the recipient types cannot be combined.
   case key(String)

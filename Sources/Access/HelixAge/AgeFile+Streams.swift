@@ -106,7 +106,8 @@ extension AgeFile {
   private static func key(
     of header: AgeHeader, with identities: [any AgeIdentity]
   ) throws(AgeProblem) -> AgeFileKey {
-    // A passphrase also authenticates the sender. A second recipient would break that guarantee.
+    // Require a passphrase to be the only recipient. A passphrase also authenticates the sender, and a second recipient
+    // would break that guarantee.
     guard header.stanzas.count == 1 || !header.stanzas.contains(where: { $0.type == "scrypt" })
     else { throw .header("a passphrase must be the file's only recipient") }
     let ordered = identities.filter { !$0.mayPrompt } + identities.filter(\.mayPrompt)
@@ -142,7 +143,7 @@ extension AgeFile {
     return outcome
   }
 
-  /// An encrypted chunk and the state of the input after it.
+  /// An encrypted chunk, with the state of the input stream after the chunk was read.
   private struct EncryptedChunk {
     let memory: UnsafeMutableRawBufferPointer
     let number: UInt64
@@ -150,7 +151,9 @@ extension AgeFile {
 
     private var isFull: Bool { memory.count == Payload.noncePrefixSize + Payload.sealedSize }
 
-    /// Decrypts the chunk, returning the plaintext if it is authentic and any error in or after the chunk.
+    /// Decrypts the chunk and returns the plaintext, which is nil if authentication fails.
+    ///
+    /// Also returns any error found in the chunk or directly after it.
     func open(_ payload: Payload) -> (Data?, (any Error)?) {
       let damaged = AgeProblem.payload("the payload failed authentication")
       switch ending {

@@ -66,7 +66,9 @@ package enum AgeFile {
     try decrypt(BufferedReader(source), size: nil, to: sink, with: identities, form: form)
   }
 
-  /// Returns the header stanzas of an in-memory file, which identify the recipient types.
+  /// Returns the header stanzas of an in-memory file.
+  ///
+  /// The stanzas identify the recipient types.
   package static func stanzas(of file: [UInt8]) throws(AgeProblem) -> [AgeStanza] {
     var stanzas: [AgeStanza] = []
     try withTypedError {
@@ -84,7 +86,7 @@ package enum AgeFile {
     } catch let problem as AgeProblem {
       throw problem
     } catch {
-      // Unreachable: only the ciphers throw other errors, for invalid lengths or keys.
+      // This is unreachable. Other errors come only from the ciphers, and only if a length or key is invalid.
       throw .payload("\(error)")
     }
   }

@@ -1,7 +1,9 @@
 private import Glibc
 
 // @unchecked: the buffer is written only during initialization, before the instance is shared.
-/// A buffer for key material that is wiped on deallocation and hidden from descriptions and reflection.
+/// A buffer for key material.
+///
+/// The contents are wiped on deallocation, and never appear in descriptions or reflection.
 package final class AgeSecret: @unchecked Sendable {
   private let memory: UnsafeMutableRawBufferPointer
 

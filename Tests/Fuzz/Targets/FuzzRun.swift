@@ -8,7 +8,9 @@ package struct FuzzRun: Sendable {
     package let description: String
   }
 
-  /// The memory growth allowed per input, in addition to ten times the input's size.
+  /// The fixed part of the memory growth limit.
+  ///
+  /// The limit for an input is this allowance plus ten times the input's size.
   static let memoryAllowance = 66 << 20
   private static let batch = 64
 
@@ -64,7 +66,9 @@ package struct FuzzRun: Sendable {
 
 /// Detects an input that makes a parser hang.
 package final class Watchdog: Sendable {
-  /// Thousands of times the normal parse time, to avoid false positives on a busy machine.
+  /// The default timeout per input.
+  ///
+  /// It is thousands of times the normal parse time, to avoid false positives on a busy machine.
   package static let defaultTimeout = Duration.seconds(20)
 
   private let timeout: Duration

@@ -3,9 +3,13 @@ import Foundation
 /// A parser of untrusted input, with its seed corpus.
 package struct FuzzTarget: Sendable {
   package let name: String
-  /// Format-specific tokens to insert, which are more effective than random bytes.
+  /// Format-specific tokens that the mutator inserts.
+  ///
+  /// These tokens are more effective than random bytes.
   package let words: [String]
-  /// Parses one input, and must not crash if it is invalid.
+  /// Parses one input.
+  ///
+  /// The closure must not crash on invalid input.
   package let read: @Sendable ([UInt8]) -> Void
 
   package init(

@@ -28,7 +28,9 @@ package struct MemoryMeter: GrowthMeter {
     return max(0, peak() - before)
   }
 
-  /// Whether memory growth is measurable on this system; otherwise excessive use would go undetected.
+  /// Whether memory growth can be measured on this system.
+  ///
+  /// Without measurements, excessive memory use would go undetected.
   package var isSupported: Bool {
     let size = 64 << 20
     return growth {

@@ -1,6 +1,8 @@
 import TestSupport
 
-/// Generates inputs from a corpus, deterministically for each input number.
+/// Generates mutated inputs from a corpus.
+///
+/// The same seed and input number always produce the same input.
 package struct Mutator: Sendable {
   private static let maxBytes = 1 << 16
 

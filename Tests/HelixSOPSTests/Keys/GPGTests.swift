@@ -10,7 +10,9 @@ final class PGPHome {
   let fingerprint: String
   private let folder: URL
 
-  /// Generates a key in a directory whose path is short enough for the agent's socket.
+  /// Generates a key in a new directory.
+  ///
+  /// The directory path must be short enough for the gpg-agent socket.
   init() throws {
     folder = URL(fileURLWithPath: "/tmp/hx-\(UInt32.random(in: 0 ... .max))")
     try FileManager.default.createDirectory(

@@ -54,7 +54,7 @@ struct OperationTests {
       let value = after.values.first { $0.place.steps == place }
       #expect(value?.value == .text(Array("new".utf8)), "\(place.sopsPath)")
       let lines = changedLines(bytes, changed).filter { !$0.contains("mac") }
-      // Each new map adds a line, and in JSON another line for its closing brace.
+      // Allow one extra line for each new map, plus one line for its closing brace in JSON.
       #expect(lines.count <= max(2, 2 * place.count - 1), "\(lines)")
       #expect(!String(decoding: changed, as: UTF8.self).contains("new\"\n"))
     }
@@ -131,7 +131,7 @@ struct OperationTests {
   }
 
   @Test(
-    "rejects input that cannot be encrypted with the same exit status as SOPS",
+    "uses the same exit status as SOPS when the input cannot be encrypted",
     arguments: [
       ("", 92), (" \n", 92), ("a: 1\nsops:\n  mac: x\n", 203), ("a_unencrypted: 1\n", 23),
       ("a: ''\nb: null\n", 23), ("a: 1\nb: !x 2\n", 23), ("a: [\n", 1),
@@ -153,13 +153,14 @@ struct OperationTests {
     }
   }
 
-  @Test("decrypts but refuses to modify a file whose pattern is invalid")
+  @Test("treats a file with an invalid pattern as read-only")
   func badRuleInFile() throws {
     let key = try TestKey(seed: 1)
     let bytes = try key.encrypt("a: 1\nb_unencrypted: 2\n", .yaml)
     let text = String(decoding: bytes, as: UTF8.self)
       .replacing("unencrypted_suffix: _unencrypted", with: "unencrypted_regex: '(?=x)'")
-    // The invalid pattern never matches, so every value must be encrypted, but `b_unencrypted` is not.
+    // Decryption fails because `b_unencrypted` is plaintext. The invalid pattern never matches, so the rule requires
+    // every value to be encrypted.
     let problem = #expect(throws: SOPSProblem.self) { try key.open(Array(text.utf8), .yaml) }
     #expect(problem?.exitCode == 25)
     let whole = String(decoding: try key.encrypt("a: 1\n", .yaml), as: UTF8.self)

@@ -31,7 +31,7 @@ struct PublishedFile: Decodable, Sendable, CustomTestStringConvertible {
   /// The expected exit status.
   var status: Int32 {
     switch file {
-    // Deliberate difference: accept the unquoted timestamp that SOPS before 3.13 and other tools write.
+    // Unlike SOPS, deliberately accept an unquoted timestamp. Other tools, and SOPS before 3.13, write it unquoted.
     case "negative/lastmodified-unquoted.yaml": 0
     default: expect_exit ?? expect.flatMap { Int32($0.dropFirst("fail:".count)) } ?? 0
     }
@@ -90,7 +90,7 @@ struct CanonicalValue: Equatable {
   let bytes: [UInt8]?
 }
 
-@Suite("published files", .needsPublicData(.sops))
+@Suite("SOPS files published by other projects", .needsPublicData(.sops))
 struct PublishedFilesTests {
   @Test(
     "decrypts or rejects each file as SOPS does", arguments: PublishedFile.good + PublishedFile.bad)

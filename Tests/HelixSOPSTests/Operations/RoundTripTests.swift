@@ -122,7 +122,7 @@ struct RuleCase: Sendable {
 @Suite("encryption round trips")
 struct RoundTripTests {
   @Test(
-    "restores the original bytes and leaves lines without secrets unchanged",
+    "restores the original bytes and changes only the lines that contain secrets",
     arguments: SOPSFormat.allCases, 0..<tries(40))
   func roundTrip(format: SOPSFormat, seed: Int) throws {
     let key = try TestKey(seed: 1)
@@ -155,7 +155,7 @@ struct RoundTripTests {
     arguments: SOPSFormat.allCases, 0..<tries(20))
   func edit(format: SOPSFormat, seed: Int) throws {
     let key = try TestKey(seed: 1)
-    // Every generated document gets a value that is encrypted and a value that is edited.
+    // Prepend a known value, so that every generated document has something to encrypt and to edit.
     let generated = GeneratedText.make(format, seed: UInt64(seed))
     let plain =
       switch format {

@@ -115,7 +115,9 @@ struct SOPSOracleTests {
       "args:\n  # what it\n  #\n  # does\n  - -v\n",
     ] + (0..<12).map { CommentedYAML.make(seed: $0) }
 
-  /// Returns the values, then the comments, which are sorted because parsers place them differently.
+  /// Returns the values followed by the comments.
+  ///
+  /// The comments are sorted, because parsers put them in different positions.
   private func content(_ text: String) throws -> [String] {
     let parsed = try SOPSText.parse(text)
     return parsed.typedValues
@@ -126,7 +128,7 @@ struct SOPSOracleTests {
   }
 
   @Test(
-    "sops decrypts files that helix-infra encrypted and modified, including comments",
+    "sops decrypts the values and comments written by helix-infra",
     arguments: texts.indices)
   func sopsDecryptsOurFiles(index: Int) throws {
     let text = Self.texts[index]
@@ -140,7 +142,7 @@ struct SOPSOracleTests {
   }
 
   @Test(
-    "decrypts files that sops encrypted and modified, preserving integers",
+    "decrypts files written by sops and preserves their integers",
     arguments: [0, 1, 3, 5, 8])
   func decryptsSOPSFiles(index: Int) throws {
     let text = Self.texts[index]

@@ -7,7 +7,7 @@ import Testing
 
 private let program = ProcessInfo.processInfo.environment["HELIX_ORACLES"].map { "\($0)/bin/sops" }
 
-/// Encrypts generated files with both sops and helix-infra, and decrypts each result with both.
+/// Encrypts generated files with sops and with helix-infra, then decrypts every result with both tools.
 @Suite(
   "differential tests against sops",
   .enabled(if: program != nil, "sops is not in $HELIX_ORACLES/bin"))
@@ -48,7 +48,7 @@ struct SOPSProgramTests {
       let opened = try ["theirs.yaml", "ours.yaml"].map {
         try sops("decrypt", "--output-type", "json", $0)
       }
-      // JSON has no infinity.
+      // Compare the exit statuses instead of requiring success, because JSON output fails for infinite numbers.
       #expect(opened[0].status == opened[1].status, "\(text)\n\(opened.map(\.all))")
       #expect(opened[0].output == opened[1].output, "\(text)")
       let found = try [Array(theirs.output.utf8), encrypted].map { bytes in
@@ -71,7 +71,7 @@ private enum RandomYAML {
   ]
 
   static func document(_ random: inout SeededGenerator) -> String {
-    // helix-infra rejects a document with nothing to encrypt.
+    // Always include a secret, because helix-infra rejects a document with nothing to encrypt.
     "secret: x\n" + mapping(depth: 0, indent: "", &random)
   }
 

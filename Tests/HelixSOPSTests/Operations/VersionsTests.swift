@@ -7,7 +7,9 @@ import Testing
 
 private let folder = repository.appendingPathComponent("Tests/HelixSOPSTests/Fixtures/Versions")
 
-/// Loads the expected values of the fixtures, which Reference/make_versions.py generates for each SOPS version.
+/// Loads the expected values of the fixtures.
+///
+/// Reference/make_versions.py generates the fixtures for each SOPS version.
 private func values() throws -> [String: [[String]]] {
   let data = try Data(contentsOf: folder.appendingPathComponent("values.json"))
   return try JSONDecoder().decode([String: [[String]]].self, from: data)
@@ -85,7 +87,7 @@ struct VersionsTests {
     }
   }
 
-  /// SOPS stores a comment in a list as a separate item, and a list in `3.12.yaml` starts with such a comment.
+  /// The list in `3.12.yaml` starts with a comment, which SOPS stores as a separate list item.
   @Test("list indices skip encrypted comments when reading and writing")
   func listItems() throws {
     var document = try document("3.12.yaml")

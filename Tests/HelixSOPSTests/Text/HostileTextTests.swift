@@ -102,7 +102,7 @@ struct HostileTextTests {
     }
   }
 
-  @Test("nested aliases do not expand without limit")
+  @Test("rejects aliases that expand exponentially")
   func billionLaughs() {
     var text = "a0: &a0 [x, x]\n"
     for number in 1..<60 {

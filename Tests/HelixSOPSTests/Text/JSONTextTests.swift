@@ -77,7 +77,7 @@ struct JSONTextTests {
     }
   }
 
-  @Test("generated text is read back unchanged")
+  @Test("round-trips random Unicode strings")
   func strings() throws {
     var random = SeededGenerator(seed: 5)
     for _ in 0..<500 {

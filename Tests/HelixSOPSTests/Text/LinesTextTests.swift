@@ -96,14 +96,14 @@ struct LinesTextTests {
     #expect(text.items[2].comments == [Array("one\n# two".utf8)])
   }
 
-  @Test("excludes an inline INI comment from the value and preserves it")
+  @Test("preserves an inline INI comment without treating it as part of the value")
   func iniInline() throws {
     let text = try SOPSText.parse("c = a ; b\n", .ini)
     #expect(text.items.map(\.value) == [.text([0x61])])
     #expect(try text.replacing([0: .ciphertext("ENC[1]")], keeping: nil) == "c = ENC[1] ; b\n")
   }
 
-  @Test("visits an INI comment after the key that follows it, as SOPS does")
+  @Test("orders an INI comment after its key, as SOPS does")
   func iniComments() throws {
     let text = try SOPSText.parse("[s]\n; c\na = 1\nb = 2\n", .ini)
     #expect(text.items.map(\.value) == [.text([0x31]), .comment([0x63]), .text([0x32])])
@@ -114,7 +114,7 @@ struct LinesTextTests {
   }
 
   @Test(
-    "INI values get the quotes that go-ini needs",
+    "quotes INI values as go-ini requires",
     arguments: [
       ("a = x\n", "y z", "a = y z\n"), ("a = \"x\"\n", "y", "a = \"y\"\n"),
       ("a = x\n", "y;z", "a = `y;z`\n"),

@@ -21,7 +21,7 @@ struct TextPathTests {
     return result
   }
 
-  @Test("extracts strings verbatim, and maps and lists as separate documents")
+  @Test("extracts strings verbatim and collections as separate documents")
   func excerpts() throws {
     let text =
       "a:\n  b: \"x\\ny\"\n  # c\n  d:\n    - 1\n    - e: |\n        two\n  f: {g: 1}\nh: true\n"

@@ -26,7 +26,9 @@ struct TextReplacingTests {
     }
   }
 
-  @Test("generated YAML is encrypted and decrypts to the same values", arguments: 0..<tries(6))
+  @Test(
+    "preserves the values of random YAML through encryption and decryption", arguments: 0..<tries(6)
+  )
   func roundTrip(block: Int) throws {
     for number in 0..<60 {
       let seed = UInt64(200_000 + block * 1000 + number)
@@ -98,7 +100,7 @@ struct TextReplacingTests {
 }
 
 extension SOPSText {
-  /// The bytes outside of the items that edits replace.
+  /// Returns the text with the edited items removed.
   func untouched(but edits: [Int: Replacement]) -> String {
     guard case .tree(let body) = body else { return "" }
     let layout = TextLayout(bytes)
@@ -128,7 +130,8 @@ extension SOPSText {
       result += String(decoding: bytes[position..<range.lowerBound], as: UTF8.self) + "‹›"
       position = range.upperBound
     }
-    // Drop the markers, because a block scalar has two removed ranges and its replacement has one.
+    // Remove the markers, because their count can differ. A block scalar leaves two markers, but its replacement leaves
+    // only one.
     return (result + String(decoding: bytes[position...], as: UTF8.self))
       .replacing("‹›", with: "")
   }

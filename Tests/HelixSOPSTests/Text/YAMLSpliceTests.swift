@@ -49,7 +49,7 @@ struct YAMLSpliceTests {
     #expect(try edit(text, [:]) == text)
   }
 
-  @Test("rejects changes to an aliased map, through the anchor or the alias")
+  @Test("rejects changes to a map that has an alias")
   func containerAliases() throws {
     let text = "a: &n\n  x: 1\nb: *n\nc: 2\n"
     #expect(
@@ -59,7 +59,7 @@ struct YAMLSpliceTests {
     #expect(try edit(text, [2: sealed]) == "a: &n\n  x: 1\nb: *n\nc: ENC[x,data:y]\n")
   }
 
-  @Test("values are written so that they keep their type")
+  @Test("preserves the type of each written value")
   func preservesTypes() throws {
     let text = "a: ENC[1]\nb: 'ENC[2]'\nc: \"ENC[3]\"\nd: [\"ENC[4]\"]\n"
     let edits: [Int: Replacement] = [
@@ -137,7 +137,7 @@ struct YAMLSpliceTests {
 
     """
 
-  @Test("metadata is written as SOPS 3.13 writes it, in every document")
+  @Test("appends metadata to every document in the SOPS 3.13 layout")
   func appending() throws {
     #expect(try edit("a: 1\n", [:], Self.block) == "a: 1\n" + Self.written)
     #expect(

@@ -2,7 +2,9 @@ import Testing
 
 @testable import HelixSOPS
 
-/// A deterministic generator for reproducible tests, whose outputs do not repeat.
+/// A deterministic random number generator for reproducible tests.
+///
+/// It never returns the same value twice.
 struct SplitMixGenerator: RandomNumberGenerator {
   private var state: UInt64
 

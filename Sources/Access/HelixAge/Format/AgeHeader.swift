@@ -14,7 +14,7 @@ struct AgeHeader: Sendable {
   private static let maxStanzas = 1 << 16
   static let bodyColumns = 64
 
-  /// A header for a new file.
+  /// Creates the header for a new file.
   init(_ stanzas: [AgeStanza], key: AgeFileKey) {
     authenticatedBytes = Self.versionLine
     for stanza in stanzas { stanza.append(to: &authenticatedBytes) }
@@ -69,7 +69,7 @@ struct AgeHeader: Sendable {
     }
   }
 
-  /// Reads a line that the MAC covers.
+  /// Reads a line and appends it to `authenticatedBytes`.
   private mutating func takeLine<Result>(
     _ reader: BufferedReader, _ read: (UnsafeRawBufferPointer) -> Result
   ) throws -> Result {
@@ -114,7 +114,7 @@ extension AgeStanza {
     header += Array("-> \(([type] + arguments).joined(separator: " "))\n".utf8)
     let text = Array(Base64.encode(body, isPadded: false).utf8)
     var rest = text[...]
-    // A body must end with a short line, so an empty line follows a full last line.
+    // If the last line is full, add an empty line. The format requires a body to end with a short line.
     repeat {
       header += rest.prefix(AgeHeader.bodyColumns)
       header.append(0x0a)
@@ -138,7 +138,7 @@ package struct AgeStanza: Hashable, Sendable {
 }
 
 extension [AgeStanza] {
-  /// Returns the file key from the first stanza of the given type that `unwrap` decrypts.
+  /// Calls `unwrap` on each stanza of the given type, and returns the first file key found.
   func firstKey(
     of type: String, _ unwrap: (AgeStanza) throws(AgeProblem) -> AgeFileKey?
   ) throws(AgeProblem) -> AgeFileKey? {

@@ -73,7 +73,9 @@ final class ArmorReader {
     }
   }
 
-  /// Decodes one line into a buffer that is large enough, and returns the byte count.
+  /// Decodes one line into `memory` and returns the byte count.
+  ///
+  /// `memory` must be large enough for a full line.
   private func line(into memory: UnsafeMutableRawBufferPointer) throws -> Int {
     var isLast = false
     let count = try takeLine { line -> Int in

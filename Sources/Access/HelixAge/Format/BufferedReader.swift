@@ -28,7 +28,9 @@ final class BufferedReader {
 
   deinit { memory.deallocate() }
 
-  /// Fills `target` and returns the byte count, which is short only at the end of the input.
+  /// Fills `target` and returns the number of bytes read.
+  ///
+  /// The number is less than the size of `target` only at the end of the input.
   func fill(_ target: UnsafeMutableRawBufferPointer) throws -> Int {
     var count = min(target.count, end - start)
     target.copyBytes(from: memory[start..<start + count])
@@ -41,7 +43,9 @@ final class BufferedReader {
     return count
   }
 
-  /// Returns the next `count` bytes without consuming them, or fewer at the end of the input.
+  /// Returns the next `count` bytes without consuming them.
+  ///
+  /// Returns fewer bytes at the end of the input.
   func peek(_ count: Int) throws -> UnsafeRawBufferPointer {
     while end - start < count, try refill() {}
     return UnsafeRawBufferPointer(rebasing: memory[start..<min(end, start + count)])
@@ -49,7 +53,7 @@ final class BufferedReader {
 
   /// Calls `body` with the next line, or returns nil at the end of the input.
   ///
-  /// The line excludes its line feed. The second argument is whether the line had one.
+  /// `body` receives the line without its line feed, and whether the line ended with a line feed.
   ///
   /// - Throws: `problem` when the line is longer than the limit.
   func line<Result>(

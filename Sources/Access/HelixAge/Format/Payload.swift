@@ -7,7 +7,9 @@ struct Payload: Sendable {
   static let chunkSize = 1 << 16
   static let tagSize = 16
   static let sealedSize = chunkSize + tagSize
-  /// The bytes reserved for the nonce before a chunk, so that the chunk can be decrypted without a copy.
+  /// The number of bytes reserved for the nonce in front of each chunk.
+  ///
+  /// The reserved space allows decrypting the chunk without copying it.
   static let noncePrefixSize = 12
 
   private let key: SymmetricKey

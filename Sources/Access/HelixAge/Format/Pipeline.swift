@@ -74,7 +74,7 @@ final class Pipeline: @unchecked Sendable {
       guard let first = read(memory) else { return }
       guard case .more = first.ending else { return handle(first) }
       Self.raiseMmapThreshold()
-      // If a worker gets no thread, the other workers process its share.
+      // A worker may never get a thread. In that case, the remaining workers process all batches.
       DispatchQueue.concurrentPerform(iterations: Self.workers) { worker in
         guard worker == 0 else { return withMemory { loop($0) } }
         handle(first)

@@ -45,7 +45,9 @@ extension AgeKeys {
     return identities
   }
 
-  /// Returns the lines that are neither empty nor comments, with their line numbers; accepts CRLF.
+  /// Returns each line with its line number, skipping comments and empty lines.
+  ///
+  /// Lines may end with LF or CRLF.
   private func lines(of text: [UInt8]) -> [(Int, ArraySlice<UInt8>)] {
     let lines = text.split(separator: 0x0a, omittingEmptySubsequences: false)
     return lines.enumerated().compactMap { number, line in

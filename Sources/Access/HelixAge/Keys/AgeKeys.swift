@@ -14,7 +14,7 @@ package struct AgeKeys: Sendable {
 
   /// Parses a recipient: `age1…`, `age1pq1…`, `ssh-ed25519 …` or `ssh-rsa …`.
   ///
-  /// - Throws: an `AgeProblem` that omits `text`, because it may be a private key.
+  /// - Throws: an `AgeProblem`. The message never includes `text`, because `text` may be a private key.
   package func recipient(_ text: String) throws(AgeProblem) -> any AgeRecipient {
     let lowercasePrefix = text.prefix(80).lowercased()
     if lowercasePrefix.hasPrefix("age-") || lowercasePrefix.contains("private key") {
@@ -53,7 +53,7 @@ package struct AgeKeys: Sendable {
 
   /// Parses one line of a key file: `AGE-SECRET-KEY-1…` or `AGE-SECRET-KEY-PQ-1…`.
   ///
-  /// - Throws: an `AgeProblem` that omits `text`.
+  /// - Throws: an `AgeProblem`. The message never includes `text`.
   package func identity(_ text: String) throws(AgeProblem) -> any AgeIdentity {
     if text.hasPrefix("age1") || text.hasPrefix("ssh-") {
       throw .key("expected an identity (private key), but found a recipient (public key)")

@@ -1,6 +1,8 @@
 /// The encoding of age keys: Bech32 (BIP 173) without the length limit.
 enum Bech32 {
-  /// A decoded string, whose prefix keeps its original letter case.
+  /// A decoded Bech32 string.
+  ///
+  /// The prefix keeps its original letter case.
   struct Decoded {
     var prefix: String
     var bytes: [UInt8]
@@ -20,7 +22,7 @@ enum Bech32 {
     return prefix == prefix.uppercased() ? text.uppercased() : text
   }
 
-  /// - Throws: an `AgeProblem` that omits `text`.
+  /// - Throws: an `AgeProblem`. The message never includes `text`.
   static func decode(_ text: String) throws(AgeProblem) -> Decoded {
     let bytes = Array(text.utf8)
     guard bytes.allSatisfy({ (33...126).contains($0) }) else {

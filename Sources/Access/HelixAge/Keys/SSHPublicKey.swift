@@ -10,7 +10,9 @@ struct SSHPublicKey: Hashable, Sendable {
   /// The fields after the algorithm name.
   private let fields: [ArraySlice<UInt8>]
 
-  /// A short hash that identifies the key in stanzas, so that other keys need not be tried.
+  /// A short hash that identifies the key in a stanza.
+  ///
+  /// Decryption uses the tag to skip keys that do not match.
   var tag: String { Base64.encode(Array(SHA256.hash(data: blob).prefix(4)), isPadded: false) }
 
   var text: String { "\(algorithm) \(Base64.encode(blob))" }
@@ -40,7 +42,7 @@ struct SSHPublicKey: Hashable, Sendable {
     self = key
   }
 
-  /// The point of an ed25519 key.
+  /// The curve point of an ed25519 key; nil for other key types.
   var point: [UInt8]? {
     algorithm == "ssh-ed25519" && fields.count == 1 && fields[0].count == 32
       ? Array(fields[0]) : nil

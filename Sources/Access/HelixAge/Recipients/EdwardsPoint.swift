@@ -1,10 +1,12 @@
 private import CLibSSH2
 
-/// Converts public ed25519 keys with libcrypto's BIGNUM, which is not constant-time.
+/// Converts ed25519 public keys to X25519.
+///
+/// The conversion uses libcrypto's BIGNUM, which is not constant-time.
 enum EdwardsPoint {
   /// Returns the X25519 public key for an ed25519 public key, or nil if the key is not on the curve.
   ///
-  /// Ignores the sign of x and accepts a y that is not reduced.
+  /// The sign of x is ignored, and y may be outside the range `0..<p`.
   static func montgomery(_ key: [UInt8]) -> [UInt8]? {
     guard key.count == 32, let context = BN_CTX_new() else { return nil }
     defer { BN_CTX_free(context) }
@@ -21,7 +23,8 @@ enum EdwardsPoint {
       BN_lebin2bn(Array(key[..<31]) + [key[31] & 0x7f], 32, y) != nil
     else { return nil }
 
-    // x^2 = (y^2 - 1) / (d y^2 + 1). The quotient is a square exactly if the product is.
+    // Check that x^2 = (y^2 - 1) / (d y^2 + 1) has a solution. To avoid a division, test whether the product of the
+    // numerator and the denominator is a square, which is equivalent.
     guard BN_mod_sqr(top, y, p, context) == 1,
       BN_mod_mul(bottom, d, top, p, context) == 1,
       BN_mod_add(bottom, bottom, one, p, context) == 1,

@@ -20,7 +20,7 @@ package struct HybridRecipient: AgeRecipient {
     guard let key = try? XWingMLKEM768X25519.PublicKey(rawRepresentation: bytes) else {
       throw .key("the key has the wrong length")
     }
-    // The key's coefficients are range-checked only on use, so try an encapsulation.
+    // Validate the key with a trial encapsulation. Its coefficients are range-checked only when the key is used.
     guard (try? key.encapsulate()) != nil else { throw .key("the value is not a valid public key") }
     self.key = key
   }
@@ -77,8 +77,8 @@ package struct HybridIdentity: AgeIdentity {
   }
 
   private func unwrap(_ stanza: AgeStanza) throws(AgeProblem) -> AgeFileKey? {
-    // Only a malformed share fails here. A share for another key yields a different secret, and fails later when the
-    // body is decrypted.
+    // This guard rejects only malformed stanzas. A stanza for a different key passes, but yields the wrong secret, so
+    // decrypting the body fails below.
     guard stanza.arguments.count == 1,
       let share = Base64.decode(stanza.arguments[0], isPadded: false),
       share.count == HybridRecipient.shareSize, stanza.body.count == AgeFileKey.sealedSize,

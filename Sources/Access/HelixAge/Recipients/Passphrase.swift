@@ -3,12 +3,16 @@ import CryptoExtras
 import Foundation
 package import HelixModel
 
-/// A passphrase stretched with scrypt, which must be a file's only recipient.
+/// A recipient that derives its key from a passphrase with scrypt.
+///
+/// A file encrypted with a passphrase cannot have any other recipient.
 package struct PassphraseRecipient: AgeRecipient {
   static let stanzaType = "scrypt"
   /// The default scrypt work factor, which takes about one second and 256 MiB.
   package static let defaultLogN = 18
-  /// The maximum work factor, which stops a malicious file from consuming minutes and gigabytes.
+  /// The maximum scrypt work factor.
+  ///
+  /// Without a limit, a malicious file could consume minutes of CPU time and gigabytes of memory.
   static let maxLogN = 22
   private static let label = Array("age-encryption.org/v1/scrypt".utf8)
 

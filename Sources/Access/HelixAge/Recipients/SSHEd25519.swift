@@ -34,7 +34,7 @@ struct SSHEd25519Recipient: AgeRecipient {
 
   /// Derives the key that wraps the file key; returns nil for a low-order point.
   ///
-  /// The shared secret is bound to the SSH key by multiplying it with a scalar derived from that key.
+  /// To bind the result to the SSH key, the shared secret is multiplied by a scalar derived from the SSH key.
   fileprivate static func wrappingKey(
     _ secret: Curve25519.KeyAgreement.PrivateKey, with other: Curve25519.KeyAgreement.PublicKey,
     share: [UInt8], recipient: Curve25519.KeyAgreement.PublicKey, publicKey: SSHPublicKey
@@ -62,7 +62,7 @@ struct SSHEd25519Identity: AgeIdentity {
   let publicKey: SSHPublicKey
   private let key: Curve25519.KeyAgreement.PrivateKey
 
-  /// Returns nil for other key types.
+  /// Returns nil if `key` is not an ed25519 key.
   init?(_ key: any SSHPrivateKey) {
     var isEd25519 = false
     let seed = AgeSecret(count: 32) { isEd25519 = key.copyEd25519Seed(to: $0) }

@@ -4,7 +4,7 @@ import HelixModel
 struct SSHRSARecipient: AgeRecipient {
   static let stanzaType = "ssh-rsa"
   static let label = Array("age-encryption.org/v1/ssh-rsa".utf8)
-  /// Shorter keys are insecure.
+  /// The minimum key size; shorter RSA keys are insecure.
   private static let minBits = 2048
 
   let publicKey: SSHPublicKey
@@ -33,7 +33,7 @@ struct SSHRSAIdentity: AgeIdentity {
   let publicKey: SSHPublicKey
   private let key: any SSHPrivateKey
 
-  /// Returns nil for other key types.
+  /// Returns nil if `key` is not an RSA key.
   init?(_ key: any SSHPrivateKey) {
     guard let publicKey = SSHPublicKey(blob: key.publicBlob), publicKey.rsaBits != nil else {
       return nil

@@ -2,8 +2,8 @@ internal import HelixAge
 
 /// Recovers a file's data key from its master keys and key groups.
 ///
-/// To avoid needless passphrase prompts, age identities that never prompt are tried first, across all groups. The other
-/// age identities are next, then PGP keys.
+/// To avoid needless passphrase prompts, keys are tried in this order across all groups: age identities that never
+/// prompt, age identities that may prompt, and PGP keys.
 struct DataKeyRecovery {
   private let keyring: Keyring
   private let groups: [[SOPSMetadata.Entry]]
@@ -90,11 +90,11 @@ struct DataKeyRecovery {
   }
 }
 
-/// The error thrown when no master key, or too few key groups, can decrypt the data key.
+/// The error thrown when the available keys are not sufficient to decrypt the data key.
 package struct DataKeyProblem: Error, Hashable, Sendable {
   /// The decryption attempts, by key group.
   package var attempts: [[MasterKeyAttempt]]
-  /// The number of key groups required; `found` is the number decrypted.
+  /// The number of key groups required to recover the data key.
   package var needed: Int
   package var found: Int
 }

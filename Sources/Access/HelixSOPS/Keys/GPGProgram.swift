@@ -2,7 +2,9 @@ import HelixSystem
 
 /// Runs the local `gpg` with its keyring and agent.
 package struct GPGProgram: Sendable {
-  /// The size limit, which far exceeds any wrapped data key and fits in a pipe buffer.
+  /// The maximum size of the input and output of `gpg`.
+  ///
+  /// The limit is far larger than any wrapped data key, and still fits in a pipe buffer.
   private static let maxLength = 65_536
 
   private let program: String
@@ -21,7 +23,7 @@ package struct GPGProgram: Sendable {
     _ bytes: [UInt8], for fingerprint: String
   ) throws(PGPProblem) -> String {
     let digits = fingerprint.filter { !$0.isWhitespace }
-    // An exclamation mark means exactly this subkey.
+    // Allow a trailing "!", which makes gpg use exactly this subkey.
     let bare = digits.hasSuffix("!") ? digits.dropLast() : digits[...]
     guard (16...64).contains(bare.count), bare.allSatisfy(\.isHexDigit) else {
       throw .notFingerprint(fingerprint)
@@ -49,7 +51,8 @@ package struct GPGProgram: Sendable {
       Program(
         [name] + arguments, environment: lines, input: .bytes(input), outputLimit: Self.maxLength)
     }
-    // Released versions ignored a value that is not absolute, so one that names no program must keep working.
+    // If `SOPS_GPG_EXEC` is not an absolute path and cannot be run, fall back to `gpg`. Earlier releases ignored such
+    // values, and those setups must keep working.
     let hasFallback: Bool = program != "gpg" && !program.hasPrefix("/")
     guard
       var result = (try? command(program).run())
@@ -68,9 +71,13 @@ package struct GPGProgram: Sendable {
 package enum PGPProblem: Error, Hashable, Sendable {
   /// The program is not installed or cannot be started.
   case cannotStart(program: String)
-  /// The program failed; its last stderr lines may contain key IDs but no key material.
+  /// The program failed.
+  ///
+  /// `lastLines` is the end of its stderr, which may contain key IDs but never key material.
   case failed(status: Int, lastLines: [String])
-  /// The key is not specified by fingerprint, the only unambiguous identifier.
+  /// The key identifier is not a fingerprint.
+  ///
+  /// Other identifiers are rejected because they are ambiguous.
   case notFingerprint(String)
   /// The message is too long to be a wrapped data key.
   case tooLong

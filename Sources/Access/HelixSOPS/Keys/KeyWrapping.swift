@@ -9,7 +9,7 @@ package enum WrapProblem: Hashable, Sendable, Error {
   /// The key is in a cloud KMS or Vault, which are not supported.
   case remote(MasterKey)
   case noKeys
-  /// A threshold must be at least two and at most the number of groups.
+  /// The Shamir threshold is less than two, or greater than the number of groups.
   case threshold(Int, groups: Int)
 }
 
@@ -40,7 +40,7 @@ extension EncryptionTools {
     return entries
   }
 
-  /// Wraps a data key, or a Shamir share of it, for one master key.
+  /// Wraps a data key or Shamir share for one master key.
   func entry(
     _ part: [UInt8], for key: MasterKey
   ) throws(WrapProblem) -> SOPSMetadata.Entry {

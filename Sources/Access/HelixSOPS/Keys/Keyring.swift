@@ -1,9 +1,9 @@
 package import HelixAge
 
-/// The identities of this machine that can decrypt files.
+/// The identities available on this machine for decrypting files.
 package struct Keyring: Sendable {
   package var identities: [any AgeIdentity]
-  /// Nil when PGP keys are not used.
+  /// The `gpg` program, or nil if PGP keys are not used.
   package var pgp: GPGProgram?
   /// Fetches the identities for a recipient; called only if `identities` cannot decrypt a file.
   package var identitiesOfRecipient: (@Sendable (_ recipient: String) -> [any AgeIdentity])?

@@ -48,7 +48,9 @@ extension MasterKey {
   /// Fields that describe the wrapped data key and do not identify the master key.
   private static let wrappedKeyFields: Set<String> = ["enc", "created_at"]
 
-  /// Whether `kind` is a known master key type, which identifies a key list even if it is empty.
+  /// Whether `kind` is a known master key type.
+  ///
+  /// A metadata list with such a name is treated as a key list, even if the list is empty.
   static func isKnown(kind: String) -> Bool {
     kind == "age" || kind == "pgp" || identifyingFields[kind] != nil
   }
@@ -75,7 +77,9 @@ extension MetadataValue {
     if case .text(let text) = self { text } else { nil }
   }
 
-  /// The integer value; dotenv and INI store it as text, such as `2.000000` in old INI files.
+  /// The value as an integer.
+  ///
+  /// dotenv and INI files store numbers as text. Old INI files use the form `2.000000`.
   var number: Int? {
     switch self {
     case .integer(let number): number
@@ -124,11 +128,16 @@ package enum MasterKey: Hashable, Sendable {
   case age(String)
   /// The fingerprint of a PGP key.
   case pgp(String)
-  /// A cloud KMS or Vault key, preserved unchanged; `kind` is its metadata list, such as `kms` or `hc_vault`.
+  /// A cloud KMS or Vault key, which is preserved unchanged.
+  ///
+  /// `kind` is the name of the key's list in the metadata, such as `kms` or `hc_vault`.
   case remote(kind: String, name: String)
 }
 
-/// A set of master keys, any of which decrypts the data key or this group's Shamir share of it.
+/// A group of master keys.
+///
+/// Any key in the group can decrypt the data key. If a file has several groups, each group decrypts only a Shamir
+/// share.
 package struct KeyGroup: Hashable, Sendable {
   package var keys: [MasterKey]
   package init(_ keys: [MasterKey]) { self.keys = keys }

@@ -11,7 +11,9 @@ extension SOPSMetadata {
     fields["version"] = .text(Self.writtenVersion)
   }
 
-  /// Sets the MAC and the modification time that it is bound to.
+  /// Sets the MAC and the modification time.
+  ///
+  /// The encrypted MAC is valid only for this modification time.
   mutating func setMAC(_ mac: String, at timestamp: Timestamp) {
     self.mac = mac
     lastModified = timestamp
@@ -68,14 +70,14 @@ extension SOPSMetadata {
 }
 
 extension SOPSMetadata.Entry {
-  /// A data key, or a share of one, wrapped for an age recipient.
+  /// Returns the entry for a data key or Shamir share wrapped for an age recipient.
   static func age(_ recipient: String, wrapped: String) -> Self {
     Self(
       key: .age(recipient),
       fields: [.init("enc", .text(wrapped)), .init("recipient", .text(recipient))])
   }
 
-  /// A data key, or a share of one, wrapped for a PGP key.
+  /// Returns the entry for a data key or Shamir share wrapped for a PGP key.
   static func pgp(_ fingerprint: String, wrapped: String, at timestamp: Timestamp) -> Self {
     Self(
       key: .pgp(fingerprint),

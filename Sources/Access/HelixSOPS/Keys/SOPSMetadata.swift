@@ -1,11 +1,11 @@
-/// A file's metadata: its recipients, its rule, and when it was encrypted.
+/// A file's SOPS metadata, including the recipients, selection rule and modification time.
 package struct SOPSMetadata: Sendable {
   /// The SOPS version recorded in new files.
   ///
   /// It must be a plain semantic version. SOPS 3.7 and later accept this value.
   static let writtenVersion = "3.11.0"
 
-  /// A master key with its copy of the data key, or of its group's share of it.
+  /// A master key, and the data key or Shamir share encrypted with that master key.
   struct Entry: Hashable, Sendable {
     var key: MasterKey
     /// All fields of the entry, including unknown ones.
@@ -104,7 +104,8 @@ extension SOPSMetadata {
         }
         continue
       }
-      // Newer versions may add key types. An unknown list is always kept, and is a key list if all entries have `enc`.
+      // Treat an unknown list as a key list if every entry has an `enc` field, because newer SOPS versions may add key
+      // types. Any other unknown list is skipped here but stays in the file.
       guard isKnown || list.allSatisfy({ $0.fields?["enc"] != nil }) else { continue }
       for entry in list {
         guard let parts = entry.fields, let key = MasterKey(kind: field.name, entry: parts) else {

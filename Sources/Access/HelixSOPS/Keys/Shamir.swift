@@ -2,7 +2,9 @@
 ///
 /// A share contains one polynomial value per byte of the secret, followed by the x coordinate.
 enum Shamir {
-  /// Splits a secret into `count` shares, any `threshold` of which recover it; returns nil for invalid arguments.
+  /// Splits a secret into `count` shares, or returns nil if the arguments are invalid.
+  ///
+  /// Recovering the secret requires at least `threshold` shares.
   static func split(
     _ secret: [UInt8], into count: Int, threshold: Int, random: inout some RandomNumberGenerator
   ) -> [[UInt8]]? {
@@ -22,7 +24,9 @@ enum Shamir {
     return zip(shares, xCoordinates).map { $0 + [$1] }
   }
 
-  /// Recovers a secret from its shares; too few or incorrect shares yield garbage.
+  /// Recovers a secret from its shares.
+  ///
+  /// If there are too few shares or a share is incorrect, the result is garbage.
   ///
   /// - Returns: Nil if the shares are malformed or inconsistent.
   static func combine(_ shares: [[UInt8]]) -> [UInt8]? {

@@ -9,7 +9,9 @@ struct DocumentEncryptor {
   private(set) var replacements: [Int: Replacement] = [:]
   /// The plaintext value of each item.
   private(set) var values: [SOPSValue] = []
-  /// The number of values encrypted; `selectedValues` also counts selected values that are empty.
+  /// The number of values encrypted.
+  ///
+  /// Unlike `selectedValues`, this count excludes empty values.
   private(set) var encryptedValues = 0
   private(set) var selectedValues = 0
 
@@ -51,7 +53,7 @@ struct DocumentEncryptor {
     }
   }
 
-  /// Marks the items' ciphertexts to be written unquoted, as in the original file.
+  /// Writes the ciphertexts of these items without quotes, to match the original file.
   mutating func write(unquoted items: Set<Int>) {
     for index in items {
       if case .ciphertext(let text)? = replacements[index] {

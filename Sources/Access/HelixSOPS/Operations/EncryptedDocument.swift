@@ -33,14 +33,16 @@ package struct EncryptedDocument: Sendable {
   /// The key groups that the file is encrypted for.
   package var recipients: [KeyGroup] { metadata.recipients }
 
-  /// Whether the file is encrypted for `key`, ignoring differences in notation.
+  /// Whether the file is encrypted for `key`, comparing keys in normalized form.
   package func isWrapped(for key: MasterKey) -> Bool {
     recipients.contains { $0.canonical.contains(key.canonical) }
   }
 }
 
 extension SOPSText {
-  /// Whether any value is a ciphertext; a truncated binary file parses as one value that starts like JSON.
+  /// Whether any value is a ciphertext.
+  ///
+  /// A truncated binary file parses as a single value, so that value is checked for the start of the JSON envelope.
   fileprivate var containsCiphertext: Bool {
     items.contains { item in
       guard let text = item.value.textBytes else { return false }
@@ -70,7 +72,7 @@ extension EncryptedDocument {
     let whole = text.bytes
     let head = zip(whole, bare).prefix { $0 == $1 }.count
     let tail = bare.count - head
-    // The blocks of a multi-document file are not contiguous, so they fail this check.
+    // This check fails for a multi-document file, because its `sops` blocks are not contiguous.
     guard tail <= whole.count - head, edited.bytes.count >= tail,
       whole.suffix(tail) == bare.suffix(tail), edited.bytes.suffix(tail) == bare.suffix(tail)
     else { return nil }
@@ -92,7 +94,9 @@ extension EncryptedDocument {
 extension EncryptedDocument {
   package var format: SOPSFormat { text.format }
 
-  /// The top-level keys of the first document, which SOPS does not encrypt.
+  /// The top-level keys of the first document.
+  ///
+  /// SOPS encrypts only values, so the keys are readable without decryption.
   package var topLevelKeys: [String] {
     text.items.filter { $0.document == 0 }.compactMap(\.keys.first).uniqued()
   }

@@ -25,7 +25,7 @@ extension MetadataProblem {
 }
 
 extension DataKeyProblem {
-  /// Whether the file has age recipients, and this machine has the identity of none of them.
+  /// Whether the file has age recipients but no local identity matches any of them.
   package var lacksAgeIdentity: Bool {
     let ageAttempts = attempts.joined().filter { $0.key.kind == "age" }
     return !ageAttempts.isEmpty && ageAttempts.allSatisfy { $0.outcome == .noIdentity }
@@ -50,7 +50,7 @@ extension DataKeyProblem {
 }
 
 extension MasterKey {
-  /// The name, shortened where it is too long for a line.
+  /// The key's name, abbreviated if it is longer than 100 characters.
   var shortName: String {
     name.count > 100 ? "\(name.prefix(24))…\(name.suffix(8))" : name
   }

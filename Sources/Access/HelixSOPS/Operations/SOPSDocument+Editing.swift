@@ -21,7 +21,9 @@ extension SOPSDocument {
     return try encryptor.finish(encrypted.metadata, at: tools.now, random: &random)
   }
 
-  /// Returns the file with a value set or added at `path` in the first document, or nil if nothing changed.
+  /// Sets the value at `path` in the first document, and returns the updated file.
+  ///
+  /// A missing path is created. Returns nil if the value is unchanged.
   ///
   /// - Throws: a `SOPSProblem`, for example if the path cannot be created.
   package func setting(
@@ -85,7 +87,9 @@ extension SOPSDocument.Leaf {
   }
 }
 
-/// The ciphertexts that can be reused after an edit because their value, type and key path are unchanged.
+/// The ciphertexts that can be reused after an edit.
+///
+/// A ciphertext is reusable if the value, type and key path are all unchanged.
 private struct ReusableCiphertexts {
   /// The ciphertexts by item index in the edited text.
   private(set) var texts: [Int: String] = [:]
@@ -100,7 +104,8 @@ private struct ReusableCiphertexts {
 
     init(_ binding: [UInt8], _ value: SOPSValue) {
       self.binding = binding
-      // `sops set` stores every number as a float, but a decrypted whole number parses as an integer.
+      // Treat floats and integers as the same type. `sops set` stores every number as a float, but after decryption a
+      // whole number parses as an integer.
       type = value.typeName == "float" ? "int" : value.typeName
       bytes = value == .comment([]) ? SOPSValue.blankComment.canonicalBytes : value.canonicalBytes
     }
@@ -181,7 +186,7 @@ extension SOPSText {
     for (place, (new, old)) in zip(rest, items).enumerated() {
       guard new.value.isSame(as: old.value), new.document == old.document else { return nil }
       guard new.path != old.path else { continue }
-      // Only comments may move: the comment of an empty list now belongs to the new value.
+      // Only a comment may change its path. For example, a comment in an empty list is reassigned to the new value.
       guard new.isComment else { return nil }
       moved.insert(place < index ? place : place + 1)
     }

@@ -23,7 +23,9 @@ package struct EncryptionOptions: Hashable, Sendable {
 
 /// The key backends and the current time, needed to write an encrypted file.
 package struct EncryptionTools: Sendable {
-  /// The recipient parser, which determines the supported SSH key types.
+  /// The parser for age recipients.
+  ///
+  /// The parser determines which SSH key types are supported.
   package var age: AgeKeys
   package var pgp: GPGProgram?
   package var now: Timestamp

@@ -2,7 +2,9 @@
 package struct KeyChange: Hashable, Sendable {
   package var added: [MasterKey]
   package var removed: [MasterKey]
-  /// Whether the grouping or the threshold changed, even if the keys did not.
+  /// Whether the key groups or the threshold changed.
+  ///
+  /// This can be true even if no key was added or removed.
   package var isRegrouped: Bool
 
   package var isEmpty: Bool { added.isEmpty && removed.isEmpty && !isRegrouped }
@@ -12,7 +14,9 @@ package struct KeyChange: Hashable, Sendable {
 package struct Rotation: Sendable {
   package var bytes: [UInt8]
   package var change: KeyChange
-  /// The locations of the secrets, which holders of the old data key still know.
+  /// The locations of the encrypted values.
+  ///
+  /// Anyone who had the old data key may still know these values.
   package var secretLocations: [ValueLocation]
 }
 
@@ -42,7 +46,7 @@ extension SOPSDocument {
   ///
   /// A removed recipient can still decrypt the values until the data key is rotated.
   ///
-  /// - Throws: a `SOPSProblem` when the data key cannot be wrapped for a key that is new.
+  /// - Throws: a `SOPSProblem` if the data key cannot be wrapped for a newly added master key.
   package func updatingKeys(
     to groups: [KeyGroup], threshold: Int? = nil, tools: EncryptionTools,
     random: inout some RandomNumberGenerator
@@ -51,7 +55,7 @@ extension SOPSDocument {
     var metadata = encrypted.metadata
     let entries = try Self.mappingWrapErrors(file) { () throws(WrapProblem) in
       guard groups.count == 1, metadata.groups.count == 1 else {
-        // Shares from different splits cannot be combined, so regenerate all of them.
+        // Regenerate all Shamir shares, because new shares cannot be combined with existing shares.
         return try tools.entries(
           dataKey, for: groups, threshold: threshold, random: &random)
       }
@@ -85,7 +89,7 @@ extension SOPSDocument {
   ///   - threshold: The number of key groups required; nil means all.
   ///   - tools: The key backends and the current time.
   ///   - random: The source of keys and initialization vectors.
-  /// - Returns: The new file, and the locations of the secrets that previous recipients know.
+  /// - Returns: The new file, and the locations of the values exposed to previous recipients.
   /// - Throws: a `SOPSProblem` if the data key cannot be wrapped for a master key.
   package func rotated(
     to groups: [KeyGroup]? = nil, threshold: Int? = nil, tools: EncryptionTools,

@@ -8,12 +8,13 @@ package struct SOPSDocument: Sendable {
     let item: SOPSItem
     /// Whether the rule selects the leaf for encryption.
     let isSelected: Bool
-    /// Whether the leaf has a ciphertext, which empty values never do.
+    /// Whether the leaf is stored as a ciphertext; always false for an empty value.
     let isEncrypted: Bool
     let value: SOPSValue
-    /// The index of the additional data that authenticated the ciphertext; only comments have several candidates.
+    /// The index of the additional data candidate that decrypted this leaf.
     ///
-    /// Storing the bytes instead would copy a long parent key for every value under it.
+    /// Only comments have several candidates. An index saves memory: storing the bytes would copy a long parent key
+    /// once for each child value.
     let bindingIndex: Int
 
     var binding: [UInt8] { item.bindings[bindingIndex] }
@@ -22,7 +23,9 @@ package struct SOPSDocument: Sendable {
   package let encrypted: EncryptedDocument
   let dataKey: DataKey
   let leaves: [Leaf]
-  /// Selected comments that are unencrypted or use another key, and are therefore left unchanged.
+  /// The locations of comments that the rule selects but that could not be decrypted.
+  ///
+  /// These comments are plaintext or were encrypted with a different key. They are left unchanged.
   package let undecryptedComments: [SourceLocation]
 
   package var file: String { encrypted.file }
@@ -62,7 +65,9 @@ extension SOPSItem {
   /// The additional authenticated data that binds the item's ciphertext to its key path.
   var binding: [UInt8] { bindings[0] }
 
-  /// The candidates for the additional data; a comment has several because parsers disagree about its parent.
+  /// The possible values of the item's additional authenticated data.
+  ///
+  /// A comment has several candidates, because YAML parsers disagree about which node is its parent.
   var bindings: [[UInt8]] {
     guard value.isComment, !containers.isEmpty else { return [ValueCipher.additionalData(keys)] }
     return containers.map { ValueCipher.additionalData($0.keys) }
@@ -99,7 +104,9 @@ private struct DocumentDecryptor {
     }
   }
 
-  /// Detects an encrypted comment by its prefix instead of the rule, because parsers disagree about a comment's path.
+  /// Whether the item is a comment that starts with the ciphertext prefix.
+  ///
+  /// The selection rule is unreliable for comments, because parsers disagree about a comment's path.
   private func isEncryptedComment(_ item: SOPSItem) -> Bool {
     if case .comment(let text) = item.value { CipherText.hasCiphertextPrefix(text) } else { false }
   }
@@ -123,7 +130,9 @@ private struct DocumentDecryptor {
     }
   }
 
-  /// Decrypts a comment, or keeps it unchanged on failure as SOPS does; the MAC does not cover comments.
+  /// Decrypts a comment.
+  ///
+  /// If decryption fails, the comment is left unchanged, as in SOPS. The MAC does not cover comments.
   private mutating func open(comment text: [UInt8], of item: SOPSItem) {
     for (index, binding) in item.bindings.enumerated() {
       guard let bytes = (try? cipher.open(text, at: binding))?.textBytes else { continue }
@@ -143,7 +152,8 @@ private struct DocumentDecryptor {
       mac(convert).utf8.elementsEqual(expected)
     }
     if matchesMAC({ $0 }) { return }
-    // SOPS before 3.13.2 parsed every JSON number as a float, which changes large integers.
+    // Retry with integers converted to floats. SOPS before 3.13.2 parsed every JSON number as a float, which rounds
+    // large integers.
     if encrypted.text.format == .json, matchesMAC(\.asFloat) { return }
     throw .macMismatch(file: encrypted.file)
   }
@@ -158,7 +168,9 @@ private struct DocumentDecryptor {
 }
 
 extension SOPSValue {
-  /// The value with an integer converted to a float, as older SOPS versions did for JSON.
+  /// The value as a float if it is an integer, or the unchanged value otherwise.
+  ///
+  /// Older SOPS versions applied this conversion to JSON.
   fileprivate var asFloat: SOPSValue {
     if case .integer(let number) = self { .number(Double(number)) } else { self }
   }
@@ -190,7 +202,7 @@ extension SOPSDocument {
 
   /// Returns the value or subtree at `path` in the first document, as `--extract` prints it.
   ///
-  /// - Throws: `noSuchPlace`.
+  /// - Throws: `SOPSProblem.noSuchPlace` if the path does not exist.
   package func extracted(_ path: [PathStep]) throws(SOPSProblem) -> [UInt8] {
     let plain = try SOPSText.parseDocument(
       try decrypted(), format: encrypted.text.format, file: file)

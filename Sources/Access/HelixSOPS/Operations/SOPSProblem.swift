@@ -58,7 +58,9 @@ extension SOPSProblem {
 }
 
 extension SOPSProblem {
-  /// The diagnostics, which may include file names, paths and recipients but never values.
+  /// The diagnostics for this error.
+  ///
+  /// They may include file names, paths and recipients, but never secret values.
   package var diagnostics: [Diagnostic] {
     func fileDiagnostics(
       _ file: String, _ summary: String, reason: String, remedy: String? = nil
@@ -144,7 +146,7 @@ extension SourceLocation {
 extension ValueProblem {
   func diagnostic(at place: ValueLocation) -> Diagnostic {
     let path = place.steps.sopsPath
-    // `secrets set` decrypts the whole file, so it works only after the file is repaired.
+    // Advise repairing the file first, because `secrets set` has to decrypt the whole file.
     let command = "helix-infra secrets set \(shellQuoted(place.location.file)) \(shellQuoted(path))"
     let restore = "restore the file from git; to change the value afterwards, run: \(command)"
     let (reason, remedy): (String, String) =

@@ -1,22 +1,22 @@
 package import HelixModel
 
-/// Gives a new age recipient the access that some existing recipients have, and no more.
+/// Grants a new age recipient exactly the same access as a set of existing recipients.
 package struct AccessGrant: Sendable {
   package let recipient: String
   private let holders: [String]
 
   package init(to recipient: String, like holders: [String]) {
-    // The comment of an SSH key is free text, which is not safe in YAML.
+    // Normalize the key to drop any SSH key comment. The comment is arbitrary text and could break the YAML.
     self.recipient = MasterKey.age(recipient).canonical.name
     self.holders = holders.map { MasterKey.age($0).canonical.name }.uniqued()
   }
 
-  /// Whether one of the groups has an existing recipient.
+  /// Whether any group contains one of the existing recipients.
   package func applies(to groups: [KeyGroup]) -> Bool {
     groups.contains { group in holders.contains { group.canonical.contains(.age($0)) } }
   }
 
-  /// Adds the recipient to each group that has an existing one.
+  /// Adds the new recipient to every group that contains an existing recipient.
   package func extending(_ groups: [KeyGroup]) -> [KeyGroup] {
     groups.map { group in
       applies(to: [group]) && !group.canonical.contains(.age(recipient))
@@ -55,12 +55,14 @@ package struct AccessGrant: Sendable {
       let words = code.split(whereSeparator: \.isWhitespace).map { String($0) }
       let isListItem = words.first == "-" && !code.contains(":")
       if isListItem, code.contains(holder) || words.contains(where: names.contains) {
-        // An anchor names one person's key, so its aliases get a separate item as well.
+        // If the key has a YAML anchor, also add a list item after each alias. The anchor itself must keep referring to
+        // only one person's key.
         names += words.filter { $0.hasPrefix("&") }.map { "*\($0.dropFirst())" }
         let indent = line.prefix { $0 == " " }
         lines += [line, "\(indent)- \(recipient)" + (line.hasSuffix("\r") ? "\r" : "")]
       } else if code.contains(holder), !code.contains(recipient) {
-        // The comment of an SSH key follows the key, and a comma ends a plain value in braces.
+        // Insert the new recipient before an SSH key, because a comment may follow the SSH key. Inside braces, quote
+        // the value, because a comma would end an unquoted value.
         let both = holder.hasPrefix("ssh-") ? "\(recipient),\(holder)" : "\(holder),\(recipient)"
         let needsQuotes = code.contains("{") && code.contains(": \(holder)")
         lines.append(line.replacing(holder, with: needsQuotes ? "\"\(both)\"" : both))

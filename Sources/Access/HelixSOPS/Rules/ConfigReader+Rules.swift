@@ -3,7 +3,7 @@ internal import HelixRE2
 internal import HelixYAML
 
 extension SOPSConfigReader {
-  /// The key fields of a creation rule, each with its master key type.
+  /// The creation rule fields that list master keys, paired with the key type of each field.
   private static let flatKeys = [
     ("age", "age"), ("pgp", "pgp"), ("kms", "kms"), ("gcp_kms", "gcp_kms"), ("hckms", "hckms"),
     ("azure_keyvault", "azure_kv"), ("hc_vault_transit_uri", "hc_vault"),
@@ -199,7 +199,9 @@ extension SOPSConfigReader {
     }
   }
 
-  /// Parses keys given as mappings, joining the `parts` fields into the name used in file metadata.
+  /// Parses remote keys written as mappings.
+  ///
+  /// The fields listed in `parts` are joined to form the key's name in the file metadata.
   private mutating func remoteKeys(
     _ field: Field, kind: String, parts: [String]
   ) -> [Located<MasterKey>] {
@@ -260,7 +262,7 @@ enum RemoteName {
     let plain = text.filter { $0 != " " }
     switch kind {
     case "kms":
-      // The key's ARN may be followed by the ARN of a role to assume.
+      // Drop the optional ARN of a role to assume, which follows the key's ARN.
       guard let role = plain.firstRange(of: "+arn:") else { return plain }
       return String(plain[..<role.lowerBound])
     case "azure_kv", "hc_vault":

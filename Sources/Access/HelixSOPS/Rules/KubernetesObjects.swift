@@ -1,8 +1,9 @@
 /// Distinguishes the values of Secrets from the `data` keys of other Kubernetes objects.
 ///
-/// A rule that names `data`, as in https://fluxcd.io/flux/guides/mozilla-sops/, is meant for Secrets.
+/// A selection rule that matches `data` is assumed to target only Secrets. For an example, see
+/// https://fluxcd.io/flux/guides/mozilla-sops/.
 struct KubernetesObjects {
-  /// The `kind` of each mapping that has one, by document and path.
+  /// The value of every `kind` field, indexed by document and by the path of the enclosing mapping.
   private var kinds: [Int: [[PathStep]: String]] = [:]
 
   init(_ items: [SOPSItem]) {
@@ -17,7 +18,9 @@ struct KubernetesObjects {
   /// Returns the kind of the item's document.
   func kind(of item: SOPSItem) -> String? { kinds[item.document]?[[]] }
 
-  /// Whether the item is a value of a Secret, which may be nested in a List or in the values of a chart.
+  /// Whether the item is a data value of a Secret.
+  ///
+  /// The Secret may be nested in a List or in Helm chart values.
   func isSecretValue(_ item: SOPSItem) -> Bool {
     let place = item.path
     return place.indices.contains { index in
@@ -25,7 +28,8 @@ struct KubernetesObjects {
       guard [.key("data"), .key("stringData")].contains(place[index]),
         kinds[item.document]?[owner] == "Secret"
       else { return false }
-      // The `data` of a generate rule is the whole object (Kyverno api/kyverno/v1/common_types.go, `RawData`).
+      // In a Kyverno `generate` rule, `data` holds the entire generated object, so exclude the non-secret fields. See
+      // `RawData` in Kyverno's api/kyverno/v1/common_types.go.
       guard isInPolicy(item), owner.last == .key("generate"),
         case .key(let field)? = place.dropFirst(index + 1).first
       else { return true }
@@ -37,11 +41,11 @@ struct KubernetesObjects {
     ["ClusterPolicy", "Policy"].contains(kind(of: item))
   }
 
-  /// Returns the Secret field names that are not sensitive in a document of this kind.
+  /// Returns the keys, out of `data` and `stringData`, that are not sensitive in an object of this kind.
   static func ordinaryKeys(of kind: String) -> [String] {
     switch kind {
     case "CustomResourceDefinition": ["data", "stringData"]
-    // The templates of Secrets for sops-secrets-operator have no kind of their own.
+    // Both keys are sensitive in a SopsSecret (sops-secrets-operator). Its Secret templates have no `kind` field.
     case "SopsSecret": []
     default: ["data"]
     }

@@ -3,9 +3,11 @@ package import HelixRE2
 
 /// A parsed `.sops.yaml`.
 package struct SOPSConfig: Sendable {
-  /// The path of the config file, as found or specified.
+  /// The path of the config file.
   package let file: String
-  /// The creation rules in order; nil if `creation_rules` is absent, which is equivalent to having no config.
+  /// The creation rules in order, or nil if `creation_rules` is absent.
+  ///
+  /// A config without `creation_rules` is equivalent to having no config.
   package let rules: [CreationRule]?
   package internal(set) var warnings: [Diagnostic]
 
@@ -65,7 +67,7 @@ package struct RuleDecision: Sendable {
   /// The earlier rules that did not match.
   package let skippedRules: [CreationRule]
 
-  /// One line for each rule that was evaluated.
+  /// A description of the decision, with one line per evaluated rule.
   package var explanation: [String] {
     let mismatches = skippedRules.map { rule in
       "\(rule.title) does not apply: \(rule.patternDescription) does not match \"\(path)\""

@@ -37,7 +37,9 @@ struct SOPSConfigReader {
     return list.enumerated().compactMap { rule($0.element, number: $0.offset + 1) }
   }
 
-  /// Warns only about likely misspellings of `creation_rules`, because other top-level keys are allowed.
+  /// Warns about top-level keys that look like misspellings of `creation_rules`.
+  ///
+  /// Any other unknown top-level key is allowed.
   private mutating func warnAboutMisspelling(in top: [Field]) {
     for field in top where nearestName(to: field.key, among: ["creation_rules"]) != nil {
       warn(
@@ -88,7 +90,9 @@ struct SOPSConfigReader {
 // MARK: - Values
 
 extension SOPSConfigReader {
-  /// Returns the entries of a mapping, or records an error and returns nil for any other node.
+  /// Returns the entries of a mapping.
+  ///
+  /// If the node is not a mapping, records an error and returns nil.
   mutating func entries(_ node: YAMLNode, of what: String) -> [Field]? {
     guard let mapping = node.mapping else {
       addError("\(what) must be a mapping", remedy: "write it as \"key: value\" lines", at: node)

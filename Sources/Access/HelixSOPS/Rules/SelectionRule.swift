@@ -1,9 +1,9 @@
 import HelixModel
 import HelixRE2
 
-/// The rule that selects which values to encrypt; a file has exactly one.
+/// The rule that selects which values of a file to encrypt.
 ///
-/// Every path component is tested, so a matching key applies to its entire subtree.
+/// Each file has exactly one rule. Every path component is tested, so if a key matches, its entire subtree matches.
 package struct SelectionRule: Hashable, Sendable {
   /// The rule types, with their field names in metadata and `.sops.yaml`.
   enum Kind: String, CaseIterable, Sendable {
@@ -37,7 +37,9 @@ package struct SelectionRule: Hashable, Sendable {
     }
   }
 
-  /// The consequence of an invalid pattern, which SOPS silently treats as never matching.
+  /// A message that describes the consequence of an invalid pattern.
+  ///
+  /// SOPS silently treats an invalid pattern as never matching.
   var invalidPatternEffect: String {
     encryptsMatches
       ? "SOPS would silently ignore it and leave every value in plain text"
@@ -48,7 +50,7 @@ package struct SelectionRule: Hashable, Sendable {
 /// Applies a `SelectionRule` to the items of a file.
 struct ValueSelection: Sendable {
   private let rule: SelectionRule
-  /// Nil for a suffix.
+  /// The compiled pattern, or nil if the rule uses a suffix.
   private let pattern: Result<RE2Pattern, RE2Problem>?
 
   /// - Throws: an `RE2Problem` for an invalid pattern, which SOPS would treat as never matching.
@@ -66,15 +68,19 @@ struct ValueSelection: Sendable {
     }
   }
 
-  /// Throws if the pattern is invalid, so that no file is written with a rule that SOPS ignores.
+  /// Throws if the pattern is invalid.
+  ///
+  /// This prevents writing a file with a rule that SOPS would ignore.
   func validatePattern(file: String) throws(SOPSProblem) {
     if case .failure(let problem)? = pattern { throw .rule(problem, rule, file: file) }
   }
 
-  /// Whether to encrypt a value, given its key path and the comments that precede the value or its ancestors.
+  /// Whether the rule selects a value for encryption.
+  ///
+  /// `keys` is the value's key path. `comments` are the comments preceding the value or any of its ancestors.
   func selects(keys: [String], comments: [[UInt8]]) -> Bool {
     let pattern = try? pattern?.get()
-    // SOPS compares bytes, as HelixModel's `hasSuffix` does and Swift's own does not.
+    // This calls HelixModel's `hasSuffix`, which compares bytes like SOPS. The standard library compares characters.
     let isNamed =
       switch rule.kind {
       case .unencryptedSuffix, .encryptedSuffix: keys.contains { $0.hasSuffix(rule.text) }
@@ -85,7 +91,7 @@ struct ValueSelection: Sendable {
     return isNamed == rule.encryptsMatches
   }
 
-  /// Whether a value or comment of a document is encrypted.
+  /// Whether the rule selects a value or comment for encryption.
   ///
   /// A comment's own text is tested against `unencrypted_comment_regex` only. A comment that matches
   /// `encrypted_comment_regex` must stay readable to work as a marker.
@@ -110,7 +116,7 @@ extension RE2Problem {
 // MARK: - Values in plain text
 
 extension EncryptedDocument {
-  /// The values that the file's rule selects but that are stored in plaintext.
+  /// The locations of values that should be encrypted under the file's rule but are stored in plaintext.
   package var unencryptedValues: [ValueLocation] {
     let selection = ValueSelection(lenient: metadata.rule)
     return text.items.filter { $0.isUnencrypted && selection.selects($0) }.map(\.valueLocation)
@@ -118,11 +124,11 @@ extension EncryptedDocument {
 }
 
 extension SOPSText {
-  /// Values of a plain file that a rule would encrypt.
+  /// Returns the locations of the plaintext values that `rule` would encrypt.
   package func valuesToEncrypt(by rule: SelectionRule) -> [ValueLocation] {
     let selection = ValueSelection(lenient: format == .binary ? .standard : rule)
     let objects = KubernetesObjects(rule.encryptsMatches ? items : [])
-    // A `.sops.` file name requires encryption regardless of the object kind, except for ConfigMaps.
+    // If the file name contains `.sops.`, apply the full rule to every object kind except ConfigMap.
     let isMarked = file.contains(".sops.")
     return items.filter { item in
       guard item.isUnencrypted, selection.selects(item) else { return false }
@@ -135,7 +141,9 @@ extension SOPSText {
     }.map(\.valueLocation)
   }
 
-  /// The unencrypted values of the Kubernetes Secrets in a file, except templates in objects such as policies.
+  /// The locations of unencrypted values in the file's Kubernetes Secrets.
+  ///
+  /// Secret templates embedded in other objects, such as policies, are excluded.
   package var plaintextSecretValues: [ValueLocation] {
     let objects = KubernetesObjects(items)
     return items.filter { item in

@@ -1,4 +1,4 @@
-/// Reproduces how go-yaml assigns comments at the end of a block to a map or list.
+/// Reproduces how go-yaml chooses the parent map or list for comments at the end of a block.
 ///
 /// SOPS binds a comment's ciphertext to the key path of the parent that go-yaml chooses (v3:
 /// `yaml_parser_scan_comments`, `yaml_parser_unroll_indent` and `parser.mapping`). go-yaml first splits the comments
@@ -13,7 +13,7 @@ struct CommentGroups {
     var isBeforeEmptyLine: Bool
   }
 
-  /// A map or list that ends at the comments.
+  /// A map or list that ends directly before the comments.
   struct Block {
     /// The column of the keys or dashes; nil for a list that is not indented relative to its key.
     var column: Int?
@@ -24,21 +24,25 @@ struct CommentGroups {
     /// The index of the group's first comment.
     var start: Int
     var isFoot: Bool
-    /// The earliest comment index at which a token can claim the group; -1 means the preceding value.
+    /// The comment index from which the group can be attached to a token.
+    ///
+    /// A value of -1 means that the group can be attached to the value before the comments.
     var mark: Int
   }
 
-  /// The blocks that end at the comments, innermost first.
+  /// The blocks that end directly before the comments, innermost first.
   var ending: [Block]
-  /// The innermost indentation at the value before the comments.
+  /// The indentation of the innermost block before the comments.
   var indent: Int
-  /// The column of the key or item that follows.
+  /// The column of the first key or list item after the comments.
   var nextColumn: Int
   var followsEmptyLine: Bool
   /// Whether the value before the comments is omitted, as in `key:`.
   var followsOmittedValue: Bool
 
-  /// Returns the index of each comment's parent block, or nil for the enclosing block that continues.
+  /// Returns the index of each comment's parent block.
+  ///
+  /// Nil means that the parent is the outer block, which continues after the comments.
   func holders(of comments: [Comment]) -> [Int?] {
     let groups = groups(of: comments)
     let owners = owners(of: groups, comments)
@@ -52,7 +56,7 @@ struct CommentGroups {
     var start: Int?
     var mark = -1
     var seesFirstEmptyLine = !followsEmptyLine
-    /// Whether `column` is dedented from the preceding block and differs from the column of comment `first`.
+    /// Whether `column` is left of the block's indentation and is not aligned with `comments[first]`.
     func isDedented(_ column: Int, from first: Int) -> Bool {
       column < indent && column != comments[first].column
     }
@@ -81,7 +85,8 @@ struct CommentGroups {
   /// Returns the index of the block that owns each group.
   private func owners(of groups: [Group], _ comments: [Comment]) -> [Int?] {
     var owners: [Int?] = groups.map { _ in nil }
-    // A block ends before the first group at its column, or else where its nested block ends.
+    // Find where each block ends. If a comment group is aligned with the block, the block ends before the first such
+    // group. Otherwise, the block ends at the same position as its nested block.
     var ends: [Int?] = []
     var end = -1
     for block in ending {

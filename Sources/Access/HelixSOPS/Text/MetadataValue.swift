@@ -53,7 +53,9 @@ extension MetadataValue {
 }
 
 extension TreeValue {
-  /// Converts a node of the `sops` block recursively; the parser limits the depth.
+  /// Converts a node of the `sops` block to a `MetadataValue`.
+  ///
+  /// The recursion is bounded because the parser limits the nesting depth.
   func metadata(_ node: Int) throws(ParseError) -> MetadataValue {
     switch tree.nodes[node].kind {
     case .scalar:
@@ -61,7 +63,7 @@ extension TreeValue {
       case .integer(let number): return .integer(Int(number))
       case .boolean(let flag): return .boolean(flag)
       case .null: return .null
-      // The block has no other scalar types, so keep the original text.
+      // Keep any other scalar as text, because the `sops` block uses no other types.
       default: return .text(name(of: node))
       }
     case .alias:

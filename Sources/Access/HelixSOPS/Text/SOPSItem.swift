@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// One step from a document's root to a leaf.
+/// A component of a path in a document: a map key or a list index.
 package enum PathStep: Hashable, Sendable {
   case key(String)
   case index(Int)
@@ -14,7 +14,9 @@ package struct SOPSItem: Sendable {
   package var value: SOPSValue
   package var location: SourceLocation
 
-  /// The parent's path; items share paths and comments to avoid quadratic memory use in deeply nested files.
+  /// The path of the item's parent.
+  ///
+  /// Items share their paths and comments to avoid quadratic memory use in deeply nested files.
   private var holder: PathChain?
   private var step: PathStep?
   private var holders: [PathChain?]
@@ -32,13 +34,17 @@ package struct SOPSItem: Sendable {
   /// Whether the item is a comment, encrypted or not.
   package var isComment: Bool { value.isComment }
 
-  /// The comments that precede the item or its ancestors, which comment rules are matched against.
+  /// The comments preceding the item or any of its ancestors.
+  ///
+  /// Comment-based selection rules are matched against these comments.
   package var comments: [[UInt8]] { commentTable.comments(from: activeComment) }
 
-  /// The possible parents of a comment, nearest first, because parsers assign comments differently.
+  /// The paths of a comment's possible parents, nearest first.
+  ///
+  /// There can be several, because parsers assign comments to different parents.
   package var containers: [[PathStep]] { holders.map { $0?.steps ?? [] } }
 
-  /// A value in a map or list.
+  /// Creates an item for a value in a map or list.
   init(
     document: Int, holder: PathChain?, step: PathStep, value: SOPSValue, activeComment: Int,
     location: SourceLocation
@@ -53,7 +59,7 @@ package struct SOPSItem: Sendable {
     commentTable = .empty
   }
 
-  /// A comment with its possible parents.
+  /// Creates an item for a comment, given its possible parents.
   init(
     document: Int, holders: [PathChain?], comment: [UInt8], activeComment: Int,
     location: SourceLocation
@@ -107,7 +113,9 @@ final class CommentTable: Sendable {
     self.previous = previous
   }
 
-  /// Returns the chain of comments that ends at `last`, in file order; empty for -1.
+  /// Returns the comment at index `last` and the earlier comments linked to it, in file order.
+  ///
+  /// The result is empty if `last` is -1.
   func comments(from last: Int) -> [[UInt8]] {
     var result: [[UInt8]] = []
     var index = last
@@ -130,7 +138,7 @@ package enum Replacement: Hashable, Sendable {
 }
 
 extension Replacement {
-  /// The value after replacement; a ciphertext is a string.
+  /// The value to write; ciphertexts are represented as text.
   var newValue: SOPSValue {
     switch self {
     case .ciphertext(let text), .unquotedCiphertext(let text): .text(Array(text.utf8))
@@ -165,7 +173,7 @@ extension [PathStep] {
         var key = ""
         while let letter = rest.first, letter != first {
           rest = rest.dropFirst()
-          // Backslashes and quotes are escaped as in secret names. SOPS has no syntax for them.
+          // Accept escaped backslashes and quotes, as in secret names. SOPS itself does not support escapes.
           if letter == "\\", let next = rest.first, next == "\\" || next == "\"" {
             key.append(next)
             rest = rest.dropFirst()

@@ -1,8 +1,10 @@
 package import HelixModel
 
-/// Access by path to the values and subtrees of the first document.
+/// Reads and sets values in the first document by path.
 extension SOPSText {
-  /// Returns the content at `path` as SOPS prints it: a string verbatim, or a map or list as a separate document.
+  /// Returns the content at `path` as SOPS prints it.
+  ///
+  /// A string is returned verbatim. A map or list is formatted as a separate document.
   package func excerpt(at path: [PathStep]) throws(Diagnostic) -> [UInt8] {
     guard case .tree(let tree) = body, format != .binary else { return try flatExcerpt(at: path) }
     guard let node = tree.node(at: path) else { throw missing(path) }

@@ -13,7 +13,9 @@ package struct SOPSText: Sendable {
   package let items: [SOPSItem]
   /// The first document's `sops` block; nil when there is none.
   package let metadata: MetadataValue?
-  /// Diagnostics for content that SOPS cannot represent, which prevent encryption but not decryption.
+  /// Diagnostics for content that SOPS cannot represent.
+  ///
+  /// Such content prevents encryption, but does not prevent decryption.
   package let unsupportedContent: [Diagnostic]
   /// Whether a document after the first has a top-level `sops` key.
   var hasLaterMetadata: Bool {
@@ -54,10 +56,10 @@ package struct SOPSText: Sendable {
     }
   }
 
-  /// Returns the text with the edits applied and the metadata replaced, or removed if `metadata` is nil.
+  /// Applies the edits, replaces the metadata, and returns the updated text.
   ///
-  /// If the metadata has the same fields, only changed values are rewritten; otherwise the whole block is. Edits that
-  /// do not change an item are ignored.
+  /// If `metadata` is nil, the `sops` block is removed. If the field names are unchanged, only the changed values are
+  /// rewritten. Otherwise, the whole block is rewritten. Edits that do not change an item are ignored.
   package func replacing(
     _ edits: [Int: Replacement], metadata: MetadataValue?
   ) throws(Diagnostic) -> [UInt8] {
@@ -76,7 +78,7 @@ struct TreeBody: Sendable {
   /// The text, padded with trailing zero bytes.
   var text: [UInt8]
   var itemPositions: [TreeWalk.ItemPosition]
-  /// The key of every document's `sops` block.
+  /// The node index of the `sops` key in each document, or nil if the document has no such key.
   var metadataKeys: [Int?]
   var isJSON: Bool
 

@@ -79,7 +79,7 @@ extension TreeEdit {
     }
   }
 
-  /// The values of a map by their keys.
+  /// Returns the value node for each key of a map.
   private func entries(of map: Int) -> [String: Int] {
     let values = body.values
     return tree.entries(of: map).reduce(into: [:]) { $0[values.name(of: $1.key)] = $1.value }
@@ -120,7 +120,9 @@ extension TreeEdit {
     }
   }
 
-  /// Adds the strip indicator (`-`) to a final block scalar, so that appending a line break does not change its value.
+  /// If the document ends with a block scalar, adds the strip indicator (`-`) to the scalar.
+  ///
+  /// Without the indicator, appending a line break would change the scalar's value.
   mutating func stripChomping(_ document: TextTree.Document) {
     guard let last = lastLeaf(document) else { return }
     let start = tree.nodes[last].start + 1
@@ -131,7 +133,9 @@ extension TreeEdit {
     splices.replace(end..<(sign == UInt8(ascii: "+") ? end + 1 : end), with: "-")
   }
 
-  /// Returns the last node outside the `sops` block if it is an unedited block scalar.
+  /// Returns the block scalar at the end of the document, ignoring the `sops` block.
+  ///
+  /// Returns nil if the last node is not a block scalar or is being edited.
   private func lastLeaf(_ document: TextTree.Document) -> Int? {
     let root = tree.nodes[document.root]
     guard root.kind == .map else { return nil }
@@ -154,7 +158,8 @@ extension TreeEdit {
     guard end == layout.bytes.count, layout.lacksTrailingNewline else {
       return splices.replace(start..<end, with: [])
     }
-    // Restore the original lack of a trailing line break, unless a block scalar's value includes it.
+    // The original file had no trailing line break, so also remove the line break before the `sops` block. Keep the
+    // line break if it is part of a block scalar's value.
     let keepsBreak = lastLeaf(document).map {
       YAMLScalar(text: body.text).chomping(tree.nodes[$0].start) != UInt8(ascii: "-")
     }

@@ -73,7 +73,9 @@ extension TreeEdit {
     splices.insert((lacksBreak ? layout.lineBreak : []) + writer.lines(fields), at: document.end)
   }
 
-  /// Replaces a scalar with a collection, which starts on a new line after a key or on the same line after a dash.
+  /// Replaces a scalar with a map or list.
+  ///
+  /// After a key, the collection starts on a new line. After a dash, it starts on the same line.
   private mutating func putBlock(_ value: SOPSTree, inScalar index: Int) {
     let node = tree.nodes[index]
     let isBlock = node.style == .literal || node.style == .folded
@@ -100,7 +102,7 @@ extension TreeEdit {
   /// Replaces a block map or list, keeping its column.
   private mutating func putBlock(_ value: SOPSTree, inBlock index: Int) {
     let node = tree.nodes[index]
-    // Only a list may start at the column of its key, so indent the replacement.
+    // If the old node is aligned with its key, indent the replacement. YAML allows that alignment only for lists.
     let extra = node.column <= node.parentIndent ? indentation : 0
     let column = node.column + extra
     let writer = YAMLBlockWriter(lineBreak: layout.lineBreak, base: column, step: indentation)

@@ -7,7 +7,7 @@ struct TreeEdit {
   let body: TreeBody
   let layout: TextLayout
   var splices = Splices()
-  /// The replacements by item index, including those for detached aliases.
+  /// The replacements by item index, including the replacements that expand aliases.
   private var edits: [Int: Replacement] = [:]
   /// The parent of each node; -1 for a root.
   private(set) lazy var parents: [Int] = TreeEdit.findParents(in: body.tree)
@@ -55,7 +55,7 @@ struct TreeEdit {
     try detachAliases()
   }
 
-  /// Replaces each alias with its current value if its anchor's value changes.
+  /// Replaces aliases with their current values when the anchored value is about to change.
   ///
   /// A ciphertext is bound to its path, so an alias cannot share its anchor's ciphertext. SOPS expands every alias.
   /// Scalar aliases are expanded in place here. Changes to an aliased map or list are rejected, because expanding it
@@ -104,7 +104,8 @@ struct TreeEdit {
 
   /// Returns the quoting style for a replacement, or nil to keep the current style.
   ///
-  /// A ciphertext must be quoted in a flow collection. Single quotes record that the plaintext was unquoted.
+  /// In a flow collection, a ciphertext must be quoted. If the plaintext was unquoted, the ciphertext gets single
+  /// quotes, so that decryption can remove the quotes again.
   private func style(
     of node: Int, for replacement: Replacement, item: Int
   ) -> TextNode.Style? {
@@ -127,7 +128,9 @@ struct TreeEdit {
       comment.start..<comment.end, with: commentLines(text, column: comment.column))
   }
 
-  /// Formats a comment, which spans several lines only if a multi-line comment was encrypted.
+  /// Formats text as comment lines.
+  ///
+  /// The result has several lines only if the text was encrypted as a multi-line comment.
   private func commentLines(_ text: [UInt8], column: Int) -> [UInt8] {
     let indent = Array(repeating: UInt8(ascii: " "), count: column)
     let lines = String(decoding: text, as: UTF8.self).replacing("\r\n", with: "\n")
@@ -173,7 +176,9 @@ struct TreeEdit {
     }
   }
 
-  /// Replaces a scalar, including the lines of a block scalar, with text on one line.
+  /// Replaces a scalar with single-line text.
+  ///
+  /// If the old value is a block scalar, its content lines are removed.
   mutating func replace(node index: Int, from start: Int, inline text: [UInt8]) {
     let node = tree.nodes[index]
     let isBlock = node.style == .literal || node.style == .folded
@@ -208,7 +213,9 @@ struct TreeEdit {
     return end
   }
 
-  /// Returns the space needed to replace an empty value that directly follows its colon or dash.
+  /// Returns a space if the old value is empty and directly follows a colon or dash.
+  ///
+  /// Returns no bytes otherwise.
   private func blankBefore(_ start: Int, _ node: TextNode) -> [UInt8] {
     guard start == node.end, start > 0 else { return [] }
     let before = layout.bytes[start - 1]

@@ -3,9 +3,11 @@ import HelixYAML
 
 /// Assigns comments to containers as go-yaml does, and tracks the values that each comment applies to.
 ///
-/// Other implementations may assign them differently, so each comment lists all possible parents, most likely first.
+/// Other YAML parsers may choose a different parent, so each comment lists all possible parents, most likely first.
 extension TreeWalk {
-  /// Adds the pending comments before `offset`; `next` is the frame that contains the node at that offset.
+  /// Adds the pending comments that start before `offset`.
+  ///
+  /// `next` is the index of the frame containing the node at `offset`.
   mutating func flushComments(before offset: Int, next: Int?) {
     guard nextComment < tree.comments.count, tree.comments[nextComment].start < offset,
       frames.last?.alias == nil
@@ -26,8 +28,8 @@ extension TreeWalk {
 
   /// Returns the inline comment after the closing bracket of a flow collection.
   ///
-  /// go-yaml attaches the comment to the whole collection. SOPS moves it to the start of the collection if the parent
-  /// is a map, and before the collection if the parent is a list.
+  /// go-yaml attaches the comment to the whole collection. If the collection is in a map, SOPS makes the comment the
+  /// first item of the collection. If the collection is in a list, SOPS moves the comment before the collection.
   mutating func commentAfterFlowCollection(_ node: Int) -> Int? {
     let place = tree.nodes[node]
     guard place.style == .flow, !place.isInFlow else { return nil }
@@ -87,12 +89,12 @@ extension TreeWalk {
     }
   }
 
-  /// Returns the parent frame of each comment in a run of full-line comments.
+  /// Returns the parent frame for each of several consecutive full-line comments.
   private func holders(of comments: [Int], next: Int?) -> [Int?] {
     guard let first = comments.first, let last = frames.last else {
       return comments.map { _ in nil }
     }
-    // In a plaintext file the root map continues, because encryption appends the `sops` block.
+    // In a plaintext file, treat the root map as still open, because encryption will append the `sops` block to it.
     let continuingFrame = next ?? (metadataKeys[document] == nil ? 0 : -1)
     let ending = frames.indices.reversed().filter {
       $0 > continuingFrame && tree.nodes[frames[$0].node].style == .block

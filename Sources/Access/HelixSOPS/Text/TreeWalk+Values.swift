@@ -106,10 +106,10 @@ struct TreeValue {
     return CipherText(bytes)?.type == "comment"
   }
 
-  /// Whether SOPS has no type for the scalar.
+  /// Whether the scalar's type is unsupported by SOPS.
   func isUnknown(_ node: Int) -> Bool {
     let plain = tree.nodes[node]
-    // Only numbers and tagged values can be unknown; most values are neither.
+    // Return early in the common case. Only numbers and tagged values can have an unsupported type.
     let isLong = plain.style == .plain && plain.end - plain.start > 18
     guard isLong || scalar.isJSON || tree.extras[node]?.tag != nil else { return false }
     return typed(scalar.value(of: plain, extras: tree.extras[node]), node) == nil
@@ -145,7 +145,9 @@ struct TreeValue {
 }
 
 extension TreeValue {
-  /// Parses a JSON literal or number; as in SOPS 3.13.2 and later, integers that fit in Int64 stay integers.
+  /// Parses a JSON literal or number.
+  ///
+  /// As in SOPS 3.13.2 and later, an integer that fits in Int64 is not converted to a float.
   private func json(_ bytes: [UInt8]) -> SOPSValue? {
     switch bytes.first {
     case UInt8(ascii: "t"): return .boolean(true)

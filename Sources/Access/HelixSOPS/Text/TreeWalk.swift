@@ -7,7 +7,9 @@ struct TreeWalk {
   enum ItemPosition: Hashable, Sendable {
     case node(Int)
     case comment(Int)
-    /// An item reached through an alias of a map or list; its text is at the anchor.
+    /// An item inside an aliased map or list.
+    ///
+    /// The item's source text is located at the anchor.
     case alias(Int)
   }
 
@@ -19,7 +21,9 @@ struct TreeWalk {
     var path: PathChain?
     var isMap: Bool
     var count = 0
-    /// The last comment that applies to the next child; `outerComment` is its initial value.
+    /// The index of the last comment in scope for the next child.
+    ///
+    /// The index is reset to `outerComment` after each child.
     var activeComment: Int
     var outerComment: Int
     /// The alias through which the container was reached.
@@ -35,14 +39,18 @@ struct TreeWalk {
   var items: [SOPSItem] = []
   var itemPositions: [ItemPosition] = []
   var unsupportedContent: [Diagnostic] = []
-  /// The key of every document's `sops` block.
+  /// The node index of the `sops` key in each document, or nil if the document has no such key.
   var metadataKeys: [Int?] = []
   var frames: [Frame] = []
-  /// The keys seen in each frame's map, stored separately because frames are copied at each step.
+  /// The map keys seen so far, for each frame.
+  ///
+  /// The keys are not stored in `Frame`, because frames are copied at each step.
   private var keys: [Set<ExactText>] = []
   var document = 0
   var nextComment = 0
-  /// The comment after a flow collection, which is visited before the collection's contents.
+  /// The index of a flow collection's trailing comment that has already been visited.
+  ///
+  /// Such a comment is visited before the contents of the collection.
   var walkedComment = -1
   var commentTexts: [[UInt8]] = []
   var previousComments: [Int] = []
@@ -202,7 +210,9 @@ struct TreeWalk {
     }
   }
 
-  /// Adds the scalar at `node`, reading its value from `source`, which differs for an alias.
+  /// Adds an item for the scalar at `node`, reading the value from `source`.
+  ///
+  /// If `node` is an alias, `source` is the anchored node. Otherwise, the two are equal.
   private mutating func leaf(_ node: Int, _ source: Int, _ step: PathStep) {
     let frame = frames[frames.count - 1]
     if let alias = frame.alias {

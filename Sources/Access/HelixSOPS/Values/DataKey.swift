@@ -1,7 +1,9 @@
 internal import Crypto
 private import Glibc
 
-/// The key that encrypts a file's values, wiped from memory on deallocation.
+/// The key that encrypts a file's values.
+///
+/// The key is wiped from memory on deallocation.
 package struct DataKey: Sendable {
   static let length = 32
 

@@ -5,7 +5,7 @@ package enum SOPSValue: Hashable, Sendable {
   case integer(Int64)
   case number(Double)
   case boolean(Bool)
-  /// RFC 3339 with nanoseconds, trailing zeros dropped.
+  /// A timestamp in RFC 3339 format, with nanosecond precision and no trailing zeros.
   case time(String)
   /// A null, which is neither encrypted nor included in the MAC.
   case null
@@ -46,7 +46,8 @@ extension SOPSValue {
 
   /// The placeholder that is encrypted instead of an empty YAML comment.
   ///
-  /// SOPS turns an empty comment in a list into an empty item (`Tree.Encrypt`, `walkSlice`).
+  /// Without the placeholder, SOPS would turn an empty comment in a list into an empty list item. See `Tree.Encrypt`
+  /// and `walkSlice` in SOPS.
   static let blankComment = SOPSValue.comment([0x20])
 
   var isComment: Bool {
@@ -63,7 +64,7 @@ extension SOPSValue {
 }
 
 extension Double {
-  /// The shortest decimal that reads back as this number, never with an exponent.
+  /// The shortest decimal representation that round-trips, written without an exponent.
   var plainDecimal: String {
     guard isFinite else { return isNaN ? "NaN" : self < 0 ? "-Inf" : "+Inf" }
     // `description` is already the shortest representation, so only the exponent needs expanding.
@@ -79,7 +80,9 @@ extension Double {
 }
 
 extension String {
-  /// Inserts a decimal point after `point` digits, padding with zeros and trimming redundant ones.
+  /// Inserts a decimal point after `point` digits.
+  ///
+  /// Zeros are added where needed, and redundant zeros are removed.
   fileprivate func withPoint(at point: Int) -> String {
     var whole: String
     var fraction = ""

@@ -2,14 +2,14 @@ import HelixModel
 
 /// An RFC 3339 timestamp that preserves its UTC offset.
 package struct Timestamp: Hashable, Sendable {
-  /// `2001-02-03T04:05:06`.
+  /// The date and time, such as `2001-02-03T04:05:06`.
   private let dateTime: String
   /// The fractional seconds, without trailing zeros.
   private let fraction: String
-  /// `Z` or `+02:00`.
+  /// The UTC offset, such as `Z` or `+02:00`.
   private let offset: String
 
-  /// Reads `2001-02-03T04:05:06.7+08:00`; nil for anything else.
+  /// Parses a timestamp such as `2001-02-03T04:05:06.7+08:00`; returns nil if the text is invalid.
   package init?(_ text: String) {
     let bytes = Array(text.utf8)
     guard bytes.count >= 20, Self.matches(bytes[..<19], "0000-00-00T00:00:00") else { return nil }
@@ -45,7 +45,9 @@ package struct Timestamp: Hashable, Sendable {
     offset = "Z"
   }
 
-  /// The timestamp in whole seconds, which is the form that the MAC is bound to.
+  /// The timestamp without fractional seconds.
+  ///
+  /// This form is the additional data for encrypting the MAC.
   package var rfc3339: String { dateTime + offset }
 
   /// The timestamp with nanoseconds, which is the form used to encrypt time values.

@@ -94,9 +94,11 @@ struct ValueCipher {
   }
 }
 
-/// The digest over all values of a file in the order in which SOPS walks them.
+/// The digest of all values in a file, in SOPS traversal order.
 struct DocumentMAC {
-  /// SHA-256 of "sops", so that digests with and without `mac_only_encrypted` always differ.
+  /// The SHA-256 of "sops", which is hashed first if `mac_only_encrypted` is set.
+  ///
+  /// The seed ensures that changing the setting always changes the digest.
   private static let seed = Array(SHA256.hash(data: Array("sops".utf8)))
 
   private var hash = SHA512()

@@ -2,16 +2,22 @@ package import Foundation
 package import HelixModel
 import HelixSystem
 
-/// A file that is replaced atomically, unless it was changed in the meantime.
+/// A file that can be replaced atomically.
+///
+/// Replacement fails if the file has changed since it was read.
 package struct AtomicFile: Sendable {
   /// The path as the user specified it.
   package let path: String
   package let bytes: [UInt8]
-  /// The path with symlinks resolved, so that replacing the file preserves them.
+  /// The path with symlinks resolved.
+  ///
+  /// Writing to this path leaves the symlinks intact.
   private let target: String
   private let mode: mode_t
 
-  /// The size limit, which far exceeds any secrets file and guards against a mistaken path.
+  /// The maximum file size.
+  ///
+  /// The limit is far larger than any secrets file, and only guards against reading the wrong file.
   package static let maxSize = 256 * 1024 * 1024
 
   /// - Throws: a `Diagnostic` when there is no such file, or it cannot be read.
@@ -44,7 +50,7 @@ package struct AtomicFile: Sendable {
     try Self.replaceAll([(self, bytes)])
   }
 
-  /// Replaces the contents of all the files, or of none.
+  /// Replaces the contents of several files as an all-or-nothing operation.
   ///
   /// - Throws: a `Diagnostic` if any file changed after it was read or cannot be written. All files are left unchanged.
   package static func replaceAll(_ files: [(file: AtomicFile, bytes: [UInt8])]) throws(Diagnostic) {
@@ -75,7 +81,7 @@ package struct AtomicFile: Sendable {
 
   /// Whether `path` exists, without following a final symlink.
   ///
-  /// - Throws: a `Diagnostic` if the check fails, so that callers do not recreate a file that may exist.
+  /// - Throws: a `Diagnostic` if the check fails. Returning false could make the caller recreate an existing file.
   package static func exists(_ path: String) throws(Diagnostic) -> Bool {
     var status = stat()
     if lstat(path, &status) == 0 { return true }

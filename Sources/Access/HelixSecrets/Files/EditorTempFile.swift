@@ -7,12 +7,16 @@ package struct EditorTempFile: Sendable {
   private let path: String
   private let signalGuard: SignalGuard
 
-  /// The directory lock, which the editor inherits so that it stays held if this process is killed.
+  /// The file descriptor that holds the directory lock.
+  ///
+  /// The editor inherits the descriptor, so the lock stays held even if this process is killed.
   private let lock: Int32
 
   private static let prefix = "helix-edit-"
 
-  /// Removes this user's unlocked directories, which killed edit sessions left behind.
+  /// Removes directories left behind by killed edit sessions.
+  ///
+  /// A directory is stale if it belongs to this user and is not locked.
   private static func removeStaleFolders(_ parent: String) {
     for name in (try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? []
     where name.hasPrefix(prefix) {

@@ -1,10 +1,11 @@
 internal import HelixModel
 
-/// The commands with which an operator gets access to the encrypted files of a project.
+/// Advice on how an operator can get access to a project's encrypted files.
 package enum AccessAdvice {
-  /// Returns the next step for this machine.
+  /// Returns the suggested fix, based on the identities found on this machine.
   static func remedy(_ findings: [IdentityFinding]) -> String {
-    // Suggest only a personal age key: SSH login keys may be replaced, and `secrets.identity` is the project's key.
+    // Suggest only a personal age key. SSH login keys are unsuitable because they may be replaced, and
+    // `secrets.identity` belongs to the project.
     let personal = findings.filter { !$0.isConfigured }.flatMap(\.recipients)
       .first { $0.hasPrefix("age1") }
     return "if you have a key for this project, set SOPS_AGE_KEY_FILE to its file; otherwise, "

@@ -6,10 +6,11 @@ package struct ClusterAgeIdentities: Sendable {
   let findings: [IdentityFinding]
   private let chosen: IdentityFinding?
 
-  /// Selects the identities in `secrets.identity`, or else those of the first source that Flux can use.
+  /// Selects the identities to install.
   ///
-  /// The fallback sources are the environment, then the user's key file. They may contain other projects' keys, so only
-  /// identities whose public key is in `named` are selected.
+  /// If `secrets.identity` is set, its identities are selected. Otherwise, the first source with a Flux-compatible
+  /// identity is used: the environment, then the user's key file. These fallback sources may contain keys of other
+  /// projects, so an identity is selected only if its public key is in `named`.
   package init(_ findings: [IdentityFinding], named: Set<String> = []) {
     self.findings = findings
     let usable = findings.map { finding in
@@ -19,7 +20,7 @@ package struct ClusterAgeIdentities: Sendable {
       }
       return usable
     }
-    // A personal key never replaces the project's key.
+    // If a project key is configured, never fall back to a personal key.
     let hasProjectKey = findings.contains(where: \.isConfigured)
     chosen = usable.first { !$0.identities.isEmpty && $0.isConfigured == hasProjectKey }
   }
@@ -33,7 +34,7 @@ package struct ClusterAgeIdentities: Sendable {
   /// Whether the identities come from `secrets.identity`.
   package var isConfigured: Bool { chosen?.isConfigured == true }
 
-  /// - Throws: a `Diagnostic` that lists the sources searched, if there is no usable identity.
+  /// - Throws: a `Diagnostic` if there is no usable identity. The message lists the sources searched.
   package func text() throws(Diagnostic) -> SecretValue {
     if let absent = findings.first(where: \.isAbsent) {
       throw Diagnostic(

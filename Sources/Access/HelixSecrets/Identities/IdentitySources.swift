@@ -10,11 +10,15 @@ package struct IdentityFinding: Sendable {
   package var identities: [any AgeIdentity]
   /// The error that prevented loading the source, if any.
   package var problem: Diagnostic?
-  /// Whether the source is an environment variable, which users easily forget they have set.
+  /// Whether the source is an environment variable.
+  ///
+  /// Users easily forget that such a variable is set.
   package var isFromEnvironment: Bool
   /// Whether the source is the `secrets.identity` file.
   package var isConfigured = false
-  /// Whether the source is a missing `secrets.identity` file, which an operator with a personal key does not need.
+  /// Whether the source is the `secrets.identity` file and that file is missing.
+  ///
+  /// An operator with a personal key does not need the file.
   package var isAbsent: Bool = false
 
   /// The public keys of the identities.
@@ -34,7 +38,9 @@ package struct IdentitySources: Sendable {
     /// The environment variable that specifies the command.
     package var variable: String
     package var words: [String]
-    /// The recipient whose identity is requested, passed in `SOPS_AGE_RECIPIENT` as in SOPS 3.12 and later.
+    /// The recipient whose identity is requested.
+    ///
+    /// The command receives it in `SOPS_AGE_RECIPIENT`, as in SOPS 3.12 and later.
     package var recipient: String?
   }
 
@@ -140,7 +146,7 @@ package struct IdentitySources: Sendable {
   ) -> IdentityFinding {
     finding(as: source, isFromEnvironment: isFromEnvironment) { () throws(Diagnostic) in
       let file = try AtomicFile(reading: path)
-      // Only an encrypted PEM key needs the .pub file, and `identities` reports its absence.
+      // Ignore a missing .pub file here. Only an encrypted PEM key needs it, and `keys.identities` reports that case.
       let publicFile: AtomicFile? = try? AtomicFile(reading: path + ".pub")
       let publicKey: String? = publicFile.map {
         String(decoding: $0.bytes, as: UTF8.self).trimmingCharacters(in: .whitespacesAndNewlines)

@@ -2,7 +2,7 @@ internal import HelixAge
 package import HelixModel
 package import HelixSOPS
 
-/// Verifies that the identities for a cluster decrypt its files, before the cluster gets them.
+/// Verifies that the cluster's age identities can decrypt its files, before the identities are installed.
 package struct IdentityVerification {
   private let clusterIdentities: ClusterAgeIdentities
   private let scan: RepositoryScan
@@ -14,7 +14,9 @@ package struct IdentityVerification {
     self.config = config
   }
 
-  /// Returns the verification result, with the fingerprints that a plan compares with the cluster's identities.
+  /// Verifies the identities and computes their fingerprints.
+  ///
+  /// The plan compares these fingerprints with the identities already installed in the cluster.
   ///
   /// - Throws: a `Diagnostic` when the file in `secrets.identity` exists and has no identity.
   package func check(_ fingerprints: KeyedFingerprinter) throws(Diagnostic) -> IdentityCheck {
@@ -82,7 +84,8 @@ package struct IdentityVerification {
 
   /// Whether the cluster should be able to decrypt a file.
   ///
-  /// The recipients of the file's rule decide, or the file's own recipients if no rule matches.
+  /// If a creation rule matches the file, the rule's recipients are checked. Otherwise, the file's recipients are
+  /// checked.
   private func isMeantForCluster(
     _ file: RepositoryScan.File, _ document: EncryptedDocument, _ clusterRecipients: Set<String>
   ) -> Bool {

@@ -2,14 +2,14 @@ internal import HelixAge
 package import HelixModel
 package import HelixSOPS
 
-/// The machine, repository and cluster state that `secrets doctor` checks.
+/// The input to `secrets doctor`: the state of this machine, the repository and the cluster.
 package struct DoctorInput: Sendable {
   package var findings: [IdentityFinding]
   /// The `secrets.identity` file and whether git would commit it; nil if it is not set.
   package var configuredIdentity: (path: String, isTaken: Bool)?
   package var config: SOPSConfig?
   package var scan: RepositoryScan
-  /// Nil if the cluster was not queried or was unreachable.
+  /// The keys installed in the cluster, or nil if the cluster was not queried or was unreachable.
   package var cluster: ClusterKeys?
 
   package init(
@@ -30,9 +30,9 @@ package struct ClusterKeys: Sendable {
   package struct Entry: Sendable {
     package var namespace: String
     package var key: String
-    /// The public keys of the identities whose fingerprints match a local identity.
+    /// The public keys of the installed identities that also exist on this machine, matched by fingerprint.
     package var recipients: [String]
-    /// The number of identities that match no local identity.
+    /// The number of installed identities not found on this machine.
     package var unknown: Int
 
     package init(namespace: String, key: String, recipients: [String], unknown: Int) {
@@ -69,7 +69,7 @@ extension DoctorInput {
   // MARK: - Local keys
 
   private var identityProblems: [Diagnostic] {
-    // An operator whose own key is in a rule does not need the project's key file.
+    // Ignore a missing project key file if a creation rule lists the operator's personal key.
     let keys = (config?.rules ?? []).flatMap(\.keyGroups).flatMap(\.keys)
     let hasOnlyUnrelatedKeys =
       !recipients.isEmpty && !keys.contains { recipients.contains($0.name) }
@@ -99,7 +99,9 @@ extension DoctorInput {
     return groups.isEmpty || groups.contains { $0.keys.contains { $0.kind == "age" } }
   }
 
-  /// Warnings for identities from the environment that decrypt no file, and probably belong to another repository.
+  /// Warnings about identities that are set in the environment but cannot decrypt any file.
+  ///
+  /// Such identities probably belong to another repository.
   private var unusedIdentityWarnings: [Diagnostic] {
     let set = findings.filter { $0.isFromEnvironment && !$0.identities.isEmpty }
     return set.compactMap { finding in

@@ -2,7 +2,9 @@ internal import Foundation
 internal import HelixModel
 internal import HelixSystem
 
-/// Queries git about the working directory; git results are empty if git is missing or there is no repository.
+/// Queries git about the working directory.
+///
+/// If git is not installed or there is no repository, the git queries return empty results.
 package struct GitWorkingTree: Sendable {
   package let isRepository: Bool
 
@@ -10,7 +12,7 @@ package struct GitWorkingTree: Sendable {
     isRepository = Self.git("rev-parse", "--is-inside-work-tree") == "true\n"
   }
 
-  /// Returns the files that git tracks or does not ignore.
+  /// Returns all tracked files, plus the untracked files that git does not ignore.
   ///
   /// Outside a repository, returns all files except version control metadata.
   package func files() -> [String] {
@@ -35,7 +37,9 @@ package struct GitWorkingTree: Sendable {
     return paths.sorted()
   }
 
-  /// The index's version of files that were changed after staging, or deleted only from the working tree.
+  /// Returns the contents in the git index for files that differ on disk.
+  ///
+  /// This covers files modified after staging, and files deleted only from the working tree.
   package func stagedContents() -> [(path: String, bytes: [UInt8])] {
     guard isRepository,
       let staged = Self.git("diff", "--cached", "--name-only", "--relative", "-z"),
@@ -52,7 +56,7 @@ package struct GitWorkingTree: Sendable {
     }
   }
 
-  /// Whether git would commit a file if everything were added.
+  /// Whether `git add --all` would include the file in the next commit.
   package func wouldCommit(_ path: String) -> Bool {
     guard isRepository else { return false }
     // Exit status 1 means that the path is not ignored.
@@ -75,7 +79,7 @@ package struct GitWorkingTree: Sendable {
   }
 
   private static func run(_ arguments: [String]) -> Program.Result? {
-    // In a git hook, these variables are set and would override the working directory.
+    // Remove the variables that git sets in hooks, because they would override the working directory.
     let environment = ProcessInfo.processInfo.environment
       .filter { !["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"].contains($0.key) }
       .map { "\($0.key)=\($0.value)" }.sorted()

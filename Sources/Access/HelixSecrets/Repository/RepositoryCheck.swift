@@ -70,7 +70,9 @@ package enum RepositoryCheck {
       at: SourceLocation(file: path))
   }
 
-  /// Returns commands that ignore and untrack a file without deleting it; they also work for an untracked file.
+  /// Returns shell commands that ignore and untrack a file without deleting it.
+  ///
+  /// The commands also succeed if the file is already untracked.
   private static func untrackCommand(_ path: String) -> String {
     let word = shellQuoted(path)
     return "(echo \(word) >> .gitignore; git rm --cached --force --ignore-unmatch \(word))"

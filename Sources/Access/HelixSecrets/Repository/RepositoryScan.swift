@@ -13,7 +13,7 @@ package struct RepositoryScan: Sendable {
     /// The result of matching the creation rules; nil without a config.
     package var decision: RuleDecision?
     package var content: Content
-    /// Whether this is the version in git's index, which differs from the file on disk.
+    /// Whether the scanned content came from the git index instead of the file on disk.
     package var isStaged: Bool = false
   }
 
@@ -22,13 +22,13 @@ package struct RepositoryScan: Sendable {
     case encrypted(EncryptedDocument)
     /// A file that may contain secrets but cannot be read or parsed.
     case broken(SOPSProblem)
-    /// A file with plaintext values that its rule would encrypt.
+    /// A file containing plaintext values that should be encrypted under its creation rule.
     case plain([ValueLocation])
     /// A file with age identities on the given lines.
     case identities(lines: [Int])
     /// A plaintext file in the secrets directory.
     case secret
-    /// A cluster manifest with a plaintext Secret that no rule covers.
+    /// A cluster manifest that contains a plaintext Secret and is not covered by a creation rule.
     case secretManifest(ValueLocation)
     case fingerprintKey
   }
@@ -64,7 +64,9 @@ package struct RepositoryScan: Sendable {
       + staged.compactMap { scanner.file(at: $0.bytes, of: $0.path, isStaged: true) }
   }
 
-  /// Returns the files that are encrypted for each age recipient that a rule or a file names.
+  /// Maps each age recipient to the paths of the files encrypted for that recipient.
+  ///
+  /// A recipient listed only in a creation rule maps to an empty list.
   package func filesByAgeRecipient(_ config: SOPSConfig?) -> [String: [String]] {
     func recipients(_ groups: [KeyGroup]) -> [String] {
       groups.flatMap(\.keys).filter { $0.kind == "age" }.map { $0.name.trimmingWhitespace }
@@ -96,9 +98,11 @@ private struct FileScanner: Sendable {
   let detectsIdentities: Bool
   let unencrypted: UnencryptedFiles?
 
-  /// The size above which a file is scanned only if a rule requires its encryption.
+  /// The maximum size of a scanned file.
+  ///
+  /// Larger files are scanned only if a rule requires their encryption.
   private static let maxSize = 16 * 1024 * 1024
-  /// Files that never contain secrets, even if a rule matches their whole directory.
+  /// The names of files assumed to contain no secrets, even if a rule matches their whole directory.
   private static let exemptNames: Set = [".gitignore", ".gitkeep", ".gitattributes", ".sops.yaml"]
 
   func file(at path: String) -> RepositoryScan.File? {
@@ -120,7 +124,9 @@ private struct FileScanner: Sendable {
     config?.decision(for: path, workingFolder: workingFolder)
   }
 
-  /// Reads a file; returns nil if it is missing, not a regular file, or too large and not covered by a rule.
+  /// Reads a file, or returns nil if the file should be skipped.
+  ///
+  /// Missing files and non-regular files are skipped. Oversized files are skipped unless a rule covers them.
   private func contents(of path: String) throws(Diagnostic) -> [UInt8]? {
     var status = stat()
     guard try AtomicFile.exists(path), lstat(path, &status) == 0 else {
@@ -167,12 +173,13 @@ private struct FileScanner: Sendable {
       // A binary file has no keys for the rule to select, but may still be a plaintext secret.
       return places.isEmpty ? (format == .binary ? secret : nil) : .plain(places)
     } catch {
-      // SOPS cannot encrypt a top-level list, such as a playbook, so a rule that selects keys does not apply.
+      // If the rule selects specific keys, skip files whose root is a list, such as playbooks. SOPS cannot encrypt
+      // them.
       if rule.selectionRule.encryptsMatches, error.reason == SOPSText.nonMappingRootReason {
         return nil
       }
       if containsText(bytes, "{{"), isInHelmTemplates(path) { return secret }
-      // An unparsable file may contain values that the rule would encrypt.
+      // Report the parse error, because the file may contain values that should be encrypted.
       return .broken(.text(error))
     }
   }
@@ -183,7 +190,9 @@ private struct FileScanner: Sendable {
     return text?.plaintextSecretValues.first.map { .secretManifest($0) }
   }
 
-  /// Whether a file is below the templates/ directory of a Helm chart, where it need not be YAML before it is rendered.
+  /// Whether a file is under the templates/ directory of a Helm chart.
+  ///
+  /// Helm templates may be invalid YAML until they are rendered.
   private func isInHelmTemplates(_ path: String) -> Bool {
     let parts = path.split(separator: "/", omittingEmptySubsequences: false).dropLast()
     return parts.indices.contains { index in
@@ -193,7 +202,7 @@ private struct FileScanner: Sendable {
     }
   }
 
-  /// Parses a file without its Jinja expressions, falling back to the original text.
+  /// Parses a file with its Jinja expressions removed, or parses the original text if that fails.
   ///
   /// Removing expressions can break valid YAML, such as a block scalar in a Prometheus rule.
   private func parse(_ bytes: [UInt8], as format: SOPSFormat, _ path: String) throws(Diagnostic)
@@ -217,7 +226,7 @@ private struct FileScanner: Sendable {
     while let start = rest.firstRange(of: "{{"),
       let end = rest[start.upperBound...].firstRange(of: "}}")
     {
-      // Braces that span several lines may be YAML flow mappings.
+      // Keep braces that span several lines, because they may be YAML flow mappings.
       let isExpression = !rest[start.upperBound..<end.lowerBound].unicodeScalars.contains("\n")
       result += rest[..<(isExpression ? start.lowerBound : start.upperBound)]
       rest = rest[(isExpression ? end.upperBound : start.upperBound)...]
@@ -249,7 +258,9 @@ private struct FileScanner: Sendable {
     return lines.indices.filter { containsIdentity(lines[$0]) }.map { $0 + 1 }
   }
 
-  /// Whether a line contains an identity; the checksum rules out text that only mentions the prefix.
+  /// Whether a line contains a valid age identity.
+  ///
+  /// Verifying the checksum excludes text that only mentions the key prefix.
   private func containsIdentity(_ line: Substring) -> Bool {
     line.ranges(of: "AGE-SECRET-KEY-").contains { range in
       let letters = line[range.lowerBound...].prefix {

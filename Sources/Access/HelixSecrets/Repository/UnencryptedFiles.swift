@@ -1,7 +1,9 @@
 internal import Foundation
 internal import HelixModel
 
-/// Recognizes the files that helix-infra reads without decrypting them, and that must not be committed.
+/// Recognizes sensitive plaintext files used by helix-infra.
+///
+/// These files must not be committed.
 package struct UnencryptedFiles: Sendable {
   private let secretsFolder: String
   private let keyFile: String
@@ -15,7 +17,7 @@ package struct UnencryptedFiles: Sendable {
     keyFile = Self.absolute(fingerprintKey.path)
   }
 
-  /// Whether a file is the configured fingerprint key, or the default one of any directory.
+  /// Whether a file is a fingerprint key, either at the configured path or at the default path in any directory.
   func isFingerprintKey(_ path: String) -> Bool {
     let path = Self.absolute(path)
     return path == keyFile || path.hasSuffix("/\(FingerprintKeyFile.defaultPath)")
@@ -23,7 +25,7 @@ package struct UnencryptedFiles: Sendable {
 
   /// Whether `FolderSecretStore` could read a secret from a file.
   ///
-  /// A secret is one line, which excludes the manifests and encrypted files that share the directory.
+  /// Only single-line files count as secrets. This excludes manifests and encrypted files in the same directory.
   func isSecret(_ path: String, _ bytes: [UInt8]) -> Bool {
     let path = Self.absolute(path) as NSString
     let name = path.lastPathComponent

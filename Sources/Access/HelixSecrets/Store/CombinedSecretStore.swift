@@ -2,10 +2,10 @@ internal import HelixAge
 package import HelixModel
 internal import HelixSOPS
 
-/// Reads an inventory's secrets from SOPS files, ansible-vault data, a directory of plaintext files and the age key
-/// file.
+/// Reads an inventory's secrets from all sources.
 ///
-/// Values are cached, so a run uses the same value everywhere.
+/// The sources are SOPS files, ansible-vault data, a directory of plaintext files, and the age key file. Values are
+/// cached, so a run uses the same value everywhere.
 package final class CombinedSecretStore: SecretStore {
   private let folder: FolderSecretStore
   /// Files whose top-level keys are the names of secrets.

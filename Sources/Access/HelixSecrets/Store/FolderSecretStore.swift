@@ -2,7 +2,7 @@ internal import Foundation
 package import HelixModel
 private import Synchronization
 
-/// Reads secrets from a directory with one file per secret, named after the secret.
+/// Reads secrets from a directory in which each file holds one secret and has the secret's name.
 ///
 /// Values are cached, so a run uses the same value everywhere. Diagnostics name the file but have no `SourceLocation`,
 /// because rendering a location prints the source line.
@@ -97,7 +97,7 @@ extension FolderSecretStore {
     "if a cluster or account already uses this secret, recover the existing value; to store a"
     + " value, run: "
 
-  /// The advice, with a command that reads the value from standard input into a private file.
+  /// Returns `recoveryAdvice` followed by a command that saves stdin to an owner-only file.
   private func storeRemedy(for path: String) -> String {
     let create = access(folder, F_OK) == 0 ? "" : "mkdir -p \(shellQuoted(folder)); "
     return Self.recoveryAdvice + "(umask 077; \(create)cat > \(shellQuoted(path)))"

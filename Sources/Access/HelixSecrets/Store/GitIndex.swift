@@ -40,7 +40,9 @@ enum GitIndex {
     return URL(fileURLWithPath: target, relativeTo: folder)
   }
 
-  /// Whether the index contains an entry, stored as a length or flags byte, the name, and a NUL.
+  /// Whether the index has an entry with the given name.
+  ///
+  /// An entry is recognized by a length or flags byte, followed by the name and a NUL.
   private static func contains(entry name: [UInt8], in index: UnsafeRawBufferPointer) -> Bool {
     let wanted = name + [0]
     guard let base = index.baseAddress, let first = wanted.first else { return false }
@@ -49,7 +51,7 @@ enum GitIndex {
       let searchLength = index.count - start - wanted.count + 1
       guard let found = memchr(base + start, Int32(first), searchLength) else { return false }
       let offset = base.distance(to: UnsafeRawPointer(found))
-      // Any other preceding byte means that the match is only the suffix of a longer path.
+      // Require a NUL or the name's length before the match. Otherwise, the match is only the suffix of a longer path.
       let before = index[offset - 1]
       if before == 0 || before == UInt8(truncatingIfNeeded: name.count),
         memcmp(found, wanted, wanted.count) == 0

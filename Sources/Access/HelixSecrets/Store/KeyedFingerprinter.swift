@@ -3,7 +3,9 @@ internal import Foundation
 package import HelixModel
 internal import HelixSystem
 
-/// Compares secrets by keyed SHA-256; see `Fingerprinter` for the construction.
+/// Computes keyed SHA-256 fingerprints for comparing secrets.
+///
+/// See `Fingerprinter` for the algorithm.
 package struct KeyedFingerprinter: Fingerprinter {
   package let key: SecretValue
   private let secrets: any SecretStore
@@ -51,7 +53,9 @@ func hexadecimal(_ bytes: some Sequence<UInt8>) -> String {
 
 let hexDigits = Array("0123456789abcdef".utf8)
 
-/// The file with the key for fingerprints of secrets, created on first use.
+/// The file that stores the key used to fingerprint secrets.
+///
+/// The file is created on first use.
 package struct FingerprintKeyFile: Sendable {
   private static let defaultFolder = ".helix-infra"
   static let defaultPath = "\(defaultFolder)/fingerprint-key"
@@ -73,7 +77,8 @@ package struct FingerprintKeyFile: Sendable {
   /// - Throws: a `Diagnostic` if the file is insecure or invalid. An existing file is never replaced, because that
   ///   would change every fingerprint.
   package func key() throws(Diagnostic) -> SecretValue {
-    // Ignore errors so that `plan` works in a read-only checkout. `secrets check` reports an unignored key.
+    // Make git ignore the default directory. Errors are discarded so that `plan` works in a read-only checkout. If git
+    // would still commit the key, `secrets check` reports it.
     defer { if path == Self.defaultPath { try? LocalFile.ignoreInGit(Self.defaultFolder) } }
     if let key = try stored() { return key }
     try create()

@@ -16,7 +16,7 @@ enum PrivateFile {
   /// The size limit, which far exceeds any secret used in a config file or environment variable.
   static let maxSize = 65_536
 
-  /// The bytes of a regular file of mode 0600 or stricter.
+  /// Reads a regular file whose mode is 0600 or stricter.
   static func read(_ path: String) throws(Problem) -> [UInt8] {
     // O_NONBLOCK: opening a named pipe would otherwise wait for its writer.
     let descriptor = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
@@ -36,7 +36,7 @@ enum PrivateFile {
   private static func problem(_ code: Int32) -> Problem {
     switch code {
     case ENOENT, ENOTDIR: .missing
-    // A socket cannot be opened, and O_NOFOLLOW refuses a link.
+    // `open` fails with ELOOP for a symlink (because of O_NOFOLLOW) and with ENXIO for a socket.
     case ELOOP, ENXIO: .notRegular
     default: .failed(code)
     }
@@ -44,7 +44,7 @@ enum PrivateFile {
 }
 
 extension PrivateFile {
-  /// The message for a file that exists but is not safe or not readable.
+  /// Returns the diagnostic for a file that cannot be used as a secret.
   static func diagnostic(for problem: Problem, at path: String) -> Diagnostic {
     switch problem {
     case .missing:

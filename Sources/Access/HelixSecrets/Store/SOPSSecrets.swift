@@ -29,7 +29,7 @@ package final class SOPSSecrets: Sendable {
       remedy: "check the file's contents: helix-infra secrets decrypt \(shellQuoted(place.file))")
   }
 
-  /// - Throws: a `Diagnostic` if the file cannot be decrypted, because it may contain the value.
+  /// - Throws: a `Diagnostic` if the file cannot be decrypted. In that case, it is unknown whether the value exists.
   func valueIfPresent(at place: Place) throws(Diagnostic) -> SecretValue? {
     let values = try files.withLock { (files) throws(Diagnostic) in
       if let known = files[place.file] { return try known.get() }
@@ -89,7 +89,9 @@ extension SOPSSecrets.Place {
 /// Decrypts SOPS files with this machine's keys.
 package struct SOPSFileDecryptor: Sendable {
   package let keyring: Keyring
-  /// The identity sources searched, which are reported if no key decrypts a file.
+  /// The identity sources that were searched.
+  ///
+  /// They are listed in the error if a file cannot be decrypted.
   private let findings: [IdentityFinding]
 
   package init(keyring: Keyring, findings: [IdentityFinding]) {
@@ -116,7 +118,9 @@ package struct SOPSFileDecryptor: Sendable {
     return try SOPSDocument.open(encrypted, with: keyring)
   }
 
-  /// Returns the diagnostics for a problem, adding the identity sources searched if no key matched.
+  /// Returns the diagnostics for a problem.
+  ///
+  /// If no key matched, the first diagnostic also lists the identity sources that were searched.
   package func diagnostics(for problem: SOPSProblem) -> [Diagnostic] {
     var diagnostics = problem.diagnostics
     guard case .noDataKey(let keys, _) = problem, !diagnostics.isEmpty else { return diagnostics }

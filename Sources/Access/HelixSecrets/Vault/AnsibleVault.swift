@@ -25,9 +25,10 @@ package final class AnsibleVault: Sendable {
 
   /// Decrypts a file or value.
   ///
-  /// Returns nil if the settings disable decryption, unless `toHide` requests the plaintext for redaction.
+  /// If the settings disable decryption, returns nil. Set `toHide` to decrypt anyway, so that the plaintext can be
+  /// redacted from output.
   ///
-  /// - Throws: a `Diagnostic` that names the file, if no password decrypts it.
+  /// - Throws: a `Diagnostic` with the file name if no password decrypts the data.
   package func decrypt(
     _ text: String, at place: SourceLocation, toHide: Bool = false
   ) throws(Diagnostic) -> [UInt8]? {
@@ -115,7 +116,7 @@ extension AnsibleVault {
     var identities: [String] = []
     for password in loaded() {
       guard case .success(let value) = password.value else { continue }
-      // Ansible expands environment variables in paths.
+      // Refer to the password file through an environment variable. Ansible expands variables in paths.
       let variable = "HELIX_VAULT_PASSWORD_\(files.count)"
       files[variable] = value
       identities.append("\(password.source.label)@$\(variable)")
@@ -133,7 +134,8 @@ extension AnsibleVault {
       "ANSIBLE_ASK_VAULT_PASS": "false",
       "ANSIBLE_VAULT_IDENTITY_LIST": identities.joined(separator: ","),
     ]
-    // The password file setting cannot be unset, so point it at the first password. A duplicate is harmless.
+    // Point the password file setting at the first password, because the setting cannot be unset. Passing that password
+    // twice is harmless.
     if settings.passwordFile != nil {
       variables["ANSIBLE_VAULT_PASSWORD_FILE"] = "$HELIX_VAULT_PASSWORD_0"
     }

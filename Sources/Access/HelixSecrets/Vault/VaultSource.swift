@@ -7,7 +7,9 @@ struct VaultSource: CustomStringConvertible {
   let label: String
   /// The source as specified, without the label.
   private let source: String
-  /// Whether the label is explicit, in which case it is passed to a client script.
+  /// Whether the user specified the label explicitly.
+  ///
+  /// Only an explicit label is passed to a client script.
   private let isLabelled: Bool
 
   /// Parses `LABEL@SOURCE` or `SOURCE`.
@@ -35,7 +37,7 @@ struct VaultSource: CustomStringConvertible {
       && isFolder.boolValue
   }
 
-  /// The password in the file, or the one that the program prints.
+  /// Returns the password from the file or from the script's output.
   func read() throws(Diagnostic) -> [UInt8] {
     let password = isProgram ? try output() : try content()
     guard !password.isEmpty else { throw Diagnostic("the password is empty") }

@@ -8,7 +8,7 @@ struct VaultText {
   enum Problem: Error {
     /// The data is malformed or truncated.
     case damaged
-    /// The cipher is unsupported, including by Ansible.
+    /// The cipher is supported by neither helix-infra nor Ansible.
     case unknownCipher(String)
   }
 

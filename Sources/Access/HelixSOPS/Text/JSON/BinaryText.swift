@@ -1,9 +1,13 @@
 import HelixModel
 import HelixYAML
 
-/// Support for binary files, which are arbitrary bytes when decrypted and JSON with one string when encrypted.
+/// Support for binary files.
+///
+/// The plaintext is arbitrary bytes. The encrypted form is a JSON envelope that holds the content as one string.
 extension SOPSText {
-  /// Parses a binary file; unless it is a SOPS JSON envelope, the entire content is a single value.
+  /// Parses a binary file.
+  ///
+  /// If the file is not a SOPS JSON envelope, its entire content becomes a single value.
   init(binary bytes: [UInt8], file: String) {
     if let wrapped = Self.wrapped(bytes, file: file) {
       self = wrapped
@@ -33,7 +37,9 @@ extension SOPSText {
     return wrapped
   }
 
-  /// Replaces a binary file's value, returning the JSON envelope if there is metadata and the raw bytes otherwise.
+  /// Replaces the value of a binary file.
+  ///
+  /// Returns the raw bytes if `metadata` is nil, and a JSON envelope otherwise.
   func replacingBinary(
     _ edits: [Int: Replacement], metadata: MetadataValue?
   ) throws(Diagnostic) -> [UInt8] {

@@ -16,7 +16,9 @@ struct JSONWriter {
     }
   }
 
-  /// Serializes a key and its value, with the space after the colon that YAML requires.
+  /// Serializes a key and its value.
+  ///
+  /// A space always follows the colon, because YAML requires it.
   func member(_ field: SOPSTree.Field, level: Int) -> [UInt8] {
     JSONString.quoted(Array(field.name.utf8)) + Array(": ".utf8) + text(field.value, level: level)
   }

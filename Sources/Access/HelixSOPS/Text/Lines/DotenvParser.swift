@@ -44,7 +44,7 @@ enum DotenvParser {
       return try lines.add(Array(text.utf8), key: name, in: nil, at: itemPosition)
     }
     var text = bytes[value]
-    // A Windows editor may have converted the line endings to CRLF.
+    // Drop a trailing CR, because a Windows editor may have converted the line endings to CRLF.
     if text.last == 0x0D { text = text.dropLast() }
     try lines.add(
       LinesBody.Entry(

@@ -54,7 +54,9 @@ enum FlatMetadata {
     }
   }
 
-  /// Rebuilds nested metadata from flat entries, whose offsets are used in errors.
+  /// Rebuilds nested metadata from flat entries.
+  ///
+  /// Each entry's `offset` is used only to locate errors.
   static func unflatten(
     _ entries: [(name: String, text: String, offset: Int)]
   ) throws(ParseError) -> MetadataValue {
@@ -77,7 +79,9 @@ enum FlatMetadata {
     return value
   }
 
-  /// Splits a name into components, stopping past `maxTokens` because each step scans the rest of the name.
+  /// Splits a flattened name into components.
+  ///
+  /// Splitting stops once `maxTokens` is exceeded, because each step scans the rest of the name.
   private static func tokens(_ name: String) -> [Token] {
     var result: [Token] = []
     var rest = name[...]

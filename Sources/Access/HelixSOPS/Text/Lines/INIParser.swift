@@ -111,7 +111,9 @@ struct INIParser {
     lines.body.section = start..<offset
   }
 
-  /// Adds the pending lines as one comment, which go-ini places at the start of the section or after its key.
+  /// Adds the pending comment lines as a single comment item.
+  ///
+  /// As in go-ini, a section's comment is the first item in the section, and a key's comment follows the key.
   private mutating func addComment() throws(ParseError) {
     defer { pending = [] }
     guard let first = pending.first, let last = pending.last else { return }
@@ -178,7 +180,7 @@ struct INIParser {
 
   // MARK: Values
 
-  /// The bytes of a value without its quotes.
+  /// Returns the byte range of a value, excluding its quotes.
   private func inner(_ itemPosition: LinesBody.ItemPosition) -> Range<Int> {
     let width = itemPosition.quote.rawValue.utf8.count
     return (itemPosition.range.lowerBound + width)..<(itemPosition.range.upperBound - width)

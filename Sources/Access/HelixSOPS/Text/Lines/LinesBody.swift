@@ -5,9 +5,9 @@ import HelixYAML
 struct LinesBody: Sendable {
   var itemPositions: [ItemPosition] = []
   var metadata: [Entry] = []
-  /// The lines of INI's `[sops]` section.
+  /// The byte range of the `[sops]` section in an INI file.
   var section: Range<Int>?
-  /// The other INI sections, each with the end offset of its last line.
+  /// The name and end offset of each INI section except `[sops]`.
   var sections: [(name: String, end: Int)] = []
 
   /// The byte range of a value or comment.
@@ -77,7 +77,7 @@ struct LineItems {
     active = texts.count - 1
   }
 
-  /// Starts a section, to which the previous section's comments do not apply.
+  /// Starts a new section, and ends the scope of the previous section's comments.
   mutating func startSection() { active = -1 }
 
   mutating func reportUnsupported(_ summary: String, because reason: String, at offset: Int) {

@@ -20,7 +20,7 @@ struct LinesEdit {
     return edit.splices.applied(to: source.bytes)
   }
 
-  /// Returns the text with the value at `path` set.
+  /// Sets the value at `path` and returns the updated text.
   static func setting(
     _ source: SOPSText, _ body: LinesBody, _ value: SOPSTree, at path: [PathStep]
   ) throws(Diagnostic) -> [UInt8] {
@@ -99,7 +99,7 @@ struct LinesEdit {
         "cannot store the value in an INI file",
         because: "it contains triple quotes and also a line break or backtick", at: index)
     }
-    // An empty value directly follows the "=", so insert a space.
+    // If the old value was empty and directly followed the "=", insert a space before the new value.
     let needsSpace =
       itemPosition.range.isEmpty && itemPosition.range.lowerBound > 0
       && !Array(" \t".utf8).contains(layout.bytes[itemPosition.range.lowerBound - 1])
@@ -188,7 +188,8 @@ struct LinesEdit {
       if entry.line == first.line, !lines.isEmpty {
         text = reachesEnd && range.lowerBound == tail ? lines : lines + lineBreak
       }
-      // Without a trailing newline, the line break before the metadata was added with it, so remove both.
+      // If the file has no trailing newline, also remove the line break before the metadata. That line break was
+      // inserted when the metadata was added.
       if reachesEnd, range.lowerBound == tail, text.isEmpty {
         range = layout.beforeBreak(range.lowerBound)..<range.upperBound
       }
@@ -222,7 +223,7 @@ struct LinesEdit {
   }
 }
 
-/// Converts values to strings for formats that have no other types.
+/// Converts values to strings, for file formats that support only strings.
 enum FlatText {
   static func text(of value: SOPSValue) -> [UInt8] {
     switch value {

@@ -34,7 +34,7 @@ enum GoTime {
     var hour = 0
     var minute = 0
     var second = 0
-    /// Nine digits or fewer, trailing zeros dropped.
+    /// The fractional seconds, with at most nine digits and no trailing zeros.
     var fraction = ""
     /// The UTC offset in minutes.
     var offset = 0

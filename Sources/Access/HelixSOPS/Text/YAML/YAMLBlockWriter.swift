@@ -24,12 +24,16 @@ struct YAMLBlockWriter {
     return result.dropLast(lineBreak.count)
   }
 
-  /// Serializes a map entry, or a list item if `name` is nil, without leading indentation or a trailing line break.
+  /// Serializes a map entry, or a list item if `name` is nil.
+  ///
+  /// The result has no leading indentation or trailing line break.
   func entry(_ name: String?, _ value: SOPSTree) -> [UInt8] {
     inPlace(name.map { .map([SOPSTree.Field($0, value)]) } ?? .list([value]))
   }
 
-  /// Returns the next level's column; SOPS uses multiples of four from the margin, not from a list item's dash.
+  /// Returns the column of the next nesting level.
+  ///
+  /// SOPS indents to multiples of four, measured from the left margin even inside a list item.
   private func nextColumn(_ column: Int) -> Int { step.map { column + $0 } ?? (column / 4 + 1) * 4 }
 
   private func indent(_ column: Int) -> [UInt8] {

@@ -2,7 +2,9 @@ import HelixYAML
 
 /// Resolves the type of a plain scalar by go-yaml's rules, which match neither YAML 1.1 nor 1.2.
 enum YAMLResolver {
-  /// Returns the typed value, or nil for an integer that fits only in UInt64, which SOPS does not support.
+  /// Returns the typed value of a plain scalar.
+  ///
+  /// Returns nil for an integer that fits in UInt64 but not in Int64, because SOPS does not support that range.
   static func resolve(_ bytes: [UInt8]) -> SOPSValue? {
     guard let first = bytes.first else { return .null }
     switch first {

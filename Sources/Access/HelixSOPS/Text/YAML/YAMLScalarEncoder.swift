@@ -32,7 +32,9 @@ enum YAMLScalarEncoder {
     }
   }
 
-  /// Formats a float, omitting the point for whole numbers because `sops set` stores every number as a float.
+  /// Formats a float.
+  ///
+  /// Whole numbers get no decimal point, because `sops set` stores even integers as floats.
   static func number(_ number: Double) -> String {
     if number.isNaN { return ".nan" }
     if number.isInfinite { return number < 0 ? "-.inf" : ".inf" }
@@ -75,7 +77,7 @@ enum YAMLScalarEncoder {
     }
   }
 
-  /// Whether the text parses as a string without quotes, including in YAML 1.1.
+  /// Whether the text can be written unquoted and still parse as a string, even in YAML 1.1.
   static func isPlain(_ text: [UInt8], isInFlow: Bool) -> Bool {
     guard let first = text.first, let last = text.last else { return false }
     guard case .text? = YAMLResolver.resolve(text), !isYAML11Literal(text), isPrintable(text) else {
@@ -109,7 +111,9 @@ enum YAMLScalarEncoder {
       || Character(Unicode.Scalar(byte)).isLetter
   }
 
-  /// Whether the text is a YAML 1.1 Boolean or base-60 number, which go-yaml reads as a string but writes quoted.
+  /// Whether the text is a YAML 1.1 Boolean or base-60 number.
+  ///
+  /// go-yaml parses these values as strings, but quotes them in its output.
   private static func isYAML11Literal(_ text: [UInt8]) -> Bool {
     guard text.count <= 40, let first = text.first else { return false }
     if let digit = Character(Unicode.Scalar(first)).wholeNumberValue ?? sign(first) {
@@ -135,7 +139,7 @@ enum YAMLScalarEncoder {
   private static func block(_ text: [UInt8], at position: Position) -> Encoded? {
     guard let indent = position.contentIndent, !position.isInFlow else { return nil }
     let lines = text.split(separator: 0x0A, omittingEmptySubsequences: false)
-    // With several trailing newlines, the value would depend on the blank lines after the block.
+    // Reject text with several trailing newlines, because its value would depend on the blank lines after the block.
     guard text.first != 0x0A, !text.suffix(2).elementsEqual([0x0A, 0x0A]) else { return nil }
     for line in lines {
       guard line.last != UInt8(ascii: " "), line.last != 0x09,
