@@ -63,7 +63,7 @@ struct AnsibleCheckTests {
     return result.output
   }
 
-  @Test("skips sudo after a rejected password, and reports a prompt timeout as such")
+  @Test("skips sudo after a rejected password, and detects a sudo prompt timeout")
   func sudo() throws {
     // Like sudo-rs, the stub prints a prompt that Ansible does not recognize.
     try folder.program(
@@ -86,7 +86,7 @@ struct AnsibleCheckTests {
   }
 
   @Test(
-    "a play that could stop k3s gets a gate for each server",
+    "pauses before each server if a play could stop k3s",
     arguments: [
       "- hosts: master\n  serial: 1\n  tasks: [{ reboot: , changed_when: false }]\n",
       // A role's handler restarts k3s, using the alias `unit` for `name`.
@@ -154,7 +154,7 @@ struct AnsibleCheckTests {
     #expect(withoutCluster.tasks.count == 1)
   }
 
-  @Test("masks vaulted files and variables, and hides the content that they replace")
+  @Test("hides vault-encrypted values and the old file content in diffs")
   func secrets() throws {
     try folder.write("first line of a key\nsecond line of it\n", to: "files/tls.key")
     _ = try vault("encrypt", "files/tls.key")
@@ -188,7 +188,9 @@ struct AnsibleCheckTests {
     }
   }
 
-  /// Checks tasks on one host that has a vaulted password, variables that refer to it, and a vaulted PIN.
+  /// Runs tasks in check mode on one host.
+  ///
+  /// The host has a vault-encrypted password and PIN, and several variables that refer to the password.
   private func checkWithPassword(_ tasks: String) throws -> [AnsibleCheck.Task] {
     let encrypted = try ["vault_password": "correct horse", "pin": "12"].sorted(by: <)
       .map { try vault("encrypt_string", "--name", $0.key, $0.value) }
@@ -229,12 +231,12 @@ struct AnsibleCheckTests {
         tasks: [{ template: { src: secrets.j2, dest: "\(folder.path)/new" } }]
       """
     ).tasks
-    // The quotes that to_json and quote add reveal nothing about the secret, so they are ignored.
+    // Ignore the quotes added by the `to_json` and `quote` filters, because they reveal nothing about the secret.
     let shown = tasks.map(\.diff).joined().filter { !"'\"".contains($0) }.split(separator: "\n")
     #expect(shown.dropFirst(3).map(String.init) == lines.map { "+\($0) \($1) ‹secret \($0)›" })
   }
 
-  @Test("masks a secret that another variable refers to, and shows non-secret values")
+  @Test("masks a secret that is referenced through another variable")
   func aliases() throws {
     let tasks = try checkWithPassword(
       copy("{{ password }} {{ url }}\n") + copy("{{ guests[0].name | upper }}\n")
@@ -299,7 +301,7 @@ struct AnsibleCheckTests {
   }
 
   @Test(
-    "runs read-only tasks during the plan, with retries, so that later tasks get their results",
+    "runs read-only tasks during the plan and passes their results to later tasks",
     .long)
   func readOnlyTasks() throws {
     let tasks = try check(
@@ -344,7 +346,7 @@ struct AnsibleCheckTests {
     #expect(!FileManager.default.fileExists(atPath: folder.file("changed")))
   }
 
-  @Test("skips hosts without Python, unless an earlier task installs it", .long)
+  @Test("skips hosts without Python, unless an earlier task installs Python", .long)
   func python() throws {
     let missingInterpreter = "{ ansible_python_interpreter: /nowhere/python3 }"
     let copy = "copy: { content: a, dest: /nowhere }"

@@ -51,14 +51,14 @@ struct AnsibleRunTests {
     #expect(try perform(AnsibleCommand.open("one", isLast: true)).status == 0)
   }
 
-  @Test("refuses a gate that is not in the plan")
+  @Test("fails if Ansible pauses at an unplanned gate")
   func unplannedGate() throws {
     try stub("echo helix-gate one")
     let result = try perform(command.start(without: [], isLast: true))
     #expect(result.status == 1 && result.all.contains("plan again"), "\(result.all)")
   }
 
-  @Test("the syntax check gets the plugins unchanged, and the built-in roles")
+  @Test("provides the plugins and built-in roles to the syntax check")
   func setup() throws {
     let source = repository.appending(path: "Sources/Features/HelixAnsible/Scripts/report.py").path
     try stub(

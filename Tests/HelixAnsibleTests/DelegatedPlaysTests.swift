@@ -84,7 +84,7 @@ struct DelegatedPlaysTests {
     #expect(result.status == 0, "\(result.all)")
   }
 
-  @Test("prompts once for vars_prompt and pause, and requires a terminal", .long)
+  @Test("asks each vars_prompt and pause question once, and fails without a terminal", .long)
   func prompts() throws {
     try folder.write(
       "all: { hosts: { localhost: { ansible_connection: local } } }\n", to: "inventory/hosts.yaml")

@@ -40,7 +40,7 @@ struct ConnectionGuardTests {
   }
 
   @Test(
-    "a write that locks the host out is rolled back to the last good content",
+    "restores the last good content if a write blocks SSH access",
     arguments: [
       "/etc/hosts.deny", "/etc/hosts.allow", "/etc/ssh/sshd_config",
       "/etc/ssh/sshd_config.d/site.conf",
@@ -57,7 +57,7 @@ struct ConnectionGuardTests {
     #expect(try host.apply("cat \(path)").output == "good\n")
   }
 
-  @Test("confirming one file keeps the timer and the backup of a concurrent write")
+  @Test("confirming one write does not cancel the rollback of a concurrent write")
   func concurrentWrites() throws {
     try host.root.write("old\n", to: "etc/hosts.deny")
     for script in try instructions(writing: "bad", to: "/etc/hosts.deny").prefix(3).map(\.script) {
@@ -70,7 +70,7 @@ struct ConnectionGuardTests {
     #expect(try host.apply("cat /etc/hosts.deny /etc/hosts.allow").output == "old\ngood\n")
   }
 
-  @Test("a confirmed write keeps its backups for the rollback of a later service restart")
+  @Test("keeps backups after a write so that a later service restart can be rolled back")
   func keepsBackups() throws {
     try host.root.write("old\n", to: "etc/ssh/sshd_config")
     for path in ["/etc/ssh/sshd_config", "/etc/hosts.deny"] {
@@ -79,7 +79,7 @@ struct ConnectionGuardTests {
     #expect(try host.apply("cat \(Self.state)/files/*/content").output == "old\n")
   }
 
-  @Test("a host without systemd gets the file without a timer")
+  @Test("writes the file without a rollback timer if the host has no systemd")
   func withoutSystemd() throws {
     _ = try host.apply("rmdir /run/systemd/system")
     #expect(try apply("new", to: "/etc/hosts.deny", isLockedOut: false) == 0)
@@ -106,7 +106,7 @@ struct ConnectionGuardTests {
     ).status
   }
 
-  @Test("a failed change immediately restores the files and then the unit")
+  @Test("immediately restores the files and the unit if a change fails")
   func failedChange() throws {
     try host.root.write("old\n", to: "etc/nftables.conf")
     #expect(try apply("new", to: "/etc/nftables.conf", isLockedOut: false) == 0)
@@ -137,10 +137,10 @@ struct ConnectionGuardTests {
   }
 
   @Test(
-    "removes a timer that an earlier helix-infra version left, and reports its rollback",
+    "cleans up a rollback timer left by an earlier helix-infra version",
     arguments: [false, true])
   func timerOfEarlierVersion(hasFired: Bool) throws {
-    // The files that commit 4621a412 leaves on a host.
+    // Recreate the files that helix-infra left on a host as of commit 4621a412.
     _ = try host.apply(
       """
       mkdir -p /var/lib/helix-infra/way-back

@@ -90,7 +90,7 @@ struct EarlierTaskTests {
     }
   }
 
-  @Test("applies a symbolic mode to the existing mode of a new package's file")
+  @Test("applies a symbolic mode relative to the mode of a file installed by an earlier package")
   func symbolicMode() throws {
     let file: (String, [String: Value]) = (
       "copy", ["dest": .text("/etc/x"), "content": .text("1"), "mode": .text("g+r")]
@@ -209,7 +209,7 @@ struct EarlierTaskTests {
   }
 
   @Test(
-    "merges a service's tasks into the last task, but keeps a file's owner task separate")
+    "merges tasks for the same service, but keeps a file's copy and owner tasks separate")
   func mergedTasks() throws {
     let plan = try plan(
       [

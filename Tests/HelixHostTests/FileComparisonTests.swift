@@ -60,7 +60,7 @@ struct FileComparisonTests {
   }
 
   @Test(
-    "values that Ansible converts or resolves have the same result", .long,
+    "matches Ansible for arguments that need conversion or path resolution", .long,
     .enabled(
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"))
   func values() async throws {
@@ -75,7 +75,7 @@ struct FileComparisonTests {
   }
 
   @Test(
-    "random tasks have the same result",
+    "matches Ansible for randomly generated tasks",
     .enabled(
       if: ansiblePlaybook != nil && geteuid() == 0, "needs root, and Ansible in $HELIX_ORACLES"),
     arguments: cases([1], long: [2, 3, 4]) as [UInt64])
@@ -109,7 +109,7 @@ struct FileComparisonTests {
   }
 
   @Test(
-    "a task is deferred if the facts show that Ansible would change other paths",
+    "defers a task if its path is unexpectedly a directory or a symlink to a directory",
     arguments: [
       ("mkdir d; ln -s d l", "file: { path: @/l/, state: absent }", "a symlink to a directory"),
       ("mkdir d; ln -s d l", "copy: { content: a, dest: @/l }", "a symlink to a directory"),
@@ -124,7 +124,7 @@ struct FileComparisonTests {
   }
 
   @Test(
-    "recurse warns about a symlink that leaves the directory, and does not change its target",
+    "recurse skips symlink targets outside the directory, with a warning",
     .needsRootOrUserNamespace)
   func linkOutOfTree() async throws {
     let root = try folder.folder("host")
@@ -142,7 +142,8 @@ struct FileComparisonTests {
   @Test("a replaced file keeps its ACL", .needsRootOrUserNamespace)
   func accessControlList() async throws {
     let file = try folder.write("old", to: "host/f")
-    // The format is that of linux/posix_acl_xattr.h: the owner and one named user can write, the group cannot.
+    // Set an ACL that grants write access to the owner and one named user, but not to the group. The format is
+    // defined in linux/posix_acl_xattr.h.
     let script = """
       import os, struct, sys
       entries = [(1, 6, -1), (2, 6, os.getuid()), (4, 0, -1), (16, 6, -1), (32, 0, -1)]
@@ -157,7 +158,7 @@ struct FileComparisonTests {
     #expect(folder.files(below: "host").count == 1)
   }
 
-  @Test("a copy into a directory can provide a unit, but is deferred for sshd_config")
+  @Test("accepts a directory as the copy destination for a unit file, but not for sshd_config")
   func laterTasks() throws {
     try folder.write("", to: "files/app.service")
     try folder.write("", to: "files/sshd_config")
@@ -183,7 +184,9 @@ struct FileComparisonTests {
     #expect(plan.deferredScopes.map(\.reason) == ["/etc/ssh is a directory"])
   }
 
-  /// ansible-core 2.19 reports no change, and 2.22 fails (`get_state` in modules/file.py); both keep the file.
+  /// Ansible also keeps the file.
+  ///
+  /// ansible-core 2.19 reports no change, and 2.22 fails (`get_state` in modules/file.py).
   @Test("state: absent with a trailing slash keeps a regular file")
   func trailingSlash() async throws {
     let file = try folder.write("", to: "host/f")
@@ -193,7 +196,7 @@ struct FileComparisonTests {
     #expect(plan.pending.isEmpty && plan.deferredScopes.isEmpty)
   }
 
-  @Test("an empty src is an error, and does not copy the files directory")
+  @Test("rejects an empty src instead of copying the whole files/ directory")
   func emptySource() throws {
     let error = try #require(throws: Diagnostics.self) {
       try compile(Self.playbook(["copy: { src: '', dest: /d }"]))
@@ -208,7 +211,7 @@ struct FileComparisonTests {
     #expect(resources.map(\.address.name) == ["jq,2048"])
   }
 
-  /// Applies a playbook with both engines, and expects the same files and an empty plan for both results.
+  /// Applies a playbook natively and with Ansible, and expects identical files and no remaining changes.
   private func compare(_ make: (_ root: String) -> (setup: String, playbook: String)) async throws {
     let (theirs, ours) = (folder.file("theirs"), folder.file("ours"))
     for root in [theirs, ours] {

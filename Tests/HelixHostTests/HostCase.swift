@@ -34,7 +34,9 @@ struct HostCase: CustomTestStringConvertible, Sendable {
     return name
   }
 
-  /// Reads the task from `desired.json`, which has a module name and its arguments as the playbook reader emits them.
+  /// Reads the task from `desired.json`.
+  ///
+  /// The file contains a module name and its arguments, in the form produced by the playbook reader.
   func call() throws -> TaskCall {
     let data = try Data(contentsOf: folder.appending(path: "desired.json"))
     let call = try #require(JSONDecoder().decode([String: JSONValue].self, from: data).first)

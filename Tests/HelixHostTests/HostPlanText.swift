@@ -47,7 +47,7 @@ enum HostPlanText {
       .joined(separator: "\n")
   }
 
-  /// Replaces the package library, which has tests of its own, with its name.
+  /// Replaces the source of the package library with its file name, because the library is tested separately.
   private static func abridged(_ script: String) -> String {
     script.replacing(ScriptLibrary.packageChange.description, with: ". package-change.sh")
   }

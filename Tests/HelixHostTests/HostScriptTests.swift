@@ -29,7 +29,9 @@ struct HostScriptTests {
     try host.apply(try #require(plan.graph.steps.first?.instructions.first?.script))
   }
 
-  @Test("is-enabled determines whether an init script starts at boot", arguments: ["disabled", ""])
+  @Test(
+    "uses systemctl is-enabled to check whether an init script starts at boot",
+    arguments: ["disabled", ""])
   func initScript(state: String) throws {
     try host.stub(
       "systemctl",
@@ -62,7 +64,7 @@ struct HostScriptTests {
   }
 
   @Test(
-    "a task that names a swap area stays native, and warns if the host has others",
+    "warns if a task specifies one swap area but the host has several",
     arguments: [["path": "none", "src": "/swapfile"], ["path": "/swapfile"]])
   func namedSwap(selection: [String: String]) throws {
     let arguments = selection.merging(["fstype": "swap", "state": "absent"]) { $1 }

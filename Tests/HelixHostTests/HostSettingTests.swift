@@ -12,7 +12,7 @@ struct HostSettingTests {
 
   init() throws { host = try ShellHost.withSystemd() }
 
-  /// The running values are those that Linux 6.18 reports.
+  /// The `running` values were taken from Linux 6.18.
   @Test(
     "recognizes a kernel parameter that is already set",
     arguments: [
@@ -30,7 +30,7 @@ struct HostSettingTests {
     #expect(other.changes.map(\.action) == [.update])
   }
 
-  @Test("sets a write-only parameter only when its line changes")
+  @Test("sets a write-only kernel parameter only if its sysctl.conf entry changes")
   func writeOnly() throws {
     let task = ("sysctl", ["name": "net.ipv4.route.flush", "value": "1"])
     let new = try host.plan([task], answers: ["sysctl": "known write-only\n"])
@@ -55,7 +55,7 @@ struct HostSettingTests {
     #expect(try host.plan([("sysctl", arguments)]).warnings.count == 1)
   }
 
-  @Test("delegates a reload that must load the parameters of earlier tasks")
+  @Test("delegates a sysctl reload to Ansible if earlier tasks depend on the reload")
   func sharedReload() throws {
     var declared = TaskDeclarations()
     for (name, reload) in [("a", "false"), ("b", "true")] {
@@ -98,7 +98,7 @@ struct HostSettingTests {
     #expect(error?.all.map(\.delegation) == [.always])
   }
 
-  @Test("disables the services and masks the generated units that activate swap")
+  @Test("disables swap services and masks generated swap units")
   func swapUnits() throws {
     try host.stub("swapoff", ":")
     try host.stub(
@@ -140,14 +140,14 @@ struct HostSettingTests {
     #expect(try host.plan([("modprobe", ["name": "an-alias"])]).pending.isEmpty)
   }
 
-  @Test("a line with module options does not load the module at boot", arguments: ["", " x=1"])
+  @Test("ignores a modules-load.d line that includes module options", arguments: ["", " x=1"])
   func moduleLine(options: String) throws {
     try host.root.write("a-b\(options)\n", to: "etc/modules-load.d/modules.conf")
     let plan = try host.plan([("modprobe", ["name": "a_b", "persistent": "present"])])
     #expect(plan.changes.flatMap(\.fields).contains { $0.name == "at boot" } == !options.isEmpty)
   }
 
-  @Test("accepts a time zone that an earlier package may provide, and verifies it")
+  @Test("defers the time zone check until apply if an earlier task installs a package")
   func zoneOfNewPackage() throws {
     let plan = try host.plan(
       [("apt", ["name": "tzdata-legacy"]), ("timezone", ["name": "No/Such"])],

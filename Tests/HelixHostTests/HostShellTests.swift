@@ -25,7 +25,7 @@ struct HostShellTests {
     #expect(try folder.mode(of: "a/b c") == 0o644)
   }
 
-  @Test("a file with secrets is written without showing them", .needsRootOrUserNamespace)
+  @Test("writes a file containing secrets without revealing the secrets", .needsRootOrUserNamespace)
   func secretFile() async throws {
     let canary = "c4n4ry/7f3a+9b=! 'ü\n"
     var runner = runner
@@ -178,7 +178,7 @@ struct HostShellTests {
     try await runner.expectConvergence("sysctl", setting(name, value), .create)
   }
 
-  @Test("removes every line of a kernel parameter, even if the last has no value")
+  @Test("removes all entries for a kernel parameter, including an entry without a value")
   func sysctlRemoval() async throws {
     try folder.write("kernel.panic = 5\nvm.swappiness=1\nkernel/panic=\n", to: "k3s.conf")
     try await runner.expectConvergence(

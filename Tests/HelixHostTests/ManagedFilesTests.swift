@@ -51,7 +51,8 @@ struct ManagedFilesTests {
   }
 
   @Test(
-    "warns until the next apply", arguments: ["site.yaml", "app.yaml"],
+    "warns about a file whose task was removed, until the next apply",
+    arguments: ["site.yaml", "app.yaml"],
     ["/etc/app/conf", "/etc/app"])
   func removed(appliedBy playbook: String, dest: String) throws {
     let task = "{ copy: { dest: \(dest), src: conf } }"
@@ -61,7 +62,7 @@ struct ManagedFilesTests {
     #expect(try warnings("", after: applying("", to: records)).isEmpty)
   }
 
-  @Test("a partial run or another playbook neither reports nor forgets the file")
+  @Test("keeps tracking the file without a warning during a partial run or an unrelated playbook")
   func otherRuns() throws {
     var requests = Array(repeating: Self.site, count: 5) + [Self.request("other.yaml")]
     requests[0].tags = ["motd"]

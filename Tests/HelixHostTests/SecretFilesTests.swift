@@ -4,9 +4,9 @@ import HelixPlan
 import HelixSpec
 import Testing
 
-@Suite("files to which an earlier helix-infra version may have written a secret")
+@Suite("secret files written by earlier helix-infra versions")
 struct SecretFilesTests {
-  /// Returns whether a plan that writes `id=new` shows the host's `id=old`, when no secret is declared anymore.
+  /// Returns whether a plan reveals the file's old content (`id=old`) when the task writes `id=new` without a secret.
   private func showsOldContent(dest: String = "/etc/app/conf", record: [String: String]) -> Bool {
     let location = SourceLocation(file: "site.yaml")
     let entries = ["dest": dest, "content": "id=new"].map {
@@ -26,7 +26,7 @@ struct SecretFilesTests {
   }
 
   @Test(
-    "hides a file unless the last applied content matches its current or desired content",
+    "hides a file if its recorded hash matches neither its current nor its desired content",
     arguments: ["/etc/app/conf", "/etc/app"],
     [("id=‹secret id›", false), ("id=old", true), ("id=new", true)])
   func applied(dest: String, last: (content: String, isShown: Bool)) {
@@ -34,7 +34,7 @@ struct SecretFilesTests {
     #expect(showsOldContent(dest: dest, record: record) == last.isShown)
   }
 
-  @Test("shows a file that no run has written, or that is recorded as having no secret")
+  @Test("shows the content of a file that is untracked or recorded as non-secret")
   func plain() {
     #expect(showsOldContent(record: [:]))
     let record = ["a/file:/etc/app/conf\tcontent": "00", "secret in /etc/app/conf": "0"]

@@ -9,7 +9,9 @@ import HelixSpec
 import TestSupport
 import Testing
 
-/// A host on this machine whose login user is `nobody` with umask 027; setpriv(1) replaces sudo.
+/// A local shell that simulates a host with several users.
+///
+/// The login user is `nobody` with umask 027, and setpriv(1) replaces sudo.
 private struct MultiUserShell: Shell, ShellProvider {
   let host = TaskCall.testHost
   var hasSudo = true
@@ -109,7 +111,7 @@ struct TaskUserTests {
     #expect(plan.requiresLock == hasSudo)
   }
 
-  @Test("ansible_become_user owns new files, and a missing user defers the task")
+  @Test("creates files as ansible_become_user, and defers the task if that user does not exist")
   func becomeUser() async throws {
     try await converge([task("copy", "app/f", as: .user("daemon"))])
     #expect(try state("app/f") == ["1:1 644"])
@@ -127,7 +129,7 @@ struct TaskUserTests {
     #expect(plan.warnings == [])
   }
 
-  @Test("a path that only root can write is written by root, with a warning")
+  @Test("falls back to root with a warning if the login user cannot write the path")
   func fallback() async throws {
     let plan = try await converge([task("copy", "f")], on: MultiUserShell(rootUmask: "077"))
     #expect(try state("f") == ["0:0 644"])
@@ -136,7 +138,7 @@ struct TaskUserTests {
     #expect(plan.warnings.first?.location == SourceLocation(file: "site.yaml", line: 3, column: 7))
   }
 
-  @Test("without sudo, a path that only root can see is deferred and never reported as absent")
+  @Test("defers a task if only root can see its path and sudo is unavailable")
   func noRoot() async throws {
     try shell("mkdir -m 700 private; touch private/f")
     let plan = try await LocalTaskRunner(remote: MultiUserShell(hasSudo: false))
@@ -145,7 +147,7 @@ struct TaskUserTests {
       plan.deferredScopes.map(\.reason) == ["cannot manage \(directory("private/f")) without root"])
   }
 
-  @Test("existing files keep their owner and mode, and only root sets another owner")
+  @Test("preserves the owner and mode of existing files, using root only when needed")
   func existing() async throws {
     try shell("cd home; touch own left; chown 65534:65534 own; chmod 664 own; chmod 600 left")
     let plan = try await converge([
@@ -158,7 +160,7 @@ struct TaskUserTests {
     #expect(plan.warnings.count == 2)
   }
 
-  @Test("access checks use the directory owner that an earlier task sets")
+  @Test("access checks account for ownership changes by earlier tasks")
   func earlierTasks() async throws {
     try shell("mkdir -m 700 given")
     let owned = ["state": "directory", "owner": "nobody"]
@@ -220,7 +222,7 @@ struct RootOnlyTasksTests {
     return tasks.warnings(observation).map(\.summary)
   }
 
-  @Test("a task without become gets one warning for all hosts, unless the login user is root")
+  @Test("warns once about a missing become, unless the login user is root")
   func missingBecome() {
     #expect(warnings(invoker: "ops") == ["become: true is missing; the task runs as root anyway"])
     #expect(warnings(invoker: "") == [])

@@ -4,7 +4,7 @@ import HelixPlan
 import TestSupport
 import Testing
 
-/// The unit states are those that systemd 257 reports; the expected results are those of ansible-core 2.19.
+/// Tests unit states taken from systemd 257 against results taken from ansible-core 2.19.
 @Suite("service tasks compared with Ansible")
 struct UnitTaskTests {
   private let host: ShellHost
@@ -43,7 +43,7 @@ struct UnitTaskTests {
   }
 
   @Test(
-    "enables a unit only if that creates a link",
+    "runs systemctl enable only if it would create a symlink",
     arguments: [
       ("indirect", "Also=a.timer", "disabled", true),
       ("indirect", "Also=%N.timer", "disabled", true),
@@ -56,7 +56,7 @@ struct UnitTaskTests {
     #expect(try commands(["enabled": "true"]) == (isChanged ? ["enable -- a.service"] : []))
   }
 
-  @Test("enables a static unit whose file an earlier task replaces")
+  @Test("enables a static unit if an earlier task replaces the unit file")
   func redefined() throws {
     try stubUnit("UnitFileState=static")
     let plan = try host.plan([
@@ -66,7 +66,7 @@ struct UnitTaskTests {
     #expect(plan.pending.map(\.address.kind) == ["file", "service"])
   }
 
-  @Test("masks an alias, not the unit that it names")
+  @Test("masks an alias without masking its target unit")
   func maskAlias() throws {
     try stubUnit("Id=reboot.target UnitFileState=disabled")
     #expect(
@@ -87,7 +87,9 @@ struct UnitTaskTests {
       try commands(["enabled": "false"]) == (also == "enabled" ? ["disable -- a.service"] : []))
   }
 
-  @Test("makes a runtime mask persistent, and does not remove one", arguments: [true, false])
+  @Test(
+    "persists a runtime mask for masked: true, and leaves it unchanged for masked: false",
+    arguments: [true, false])
   func runtimeMask(isMasked: Bool) throws {
     try stubUnit("LoadState=masked UnitFileState=masked-runtime")
     #expect(try commands(["masked": "\(isMasked)"]) == (isMasked ? ["mask -- a.service"] : []))
@@ -107,7 +109,7 @@ struct UnitTaskTests {
     #expect(try commands(["state": "started"]) == [])
   }
 
-  @Test("runs a oneshot unit once, and again after an earlier change")
+  @Test("reruns a oneshot unit only if an earlier task makes a change")
   func oneshot() throws {
     try stubUnit("UnitFileState=static Type=oneshot RemainAfterExit=no ConditionResult=no")
     for _ in 1...2 { #expect(try commands(["state": "started"]) == ["start -- a.service"]) }
@@ -139,7 +141,7 @@ struct UnitTaskTests {
     #expect(plan.pending.count { $0.address.kind == "service" } == restarts)
   }
 
-  @Test("reports a start time that it cannot parse")
+  @Test("reports an unparsable unit start time")
   func unknownStartTime() throws {
     #expect(
       try restart(startedAt: "yesterday").deferredScopes.map(\.reason)

@@ -30,7 +30,7 @@ struct AnsibleSettingsTests {
     #expect(try warnings("[inventory_plugin_generator]\nuse_extra_vars = true\n").count == 1)
   }
 
-  @Test("values that match the behavior of helix-infra cause no warning")
+  @Test("does not warn if a setting already matches helix-infra's behavior")
   func matchingSettings() throws {
     let text = """
       [defaults]
@@ -52,7 +52,7 @@ struct AnsibleSettingsTests {
     #expect(found.plainText.contains("valid_extensions") && !found.plainText.contains("canary"))
   }
 
-  @Test("the warning about a password does not quote its line")
+  @Test("does not print the source line when warning about a password setting")
   func password() throws {
     let found = try warnings("[sudo_become_plugin]\npassword = canary\n")
     #expect(found.map(\.location) == [nil])
@@ -60,7 +60,7 @@ struct AnsibleSettingsTests {
   }
 
   @Test(
-    "every setting of ansible-config list is applied, reported or irrelevant",
+    "classifies every Ansible setting as supported, unsupported or irrelevant",
     .enabled(if: Oracle.mustRun, Oracle.skipReason))
   func classified() throws {
     let known = Set(
@@ -86,7 +86,7 @@ struct AnsibleSettingsTests {
     let document = try JSONSerialization.jsonObject(with: Data(answer.output.utf8))
     var definitions = try #require(document as? [String: Any])
     let plugins = definitions.removeValue(forKey: "PLUGINS") as? [String: [String: Any]] ?? [:]
-    // helix-infra rejects all other connection and become plugins.
+    // Check only these connection and become plugins, because helix-infra rejects the rest.
     let supported = ["CONNECTION": ["ssh", "local"], "BECOME": ["sudo"]]
     for type in ["CONNECTION", "BECOME", "VARS", "INVENTORY"] {
       for (plugin, options) in plugins[type] ?? [:] where supported[type]?.contains(plugin) ?? true

@@ -79,7 +79,7 @@ struct ConnectionTests {
   }
 
   @Test(
-    "an inventory can trust only the global known_hosts file",
+    "keeps UserKnownHostsFile=/dev/null if it restricts trust to the global known_hosts file",
     arguments: ["StrictHostKeyChecking=yes", "GlobalKnownHostsFile=known"])
   func onlyGlobalKnownHosts(option: String) throws {
     let (connection, _) = try connection(
@@ -87,7 +87,7 @@ struct ConnectionTests {
     #expect(connection.sshArguments.map(\.value) == ["-o", "UserKnownHostsFile=/dev/null"])
   }
 
-  @Test("passwords, become settings, a pinned host key and the transport are read")
+  @Test("reads passwords, become settings, a pinned host key and the transport")
   func credentials() throws {
     let (connection, problems) = try connection(
       """

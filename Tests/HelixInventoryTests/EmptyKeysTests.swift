@@ -72,7 +72,7 @@ struct EmptyKeysTests {
     #expect(inventory.linode?.pools.first?.taints == [])
   }
 
-  @Test("registries keeps its empty keys, because a different file would restart k3s")
+  @Test("preserves empty keys in k3s.registries to avoid restarting k3s")
   func registries() throws {
     let k3s = try read("  registries: { mirrors: { docker.io: }, configs: }").cluster?.k3s
     #expect(k3s?.registries?.value.entries.map(\.key) == ["mirrors", "configs"])

@@ -55,7 +55,7 @@ struct EncryptedManifestsTests {
     } catch { return error.all }
   }
 
-  @Test("reads a file with empty documents and other objects, as sops 3.11 writes it")
+  @Test("reads a multi-document file encrypted by sops 3.11, including empty documents")
   func documents() throws {
     let text = """
       \(Self.block)---
@@ -107,7 +107,7 @@ struct EncryptedManifestsTests {
       ])
   }
 
-  @Test("omits options and the last-applied annotation, and accepts a plain Secret without values")
+  @Test("strips the helix.infra and last-applied annotations from a Secret")
   func annotations() throws {
     let annotations =
       "a: b, helix.infra/wait: 'false', kubectl.kubernetes.io/last-applied-configuration: canary"
@@ -116,7 +116,7 @@ struct EncryptedManifestsTests {
     #expect(try read(files).warnings.contains { $0.summary.contains("in plain text") })
   }
 
-  @Test("reports an invalid Secret with a fix, and never points at a value")
+  @Test("suggests a fix for an invalid Secret without revealing its values")
   func invalid() {
     let encryptedKind = Self.secret.replacing("Secret", with: Self.value("kind"))
     let plain = Self.head + "stringData: { a: canary }\n"

@@ -63,7 +63,7 @@ struct HostConfigTests {
     #expect(inventory.warnings == [])
   }
 
-  @Test("an Ansible fact in k3s_config is an error that names it")
+  @Test("rejects an Ansible fact in k3s_config")
   func fact() {
     let variables = """
       k3s_server: { node-ip: "{{ ansible_default_ipv4.address }}" }
@@ -114,7 +114,7 @@ struct HostConfigTests {
   }
 
   @Test(
-    "a host name need not be a valid node name if node-name is set",
+    "accepts a host name that is not a valid node name if node-name is set",
     arguments: ["192.0.2.11", "2001:db8::11", "Pi_1"])
   func nodeName(_ host: String) throws {
     let inventory = try read("k3s_config: { node-name: Master-1 }", hosts: "\"\(host)\": {}")
@@ -134,7 +134,7 @@ struct HostConfigTests {
     #expect(errors("{}", hosts: swapped) == ["the name \"s1\" refers to both s1 and s2"])
   }
 
-  @Test("ignored variables get one warning that names their replacements, but no values")
+  @Test("warns once about other installers' variables without printing their values")
   func ignored() throws {
     let warnings = try read(
       """
@@ -153,14 +153,14 @@ struct HostConfigTests {
   }
 
   @Test(
-    "variables that are empty, generic or equal to cluster.yaml get no warning",
+    "does not warn about installer variables that are empty, generic or consistent with cluster.yaml",
     arguments: [
       "extra_agent_args: ''", "k3s_release_version: false", "k3s_agent: {}", "token: abc",
       "k3s_version: v1.31.12+k3s1",
     ])
   func harmlessVariables(_ variables: String) throws { #expect(try read(variables).warnings == []) }
 
-  @Test("a variable that cluster.yaml uses gets no warning")
+  @Test("does not warn about an installer variable used in cluster.yaml")
   func usedVariable() throws {
     let inventory = try read("k3s_version: v1.31.12", version: "{{ k3s_version }}+k3s1")
     #expect(inventory.warnings == [])

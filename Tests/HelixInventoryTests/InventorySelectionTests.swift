@@ -120,7 +120,7 @@ struct InventorySelectionTests {
     #expect(!inventory.warnings.plainText.contains("ignored"))
   }
 
-  @Test("reads the variables and cluster.yaml only next to the selected hosts file")
+  @Test("reads variables and cluster.yaml only from the selected hosts file's directory")
   func subdirectory() throws {
     let inventory = try read(
       ConfiguredReader(files: [
@@ -135,7 +135,7 @@ struct InventorySelectionTests {
     #expect(inventory.cluster == nil)
   }
 
-  @Test("merges a list of sources in order, and reads cluster.yaml next to the first")
+  @Test("merges multiple sources in order, and reads cluster.yaml only from the first source")
   func list() throws {
     let inventory = try read(
       ConfiguredReader(files: [

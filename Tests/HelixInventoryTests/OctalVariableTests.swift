@@ -48,7 +48,7 @@ struct OctalVariableTests {
   }
 
   @Test(
-    "text keeps octal digits; arithmetic and values below 8 are unchanged",
+    "keeps octal notation in strings, except for arithmetic results and values below 8",
     arguments: [
       ("m-{{ mode }}", "m-0640"), ("{{ mode + 1 }}", "417"), ("{{ mode * 2 }}", "832"),
       ("z-{{ zone }}", "z-1"),

@@ -87,7 +87,7 @@ struct OracleTests {
 
   private func hostsFile(of folder: FixtureFolder) throws -> URL {
     let names = try #require(folder.reader.names(in: "inventory"))
-    // Given the directory, Ansible would also parse cluster.yaml as a hosts file.
+    // If cluster.yaml exists, pass the hosts file instead of the directory, so that Ansible does not parse both.
     guard names.contains("cluster.yaml"),
       let name = HostsFiles.names.first(where: names.contains)
     else {
@@ -149,9 +149,9 @@ struct OracleTests {
     }
   }
 
-  /// Compares each pattern only in inventories that define its names, and requires at least one comparison.
+  /// Each pattern must be compared in at least one inventory.
   ///
-  /// Ansible ignores unknown names, but helix-infra rejects them.
+  /// Inventories that lack one of the pattern's names are skipped, because only Ansible accepts unknown names.
   @Test("host patterns select the same hosts in the same order as Ansible")
   func patterns() throws {
     let root = FixtureFolder.root.appendingPathComponent("oracle")

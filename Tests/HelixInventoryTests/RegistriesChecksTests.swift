@@ -4,7 +4,7 @@ import Testing
 
 @testable import HelixInventory
 
-@Suite("warnings about k3s.registries and differing servers")
+@Suite("warnings about k3s.registries and inconsistent server settings")
 struct RegistriesChecksTests {
   private func warnings(_ k3s: String, host: String = "") throws -> [Diagnostic] {
     try InventoryReader.read(

@@ -43,7 +43,7 @@ struct RobustnessTests {
     return replacements.map { Array(lines[..<line]) + $0 + Array(lines[(line + 1)...]) }
   }
 
-  @Test("does not traverse a rejected directory whose name is accepted for a file")
+  @Test("skips an excluded directory even if it is named like a YAML file")
   func rejectedDirectory() throws {
     let tooDeep: String = "vars/old.yaml/" + String(repeating: "loop/", count: 20) + "b.yaml"
     let reader = MemoryReader(files: ["vars/a.yaml": "", tooDeep: ""])

@@ -83,7 +83,7 @@ struct RolloutSectionTests {
   }
 
   @Test(
-    "validates hooks identically under rollout.hooks and the deprecated turns key",
+    "validates hooks identically under 'rollout.hooks' and the deprecated 'turns' key",
     arguments: [
       "before: { run: ./drain, hosts: s2 }", "after: { run: ./add, hosts: 'all:!s1' }",
       "before-all: [kubectl, -n, shop]", "after-all: { run: ./finish, on: node }",
@@ -95,7 +95,7 @@ struct RolloutSectionTests {
     #expect(found == errors("turns: { \(hook) }").map(\.summary))
   }
 
-  @Test("checks are one command or a list, with a default timeout of 10 s")
+  @Test("parses rollout.checks as one command or a list, with a default timeout of 10 s")
   func checks() throws {
     let one = try #require(read("rollout: { checks: ./probe }").cluster?.rollout)
     #expect(one.checks.map(\.script) == ["./probe"] && !one.hasCommands)
@@ -125,7 +125,7 @@ struct RolloutSectionTests {
     #expect(errors("rollout: { after: ./add }").count == 1)
   }
 
-  @Test("the turns key is the only deprecated key in the JSON Schema")
+  @Test("marks only the 'turns' key as deprecated in the JSON Schema")
   func deprecated() throws {
     let text = try #require(DocumentSchemas.schema(of: "cluster.yaml"))
     let schema = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]

@@ -42,7 +42,7 @@ struct UnusualInputTests {
       ])
   }
 
-  @Test("an encrypted Secret accepts !!binary, and keeps the keys that sops would quote")
+  @Test("decodes !!binary values and keeps the key 'on' as a string in an encrypted Secret")
   func secret() {
     let text = """
       apiVersion: v1
@@ -57,7 +57,8 @@ struct UnusualInputTests {
     #expect(secret?.data.map(\.key) == ["on"])
   }
 
-  @Test("the depth limit applies through aliases", arguments: [("[", "]"), ("{ <<: ", " }")])
+  @Test(
+    "enforces the nesting limit across YAML aliases", arguments: [("[", "]"), ("{ <<: ", " }")])
   func aliasDepth(open: String, close: String) {
     let (before, after) = (
       String(repeating: open, count: 100), String(repeating: close, count: 100)

@@ -118,7 +118,7 @@ struct VaultedValuesTests {
         == "\(secret: .vaulted(file: "inventory/group_vars/all/vault.yml").entry("vault_become"))")
   }
 
-  @Test("an unreadable host_vars file fails only its host and hides the host's other variables")
+  @Test("an unreadable host_vars file affects only its own host")
   func unreadableHostFile() throws {
     let inventory = try read(["host_vars/w1.yml": "VAULT\n- damaged"])
     #expect(inventory.host("w2")?.connectionProblems == [])
@@ -131,7 +131,7 @@ struct VaultedValuesTests {
     #expect(host.variables.undecryptedFile == "inventory/host_vars/w1.yml")
   }
 
-  @Test("an unreadable group_vars file fails only the group's hosts")
+  @Test("an unreadable group_vars file affects only the group's hosts")
   func unreadableGroupFile() throws {
     let inventory = try read(["group_vars/web/vault.yml": "VAULT\n- damaged"])
     #expect(inventory.host("w1")?.connectionProblems == [])

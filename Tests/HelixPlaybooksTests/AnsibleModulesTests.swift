@@ -62,7 +62,9 @@ enum Ansible {
   static let reason: Comment =
     "ansible-playbook with ansible.posix and community.general is not installed"
 
-  /// Does not decode the documentation, so that a new format fails the tests instead of skipping them.
+  /// Whether Ansible and the required collections are installed.
+  ///
+  /// This check does not decode the output, so that a format change fails the tests instead of skipping them.
   static let isUsable: Bool = {
     let modules = ["ansible.posix.sysctl", "community.general.modprobe"]
     let output = (try? run("ansible-doc", ["--json", "--type", "module"] + modules))?.output ?? ""

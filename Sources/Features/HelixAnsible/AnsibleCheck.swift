@@ -29,7 +29,9 @@ struct AnsibleCheck: Sendable {
     var reason: String
     var diff: String
 
-    /// One diff per file; Ansible starts each with `--- before` and `+++ after: PATH`.
+    /// The task's diff, split into one field per file.
+    ///
+    /// Ansible starts each file's diff with `--- before` and `+++ after: PATH`.
     var fields: [FieldChange] {
       var fields: [FieldChange] = []
       for line in diff.split(separator: "\n") where !line.hasPrefix("--- ") {
@@ -103,7 +105,7 @@ struct AnsibleCheck: Sendable {
       .joined(separator: "\n")
   }
 
-  /// The hosts that are unreachable, have no Python, or on which Ansible cannot use sudo.
+  /// The hosts that Ansible cannot manage because of a connection failure, missing Python or a sudo failure.
   var unavailableHosts: [HostName] {
     Set(
       tasks.filter { [.unreachable, .python, .password, .prompt].contains($0.outcome) }.map(\.host)
@@ -137,7 +139,10 @@ struct AnsibleFailure {
       at: source.map { .source($0) })
   }
 
-  /// The error's location: `Origin: FILE:LINE:COLUMN` in 2.19, `appears to be in 'FILE': line L, column C` before.
+  /// The source location parsed from Ansible's error message.
+  ///
+  /// ansible-core 2.19 prints `Origin: FILE:LINE:COLUMN`. Earlier versions print
+  /// `appears to be in 'FILE': line L, column C`.
   private var source: SourceLocation? {
     let directory = lines.first { $0.hasPrefix("folder ") }.map { "\($0.dropFirst(7))/" } ?? ""
     for line in lines {

@@ -35,14 +35,14 @@ struct AnsibleCommand: Sendable {
   /// The cluster's servers, which a play may stop only one at a time.
   let servers: [HostName]
 
-  /// The first construct without native support, and its location.
+  /// The reason the plays need Ansible: the first unsupported feature and its location.
   var reason: String {
     guard let diagnostic = plays.first?.reason else { return "" }
     return diagnostic.summary
       + (diagnostic.location.map { ", \($0.file):\($0.line):\($0.column)" } ?? "")
   }
 
-  /// Defines `helix_setup`.
+  /// The script library that defines the `helix_setup` shell function.
   private var setup: ScriptLibrary {
     let roles = options.builtInRoles.map { $0.name.split(separator: ".").last ?? "" }
     let positions = plays.map { play in
@@ -62,11 +62,14 @@ struct AnsibleCommand: Sendable {
       ])
   }
 
-  /// The indices of the playbooks with delegated plays; omitting the others makes Ansible start faster.
+  /// The indices of the playbooks that contain delegated plays.
+  ///
+  /// Only these playbooks are passed to Ansible, so that it starts faster.
   var playbooks: [Int] { Set(plays.map(\.source.playbook)).sorted() }
 
   private func arguments(without hosts: [HostName] = []) -> [String] {
-    // "all" excludes the implicit localhost. In a pattern with a comma, colons are part of host names.
+    // Add the implicit localhost, because "all" excludes it. If the limit contains a comma, Ansible treats colons as
+    // part of host names instead of as separators.
     let limit = options.limit ?? "all,localhost"
     let separator = limit.contains(":") && !limit.contains(",") ? ":" : ","
     let remaining =
@@ -129,7 +132,7 @@ extension AnsibleCommand {
       "ansible-events.sh", PackageResources.ansible_events_sh, ["helix_is_last": isLast])
   }
 
-  /// Starts the run, and streams its output until it reaches a gate or exits.
+  /// Starts `ansible-playbook`, and streams its output until it pauses at a gate or exits.
   func start(without hosts: [HostName], isLast: Bool) -> Instruction {
     .run(
       titled: "run ansible-playbook",
@@ -138,7 +141,9 @@ extension AnsibleCommand {
         using: [setup, Self.events(isLast: isLast)]))
   }
 
-  /// Allows the run to stop a server, and streams its output until the next gate or its exit.
+  /// Resumes a paused `ansible-playbook` process, allowing it to stop a server.
+  ///
+  /// The instruction streams the output until the process pauses at the next gate or exits.
   static func open(_ gate: String, isLast: Bool) -> Instruction {
     .run(
       titled: "continue ansible-playbook",

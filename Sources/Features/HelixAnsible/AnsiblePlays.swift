@@ -69,7 +69,9 @@ package struct AnsiblePlays: Resource {
     return .change(change)
   }
 
-  /// Returns the steps of the run, which stop a server only while etcd keeps quorum without it.
+  /// Returns the steps that run the plays.
+  ///
+  /// A server may be stopped only if etcd keeps quorum without that server.
   private func steps(_ check: AnsibleCheck, without unavailable: [HostName], usesSQLite: Bool)
     -> [Step]
   {
@@ -114,12 +116,12 @@ package struct AnsiblePlays: Resource {
   private static let restarts = "/run/helix-infra-restarts"
   private static let pendingRestarts = ScriptLibrary(
     "pending-restarts.sh", PackageResources.pending_restarts_sh)
-  /// Records the restarts that were pending before the play ran on a server; the wait ignores them.
+  /// Records a server's pending restarts before the play runs, so that `noPendingRestart` can ignore them.
   private static let recordPendingRestarts = """
     \(pendingRestarts)
     helix_restarts >\(restarts)
     """
-  /// Waits for a reboot that a task left pending, for example with `shutdown -r +1` or `poll: 0`.
+  /// Waits for any reboot scheduled by a task, for example with `shutdown -r +1` or `poll: 0`.
   private static let noPendingRestart = Wait(
     "the host is up and no reboot is pending",
     script: """
@@ -150,7 +152,9 @@ package struct AnsiblePlays: Resource {
   }
 }
 
-/// An Ansible task on one host; it has no steps, because the run of its play executes it.
+/// An Ansible task on one host, as shown in the plan.
+///
+/// This resource has no steps, because `AnsiblePlays` runs the whole play.
 private struct AnsibleTask: Resource {
   var task: AnsibleCheck.Task
 
@@ -207,7 +211,7 @@ private struct AnsibleTask: Resource {
     task.reason.isEmpty ? message : "\(message): \(task.reason)"
   }
 
-  /// Compares as usual, because Ansible opens its own connection to the host.
+  /// Ignores the connection failure and compares normally, because Ansible opens its own connection to the host.
   func outcome(whenUnreachable diagnostic: Diagnostic, _ facts: inout FactReader)
     -> ComparisonOutcome
   {

@@ -1,7 +1,9 @@
 package import HelixModel
 package import HelixSpec
 
-/// Typed access to a task's arguments, which are already checked by name and type.
+/// Typed access to a task's arguments.
+///
+/// The argument names and types have already been validated.
 package struct Arguments {
   private let call: TaskCall
 

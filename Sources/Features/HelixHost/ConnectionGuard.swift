@@ -1,11 +1,11 @@
 import HelixModel
 import HelixPlan
 
-/// Makes a host roll back a change that locks users out.
+/// Lockout protection: automatically rolls back a change if it blocks SSH access to the host.
 ///
-/// A timer on the host runs the rollback unless a new connection succeeds; existing connections often keep working
-/// when a firewall or sshd rejects new ones. The timer survives a reboot, and does nothing once a newer run has
-/// logged in.
+/// A timer on the host runs the rollback unless a new connection succeeds. The connection must be new, because
+/// existing connections often survive a bad firewall or sshd change. The timer survives a reboot, and does nothing
+/// once a newer run has logged in.
 enum ConnectionGuard {
   /// The timer that guards changes to services and kernel parameters.
   private static let timer = RollbackTimer()
@@ -34,7 +34,9 @@ enum ConnectionGuard {
     RollbackTimer.Backup(path: path, directory: "\(timer.directory)/files/\(shortDigest(path))")
   }
 
-  /// Backs up a file until a later task has loaded its new content and a new connection has succeeded.
+  /// Returns the instructions that back up a file if it controls access to the host.
+  ///
+  /// The backup is kept until a later task has loaded the new content and a new connection has succeeded.
   static func backingUp(_ path: String) -> [Instruction] {
     guard covers(file: path) else { return [] }
     let copy = backup(of: path).directory
@@ -74,11 +76,13 @@ enum ConnectionGuard {
     }
   }
 
-  /// The rollout of guarded changes, which starts with a canary because a bad change would lock users out of all hosts.
+  /// The rollout for changes with lockout protection.
+  ///
+  /// The rollout starts with a canary, so that a bad change cannot lock users out of all hosts.
   static let rollout = RolloutPosition(
     group: "connections", index: 0, concurrency: 10, isHealthy: true)
 
-  /// Returns the change of a file, as part of the rollout if the file controls access.
+  /// Adds lockout protection and a canary rollout to a file change if the file controls access to the host.
   static func change(of path: String, _ change: ResourceChange) -> ComparisonOutcome {
     guard covers(file: path) else { return .change(change) }
     var change = change
@@ -90,17 +94,18 @@ enum ConnectionGuard {
     return .change(change)
   }
 
-  /// Whether a file is read for each connection: by TCP wrappers (hosts_access(5)), or by an sshd that a
-  /// socket unit starts.
+  /// Whether a change to the file takes effect without a service restart.
+  ///
+  /// TCP wrappers (hosts_access(5)) and a socket-activated sshd read their configuration for each connection.
   private static func takesEffectImmediately(_ path: String) -> Bool {
     ["/etc/hosts.allow", "/etc/hosts.deny", "/etc/ssh/sshd_config"].contains(path)
       || path.hasPrefix("/etc/ssh/sshd_config.d/") && path.hasSuffix(".conf")
   }
 
-  /// Wraps a step that changes a file in a rollback timer.
+  /// Protects a step that writes a file by adding a rollback timer.
   ///
-  /// Each file has its own timer and backup, because a host's files may be written concurrently, and a later service
-  /// restart rolls back to the backups from `backingUp`.
+  /// Each file has its own timer and backup, because files may be written concurrently. The backups made by
+  /// `backingUp` are kept separately, because a later service restart needs them for its rollback.
   private static func guarding(_ step: Step, writing path: String) -> Step {
     guard let host = step.host else { return step }
     let timer = RollbackTimer(suffix: "-\(shortDigest(path))")
@@ -112,7 +117,7 @@ enum ConnectionGuard {
       timeout: step.timeout)
   }
 
-  /// Wraps a script that can lock users out in the rollback timer.
+  /// Runs a script under the rollback timer, in case the script blocks SSH access.
   ///
   /// The rollback restores the backups of `files` first.
   static func guarding(

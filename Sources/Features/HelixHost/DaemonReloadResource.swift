@@ -14,7 +14,7 @@ package struct DaemonReloadResource: TaskResource {
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     host = call.host
-    // Each reload has its own address, because a service may be started between two of them.
+    // Give each reload task its own address, because a service may be started between two reloads.
     let source = call.location
     address = ResourceAddress(
       host: host, kind: "daemon-reload", name: "\(source.file):\(source.line)")

@@ -1,17 +1,19 @@
 import HelixModel
 import HelixPlan
 
-/// The contents of a directory tree by type, mode and owner; for `recurse`.
+/// The entries of a directory tree, grouped by type, mode and owner.
+///
+/// Used by `file` tasks that set `recurse`.
 struct DirectoryContents: Sendable {
   /// The entries that share a type, mode and owner.
   struct Group: Sendable {
-    /// The shared state, without content or link target.
+    /// The attributes common to all entries in the group, without content or link target.
     var observed: FileState
     var count: Int
   }
 
   let all: [Group]
-  /// The targets of symlinks that are outside the tree, by path.
+  /// The path and state of each symlink target outside the tree.
   let targets: [(path: String, observed: FileState)]
 
   var states: [FileState] { all.map(\.observed) + targets.map(\.observed) }
@@ -43,7 +45,9 @@ struct DirectoryContents: Sendable {
     return (String(line[start...]), observed)
   }
 
-  /// Parses a type, a mode, two IDs and two names; the IDs replace names that are missing or contain spaces.
+  /// Parses a file type, a mode, the user and group IDs, and the user and group names.
+  ///
+  /// If a name is missing or contains spaces, the IDs are used as the names.
   fileprivate static func state(_ words: [String]) -> FileState? {
     guard words.count >= 4 else { return nil }
     let type: FileState.FileType =

@@ -1,26 +1,36 @@
 import HelixModel
 import HelixPlan
 
-/// Queries for earlier changes in the same run, which later tasks can rely on although the facts do not show them yet.
+/// Queries for the changes planned by earlier tasks in the same run.
+///
+/// Later tasks can rely on these changes, although the host's facts do not reflect them yet.
 extension FactReader {
-  /// Returns the last earlier package installation, which may provide any file, unit or package.
+  /// Returns the last package installation planned so far.
+  ///
+  /// An installation may add any file, unit or package to the host.
   func newPackage(on host: HostName) -> ResourceAddress? {
     changing("package", on: host).last { PackageResource.installs($0.change) }?.resource.address
   }
 
-  /// Returns the installation that may create a path; Debian policy 9.1 excludes packages from some directories.
+  /// Returns an earlier package installation that may create the path.
+  ///
+  /// Returns nil for directories in which packages must not install files (Debian policy 9.1).
   func newPackage(for path: String, on host: HostName) -> ResourceAddress? {
     let excluded = ["/home/", "/media/", "/mnt/", "/root/", "/srv/", "/tmp/", "/usr/local/"]
     return excluded.contains { path.hasPrefix($0) } ? nil : newPackage(on: host)
   }
 
-  /// Returns an earlier change that makes a parent directory a symlink, which invalidates the facts about the path.
+  /// Returns an earlier change that creates a symlink at one of the path's parent directories.
+  ///
+  /// Such a change invalidates the facts about the path.
   func newLink(above path: String, on host: HostName) -> ResourceAddress? {
     directories(above: path).map { ResourceAddress(host: host, kind: "file", name: $0) }
       .first { (changing($0) as? FileStateResource)?.isLink == true }
   }
 
-  /// Whether an earlier change creates, redirects or replaces a symlink, which invalidates the facts about its target.
+  /// Whether an earlier change creates, retargets or replaces a symlink at this address.
+  ///
+  /// Such a change invalidates the facts about the symlink's target.
   func changesLink(_ file: ResourceAddress) -> Bool {
     guard let resource = changing(file), let host = file.host else { return false }
     return (resource as? FileStateResource)?.isLink == true
@@ -63,6 +73,6 @@ func directories(above path: String) -> [String] {
 }
 
 extension ResourceAddress {
-  /// The address without its host, as the plan lists it under the host's name.
+  /// The address without the host name, in the form shown in a host's section of the plan.
   var onHost: String { name.isEmpty ? kind : "\(kind):\(name)" }
 }

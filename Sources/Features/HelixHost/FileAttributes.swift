@@ -4,7 +4,7 @@ import HelixPlan
 /// The mode, owner and group that a task requests; omitted attributes are left unchanged.
 struct FileAttributes: Sendable {
   private(set) var permissions: FilePermissions?
-  /// A name or numeric ID, as `chown` accepts it.
+  /// The owner's user name or numeric ID, as accepted by `chown`.
   let owner: String?
   let group: String?
   /// The numeric IDs of `owner` and `group`, if they had to be looked up.
@@ -17,7 +17,7 @@ struct FileAttributes: Sendable {
     group = try Self.principal("group", arguments)
   }
 
-  /// Returns the attributes as a user with this umask applies them.
+  /// Returns a copy of the attributes that uses the given umask.
   func with(umask: Int) -> FileAttributes {
     var attributes = self
     attributes.permissions = permissions?.with(umask: umask)
@@ -28,7 +28,8 @@ struct FileAttributes: Sendable {
 
   /// Returns the mode after the change, as four octal digits; nil if the path is missing and the task sets no mode.
   ///
-  /// A symbolic mode applies to the existing mode, otherwise to `base`, otherwise to the default mode.
+  /// A symbolic mode is relative to the existing mode. For a missing path, it is relative to `base`, or to the
+  /// default mode if `base` is nil.
   func mode(of observed: FileState, base: String? = nil) -> String? {
     let current = modeAfterChown(observed)
     return permissions?.applied(to: current ?? base, isDirectory: observed.type == .directory)
@@ -53,7 +54,9 @@ struct FileAttributes: Sendable {
     (groupID ?? group).map { observed.group?.matches($0) != true } ?? false
   }
 
-  /// Returns the attributes that differ; for a missing path, these are all requested attributes.
+  /// Returns the requested attributes that differ from the observed state.
+  ///
+  /// If the path does not exist, every requested attribute is returned.
   func differences(from observed: FileState, base: String? = nil) -> [FieldChange] {
     var fields: [FieldChange] = []
     if let mode = mode(of: observed, base: base), mode != observed.mode {
@@ -70,8 +73,8 @@ struct FileAttributes: Sendable {
 
   /// Returns the script that sets the attributes on a path.
   ///
-  /// chown clears set-ID bits and capabilities even if the owner is the same, so it runs only if the owner differs,
-  /// and before chmod.
+  /// chown clears set-ID bits and capabilities even if the owner stays the same. The script therefore runs chown
+  /// only when needed, and runs chmod last.
   func script(for path: String) -> String {
     let path = shellQuoted(path)
     var commands: [String] = []
@@ -107,8 +110,8 @@ struct FileAttributes: Sendable {
 
 /// The lookup of numeric IDs for user and group names.
 ///
-/// `stat` reports one name per ID, but an ID can have several: aliases, or `user` and `user@domain` in a directory
-/// service.
+/// `stat` reports one name per ID, but an ID can have several names. Examples are aliases, and `user` and
+/// `user@domain` in a directory service.
 extension FileAttributes {
   func requiredFacts(on host: HostName) -> [FactQuery] {
     [Self.id(of: owner, in: "passwd"), Self.id(of: group, in: "group")]

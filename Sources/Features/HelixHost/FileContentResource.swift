@@ -36,7 +36,9 @@ package struct FileContentResource: TaskResource, FileTask {
   /// Whether an existing file is left unchanged (`force: false`).
   private let keepsExisting: Bool
   private let validation: String?
-  /// The mode of missing parent directories, which then also get the file's owner.
+  /// The mode for parent directories that have to be created.
+  ///
+  /// If this mode is set, the new directories also get the file's owner.
   private let directoryMode: FilePermissions?
   private var defaults = FileDefaults()
   let user: TaskUser
@@ -78,7 +80,7 @@ package struct FileContentResource: TaskResource, FileTask {
     call.sourceName.map { dest == "/" ? "/\($0)" : "\(dest)/\($0)" }
   }
 
-  /// The file's state, without anything that could reveal the secrets in it.
+  /// Returns the fact that reads the file's state without revealing any secrets in the file.
   private func fact(_ path: String) -> Fact<FileState> {
     mayContainSecrets(path) ? .secretFile(path) : .file(path)
   }
@@ -149,7 +151,8 @@ package struct FileContentResource: TaskResource, FileTask {
     }
     if let link { fields.insert(FieldChange("link", before: link, after: "a file"), at: 0) }
     if path != address.name { fields.insert(FieldChange(Self.pathField, after: path), at: 0) }
-    // As with Ansible, a file with the right content is not replaced, so it keeps its hard links and capabilities.
+    // If the content already matches, set only the attributes, as Ansible does. This preserves the file's hard links
+    // and capabilities.
     let work =
       contentFields.isEmpty
       ? step("write", "set mode and owner of \(path)", on: host, run: attributes.script(for: path))
@@ -191,9 +194,10 @@ package struct FileContentResource: TaskResource, FileTask {
       "file does not exist; if \(provider.onHost) creates it first, these are preserved: \(words)"
   }
 
-  /// Returns the parts that the write preserves if the file exists by then.
+  /// Returns the parts of the file to preserve if the file is created between the plan and the write.
   ///
-  /// An earlier package may install it with its own mode and owner, and a set-group-ID directory determines its group.
+  /// A package installed earlier in the run may create the file with a particular mode and owner. A set-group-ID
+  /// directory determines the file's group.
   private func preservedParts(mayExist: Bool) -> [FileWrite.Part] {
     var parts: [FileWrite.Part] = keepsExisting ? [.content] : []
     // A file with secrets always gets the mode that the plan shows.
@@ -260,7 +264,7 @@ package struct FileContentResource: TaskResource, FileTask {
   private var newMode: String { content.containsSecret ? Self.secretMode : defaults.fileMode }
 
   private func mode(over observed: FileState, mayExist: Bool) -> String {
-    // A symbolic mode applies to whichever file exists when the step runs.
+    // If an earlier task may create the file, defer evaluating the symbolic mode until the step runs.
     if mayExist, let symbols = attributes.permissions?.symbolicArgument {
       return "\(newMode) \(symbols)"
     }
@@ -280,7 +284,9 @@ package struct FileContentResource: TaskResource, FileTask {
   }
 }
 
-/// A file rendered from a template (`ansible.builtin.template`); the playbook parser has already rendered it.
+/// A file rendered from a template (`ansible.builtin.template`).
+///
+/// The playbook parser renders the template before this resource is created.
 package struct TemplateFileResource: TaskResource, FileTask {
   package static let module = ModuleSpec(
     names: ["ansible.builtin.template", "template"],

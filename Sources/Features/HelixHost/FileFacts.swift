@@ -6,7 +6,7 @@ package struct FileState: Sendable, Hashable {
   package enum FileType: String, Sendable {
     case nothing, file, directory, link, other
 
-    /// The type with its article, for use in messages.
+    /// A description for messages, such as "a directory".
     var description: String {
       switch self {
       case .nothing: "nothing"
@@ -18,7 +18,9 @@ package struct FileState: Sendable, Hashable {
     }
   }
 
-  /// A user or group; its numeric ID is used as the name if it has none.
+  /// A user or group.
+  ///
+  /// If the user or group has no name, `name` holds the numeric ID.
   package struct Principal: Sendable, Hashable {
     package var name: String
     package var number: String
@@ -28,7 +30,7 @@ package struct FileState: Sendable, Hashable {
   }
 
   package var type: FileType
-  /// Four octal digits.
+  /// The file mode, as four octal digits.
   package var mode: String?
   package var owner: Principal?
   package var group: Principal?
@@ -59,9 +61,9 @@ package struct FileState: Sendable, Hashable {
 }
 
 extension Fact where Value == FileState {
-  /// The state of a path; short text is included for the diff.
+  /// The state of a path, including the content of a small text file for use in a diff.
   ///
-  /// A file's text and a link's target come last, so that they cannot be mistaken for attributes.
+  /// The command prints the file content or link target last, so that neither can be mistaken for an attribute.
   package static func file(_ path: String) -> Fact<FileState> {
     fact(
       "file", path, checksum: \.sha256,
@@ -71,7 +73,9 @@ extension Fact where Value == FileState {
         """)
   }
 
-  /// The state of a file with secrets, without its content or a plain checksum, which would expose short secrets.
+  /// The state of a file that contains secrets.
+  ///
+  /// The state has a keyed fingerprint instead of content. A plain checksum would expose short secrets.
   package static func secretFile(_ path: String) -> Fact<FileState> {
     fact(
       "sealed-file", path, checksum: \.fingerprint,
@@ -88,7 +92,9 @@ extension Fact where Value == FileState {
     fact("followed-attributes", path, follows: true, checksum: nil, content: ":")
   }
 
-  /// Builds a file fact; its command contains sha256sum only if it needs a checksum (see `FactRequest.comparesFiles`).
+  /// Builds a fact that reads the state of a path.
+  ///
+  /// The command must mention sha256sum only if the fact needs a checksum (see `FactRequest.comparesFiles`).
   private static func fact(
     _ name: String, _ path: String, follows: Bool = false,
     checksum: (@Sendable (FileState) -> String?)?, content: String

@@ -20,7 +20,7 @@ package struct FilePermissions: Sendable {
   /// The umask of the user that runs the task.
   private var umask = FileDefaults().umask
 
-  /// The argument with which chmod(1) gives the same result as Ansible.
+  /// The chmod(1) argument that produces the same mode as Ansible.
   ///
   /// chmod keeps the set-ID bits of directories unless they are cleared explicitly, or the mode has five digits.
   var chmodArgument: String {
@@ -48,7 +48,7 @@ package struct FilePermissions: Sendable {
     form = .symbolic(clauses)
   }
 
-  /// Returns the mode as a user with this umask applies it.
+  /// Returns a copy of the mode that uses the given umask.
   func with(umask: Int) -> FilePermissions {
     var permissions = self
     permissions.umask = umask
@@ -64,10 +64,12 @@ package struct FilePermissions: Sendable {
     }
   }
 
-  /// Whether applying the mode twice gives the same result as applying it once, unlike `u=g,g=o`.
+  /// Whether applying the mode twice gives the same result as applying it once.
+  ///
+  /// For example, `u=g,g=o` is not idempotent.
   var isIdempotent: Bool {
     guard case .symbolic = form else { return true }
-    // Reading, writing and executing do not affect each other, so each class needs only "all" and "none".
+    // Test only 0 and 7 for each user class, because the read, write and execute bits are independent.
     let modes = ["000", "007", "070", "077", "700", "707", "770", "777"]
     return modes.allSatisfy { mode in
       [false, true].allSatisfy { isDirectory in
@@ -77,7 +79,9 @@ package struct FilePermissions: Sendable {
     }
   }
 
-  /// Returns one chmod clause per operation and class, because Ansible evaluates `X` and copies in that order.
+  /// Splits a clause into one chmod clause per operation and user class.
+  ///
+  /// This matches the order in which Ansible evaluates `X` and copied permissions such as `g=u`.
   private func chmodClauses(of clause: Clause) -> [String] {
     clause.operations.flatMap { sign, permissions in
       clause.users.map { user in
@@ -137,7 +141,7 @@ package struct FilePermissions: Sendable {
       for user in clause.users {
         let shift = Self.shift(of: user)
         let allowed = clause.isMasked ? ~umask : ~0
-        // Set-user-ID, set-group-ID, or the sticky bit, which chmod assigns to the class "others".
+        // The special bit of the class: set-user-ID for `u`, set-group-ID for `g`, and the sticky bit for `o`.
         let special = user == "u" ? 0o4000 : user == "g" ? 0o2000 : 0o1000
         var change = 0
         for permission in permissions {

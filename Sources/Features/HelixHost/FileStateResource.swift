@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// A directory, a link or an absent path, or only the mode and owner of a path (`ansible.builtin.file`).
+/// Manages directories, symlinks, path removal and permissions (`ansible.builtin.file`).
 package struct FileStateResource: TaskResource, FileTask {
   package static let module = ModuleSpec(
     names: ["ansible.builtin.file", "file"],
@@ -22,9 +22,11 @@ package struct FileStateResource: TaskResource, FileTask {
     /// A directory, including its contents if the task sets `recurse`.
     case directory
     case link(to: String)
-    /// The path must not exist; with a trailing slash, it is removed only if it is a directory.
+    /// The path must not exist.
+    ///
+    /// If the path has a trailing slash, `onlyDirectory` is true and only a directory is removed.
     case absent(onlyDirectory: Bool)
-    /// An existing path, and whether it must be a file.
+    /// The path must already exist, and must be a file if `asFile` is true.
     case present(asFile: Bool)
   }
 
@@ -50,7 +52,7 @@ package struct FileStateResource: TaskResource, FileTask {
     path = try arguments.path("path")
     attributes = try FileAttributes(arguments)
     recurses = arguments.bool("recurse") ?? false
-    // Permissions have their own address, because an earlier or later task may manage the path itself.
+    // Give a permissions-only task a separate address, because another task may manage the same path.
     let kind = Self.setsOnlyPermissions(call) ? "permissions" : "file"
     address = ResourceAddress(host: host, kind: recurses ? "permissions-below" : kind, name: path)
     location = call.location
@@ -109,7 +111,7 @@ package struct FileStateResource: TaskResource, FileTask {
   /// Whether the path becomes a symlink, which changes how paths below it resolve.
   var isLink: Bool { if case .link = state { true } else { false } }
 
-  /// The state of the path; tasks that set an owner or mode follow symlinks.
+  /// The fact that reads the state of the path, following symlinks if the task can set an owner or mode.
   private var fact: Fact<FileState> {
     switch state {
     case .link, .absent: .fileAttributes(path)

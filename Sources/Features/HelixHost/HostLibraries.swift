@@ -1,7 +1,9 @@
 import HelixModel
 import HelixPlan
 
-/// The shell functions that host resources share; each file documents its functions.
+/// The shell libraries shared by host resources.
+///
+/// The functions are documented in the script files.
 extension ScriptLibrary {
   static let fileAttributes = ScriptLibrary(
     "file-attributes.sh", PackageResources.file_attributes_sh)

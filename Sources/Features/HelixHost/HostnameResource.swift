@@ -25,13 +25,13 @@ package struct HostnameResource: TaskResource {
         reason:
           "a hostname has at most 64 letters, digits, dots and hyphens, and each label must"
           + " start and end with a letter or digit",
-        // hostnamectl accepts a label of 64 characters, which DNS does not.
+        // Delegate a 64-character label to Ansible. It is too long for DNS, but hostnamectl accepts it.
         delegation: name.utf8.count == 64 && isPlain(name, and: "-") ? .always : .never)
     }
   }
 
   private struct Names: Sendable {
-    /// The name after a reboot.
+    /// The hostname that takes effect at the next boot.
     var persistent: String
     /// The kernel's current hostname, which the kubelet uses as the node name.
     var running: String

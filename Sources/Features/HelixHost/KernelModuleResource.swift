@@ -26,7 +26,7 @@ package struct KernelModuleResource: TaskResource {
     address = ResourceAddress(host: host, kind: "kernel-module", name: name)
     location = call.location
     guard isPlain(name, and: "_-"), name.first != "-" else {
-      // Aliases such as "devname:fuse" contain other characters.
+      // Delegate module aliases such as "devname:fuse" to Ansible.
       throw arguments.error(
         in: "name", "invalid kernel module name \"\(name)\"",
         delegation: isPlain(name, and: "_-:./,") && name.first != "-" ? .always : .never)
@@ -38,7 +38,7 @@ package struct KernelModuleResource: TaskResource {
     var isListed: Bool
   }
 
-  /// A regular expression for the name; modprobe(8) does not distinguish "-" from "_".
+  /// A regular expression for the module name that treats "-" and "_" as equivalent, like modprobe(8).
   private var pattern: String { name.replacing("-", with: "_").replacing("_", with: "[-_]") }
 
   private var fact: Fact<ModuleState> {

@@ -4,7 +4,7 @@ import HelixModel
 struct KernelValue: Sendable {
   let text: String
 
-  /// Converts a task's value like `_parse_value` of ansible.posix.sysctl, which replaces Boolean words.
+  /// Normalizes a task's value, converting Boolean words to 1 or 0 like `_parse_value` in ansible.posix.sysctl.
   init(_ argument: String) {
     text =
       switch argument.lowercased() {
@@ -14,10 +14,10 @@ struct KernelValue: Sendable {
       }
   }
 
-  /// Whether the kernel reports `running` after this value is written.
+  /// Whether this value is equivalent to `running`, the value reported by the kernel.
   ///
-  /// The kernel prints integers in decimal, keeps the rest of a vector that is written in part, ignores surplus
-  /// integers, and merges a set of ports into sorted ranges.
+  /// The kernel prints integers in decimal and merges ports into sorted ranges. If too few integers are written to
+  /// a vector, its remaining elements are unchanged. Surplus integers are ignored.
   func isReported(as running: String, for key: KernelParameter) -> Bool {
     if singleSpaced(text) == singleSpaced(running) { return true }
     if key.path == "net/ipv4/ip_local_reserved_ports" {
@@ -42,7 +42,7 @@ struct KernelValue: Sendable {
     return word.hasPrefix("+") ? nil : Int(word, radix: word.hasPrefix("0") ? 8 : 10)
   }
 
-  /// Parses ports and port ranges that commas separate.
+  /// Parses a comma-separated list of ports and port ranges.
   private static func ports(_ text: String) -> Set<Int>? {
     var ports: Set<Int> = []
     for item in text.split(separator: ",") {

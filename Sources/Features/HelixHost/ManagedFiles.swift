@@ -2,19 +2,20 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// Records the files of `copy` and `template` tasks, to report those whose task is removed.
+/// Tracks the files written by `copy` and `template` tasks, in order to warn when a file's task is removed.
 ///
-/// A file belongs to the playbooks that applied it last. Only a run that includes them can detect its removal.
+/// A file is owned by the playbooks that last applied it. A removed task is detected only if the run includes all of
+/// those playbooks.
 package struct ManagedFiles {
   private static let prefix: String = "managed file "
-  /// The files that are not tracked, because the k3s role may manage them after their task is removed.
+  /// The paths excluded from tracking, because the k3s role may manage them after their task is removed.
   private static let untracked: Set<String> = [K3sPaths.config, K3sPaths.registries]
 
   /// The digests of the requested playbooks, separated by commas.
   private let owner: String
-  /// The digests of the playbooks whose files are all known.
+  /// The digests of the playbooks for which the complete list of files is known.
   private let covered: Set<String>
-  /// The addresses of `copy` and `template` tasks, with the path of the file if `dest` is a directory.
+  /// Maps the address of each `copy` and `template` task to the path it writes if `dest` is a directory.
   private var copies: [ResourceAddress: String] = [:]
   private var declared: [HostName: Set<String>] = [:]
   private var deleted: [HostName: [String]] = [:]
@@ -22,7 +23,7 @@ package struct ManagedFiles {
   /// - Parameters:
   ///   - tasks: All native tasks of the playbooks.
   ///   - playbooks: The identifiers of the requested playbooks.
-  ///   - covering: The identifiers of the playbooks that have no tasks besides `tasks`.
+  ///   - covering: The identifiers of the playbooks whose tasks are all included in `tasks`.
   package init(tasks: [TaskCall], playbooks: [String], covering: [String]) {
     owner = playbooks.map(shortDigest).joined(separator: ",")
     covered = Set(covering.map(shortDigest))
@@ -42,7 +43,9 @@ package struct ManagedFiles {
     }
   }
 
-  /// Returns one warning for each set of hosts that have the same files without a task.
+  /// Returns warnings about tracked files that no longer have a task.
+  ///
+  /// Hosts with the same list of files share one warning.
   package func warnings(_ records: SecretFiles.Records) -> [Diagnostic] {
     let hosts = Dictionary(grouping: records.keys.sorted()) { host in
       coveredPaths(in: records[host] ?? [:]).filter { !isDeclared($0, on: host) }
@@ -52,7 +55,9 @@ package struct ManagedFiles {
     }
   }
 
-  /// Records the files that a run has applied, and untracks the files that no task writes, which stops their warning.
+  /// Records the files applied by a run.
+  ///
+  /// Files that no longer have a task are removed from the records, so their warning is not repeated.
   package func record(after plan: Plan, done: Set<StepID>, in records: inout SecretFiles.Records) {
     let copiesByHost = Dictionary(grouping: copies) { $0.key.host }
     for (host, record) in records {
@@ -66,7 +71,7 @@ package struct ManagedFiles {
       guard let host = change.address.host, let inDirectory = copies[change.address] else {
         continue
       }
-      // The comparison reads the file in `dest` only if that is a directory.
+      // If the plan read a file inside `dest`, then `dest` is a directory.
       let isDirectory = change.relied.contains { $0.fact.rawValue.hasSuffix("file:\(inDirectory)") }
       let path = isDirectory ? inDirectory : change.address.name
       // Skip paths with control characters, because the record stores one entry per line.

@@ -18,7 +18,7 @@ package enum NativeModules {
     TimezoneResource.self,
   ]
 
-  /// The names and arguments that playbooks are checked against.
+  /// The module names and parameters used to validate playbooks.
   package static var specs: [ModuleSpec] { resourceTypes.map { $0.module } }
 
   package static func resource(for call: TaskCall) throws(Diagnostics) -> any Resource {

@@ -1,12 +1,14 @@
 import HelixModel
 import HelixSpec
 
-/// Propagates `update_cache` to later `apt` tasks, because a task without changes does not refresh the package lists.
+/// Propagates `update_cache` to later `apt` tasks.
+///
+/// This is needed because a task does not refresh the package lists if it has nothing to install.
 struct PackageRefreshes {
-  /// The smallest maximum age, in seconds, that a task has set for the package lists of each host.
+  /// The strictest limit so far on the age of each host's package lists, in seconds.
   private var maxAges: [HostName: Int] = [:]
 
-  /// Returns the age at which a task refreshes the package lists, or nil if it never does.
+  /// Returns the task's maximum age for the package lists, or nil if the task never refreshes them.
   ///
   /// As in Ansible, a `cache_valid_time` other than 0 implies `update_cache`.
   static func maxAge(_ arguments: Arguments) -> Int? {
@@ -14,7 +16,9 @@ struct PackageRefreshes {
     return arguments.bool("update_cache") == true || seconds != 0 ? max(seconds, 0) : nil
   }
 
-  /// Returns an `apt` task with the cache settings of earlier tasks; nil if it only refreshes the package lists.
+  /// Applies the cache settings of earlier tasks to an `apt` task.
+  ///
+  /// Returns nil if the task only refreshes the package lists.
   mutating func inherited(by call: TaskCall) -> TaskCall? {
     let maxAge = [maxAges[call.host], Self.maxAge(Arguments(call))].compactMap(\.self).min()
     maxAges[call.host] = maxAge

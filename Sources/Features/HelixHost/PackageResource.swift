@@ -25,7 +25,7 @@ package struct PackageResource: TaskResource {
 
   enum State: String {
     case present, latest, absent
-    /// Removed together with their configuration files.
+    /// The packages are removed together with their configuration files.
     case purged
   }
 
@@ -34,7 +34,9 @@ package struct PackageResource: TaskResource {
   private let host: HostName
   private let packages: [WantedPackage]
   private let state: State
-  /// The age in seconds at which an installation first refreshes the package lists; nil for never.
+  /// The maximum age of the package lists, in seconds.
+  ///
+  /// Older lists are refreshed before an installation. If nil, the lists are never refreshed.
   private let maxListAge: Int?
   private let installsRecommended: Bool?
   private let mayDowngrade: Bool
@@ -173,7 +175,8 @@ extension PackageResource {
     var arguments = installsRecommended.map { ["-o", "APT::Install-Recommends=\($0)"] } ?? []
     if mayDowngrade { arguments.append("--allow-downgrades") }
     arguments += pending.map(\.specifier)
-    // A refresh can reveal newer versions of the other packages, which the next plan would then report.
+    // Also pass the packages that appear up to date. Refreshing the lists can reveal newer versions, which would
+    // otherwise show up in the next plan.
     if state == .latest, maxListAge != nil {
       arguments += names.filter { observed.packages[$0] != nil && !arguments.contains($0) }
     }
@@ -195,7 +198,7 @@ extension PackageResource {
       guard let installed = observed.packages[package.name] else {
         return state == .purged && observed.configured.contains(package.name)
       }
-      // As in Ansible, a version restricts a removal but not a purge.
+      // As in Ansible, remove a package only if its version matches, but purge it regardless of version.
       return state == .purged || package.accepts(installed.version)
     }.map(\.name)
     let isInstalled = !pending.isEmpty
@@ -247,7 +250,7 @@ struct WantedPackage: Sendable {
     name = String(parts.first ?? "")
     version = parts.count == 2 ? String(parts[1]) : nil
     guard Self.isName(name) else { return nil }
-    // Debian policy 5.6.12; apt treats a trailing `*` as a wildcard.
+    // Validate the version against Debian policy 5.6.12. Allow a trailing `*`, which apt treats as a wildcard.
     if let version {
       let plain = version.last == "*" ? String(version.dropLast()) : version
       guard !plain.isEmpty, isPlain(plain, and: ".+-~:") else { return nil }

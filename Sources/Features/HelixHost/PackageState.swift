@@ -9,24 +9,26 @@ struct PackageState: Sendable {
     var status: String
     var version: String
 
-    /// Whether the package is usable, which includes packages with pending triggers.
+    /// Whether the package is fully installed or only waiting for triggers.
     var isUsable: Bool { status == "installed" || status.hasPrefix("triggers-") }
     var description: String { isUsable ? version : "\(version), \(status)" }
   }
 
-  /// The fully or partially installed packages, excluding those of which only configuration files remain.
+  /// The fully or partially installed packages.
+  ///
+  /// Removed packages with leftover configuration files are not included.
   private(set) var packages: [String: Package] = [:]
   /// The removed packages whose configuration files remain; only set for `purged`.
   private(set) var configured: Set<String> = []
-  /// Names that installed packages provide.
+  /// The package names satisfied by the `Provides` field of an installed package.
   private(set) var provided: Set<String> = []
-  /// The packages that apt would remove to reach the state, including the requested ones.
+  /// The packages that apt would remove to reach the desired state, including any that the task lists.
   private(set) var removed: [String] = []
   /// Packages that apt installed as dependencies.
   private(set) var automatic: Set<String> = []
   private(set) var newest: [String: String] = [:]
 
-  /// Whether a package is installed, or provided by another.
+  /// Whether a package is installed, or provided by another installed package.
   func isProvided(_ name: String) -> Bool { packages[name]?.isUsable ?? provided.contains(name) }
 
   /// A summary without installed versions, because unattended upgrades change them without affecting the plan.

@@ -10,7 +10,7 @@ struct PathAccess: Sendable {
     var group: String
   }
 
-  /// The nearest parent directory that exists and that the user can see.
+  /// The nearest existing parent directory visible to the user.
   let parent: String
   let parentEntry: Entry
   /// The attributes of the path; nil if it does not exist or is not visible.

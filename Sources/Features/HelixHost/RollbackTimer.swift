@@ -3,11 +3,11 @@ import HelixPlan
 
 /// A systemd timer that rolls a change back unless a new connection to the host succeeds.
 struct RollbackTimer {
-  /// The state that a rollback restores after the files.
+  /// The action that a rollback performs after restoring the files.
   enum Rollback {
-    /// A unit, with systemctl commands such as `restart` or `disable --now`.
+    /// Runs systemctl commands, such as `restart` or `disable --now`, on a unit.
     case unit(String, commands: [String])
-    /// A kernel parameter, by its file in /proc/sys.
+    /// Restores a kernel parameter by writing `value` to its file in /proc/sys.
     case parameter(file: String, value: String)
   }
 
@@ -23,6 +23,8 @@ struct RollbackTimer {
   /// Seconds until the rollback.
   private let delay = 90
 
+  /// Creates a timer whose unit and directory names end in `suffix`.
+  ///
   /// Timers with different suffixes can run at the same time.
   init(suffix: String = "") {
     directory = "/var/lib/helix-infra/way-back\(suffix)"
@@ -54,7 +56,7 @@ struct RollbackTimer {
 
   /// Logs in over a new connection and stops the timer; fails if the timer has rolled the change back.
   ///
-  /// With `isOptional`, the timer may be missing, as on a host without systemd.
+  /// If `isOptional` is true, a missing timer is accepted. Hosts without systemd have no timer.
   func confirmationInstructions(on host: HostName, isOptional: Bool = false) -> [Instruction] {
     [
       .wait(

@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The tasks that always run as root here, although Ansible would run them as another user.
+/// The tasks that helix-infra always runs as root, although Ansible would run them as another user.
 package struct RootOnlyTasks {
   private let calls: [TaskCall]
 
@@ -13,12 +13,14 @@ package struct RootOnlyTasks {
     calls = tasks.filter { $0.become != .root && !fileModules.contains($0.module) }
   }
 
-  /// The facts that show whether the login user is root, which ssh's configuration may decide.
+  /// The queries that determine whether the login user is root.
+  ///
+  /// The host must be queried because the login user may come from the SSH configuration.
   package var facts: [FactQuery] {
     calls.map(\.host).uniqued().map { FactQuery(Account.fact, on: $0).optional(as: .root) }
   }
 
-  /// Returns one warning for each task, however many hosts it has.
+  /// Returns one warning per task, even if the task runs on several hosts.
   package func warnings(_ observation: Observation) -> [Diagnostic] {
     calls.filter { call in
       guard let account = observation.value(of: Account.fact, on: call.host) else { return false }
@@ -30,7 +32,9 @@ package struct RootOnlyTasks {
 }
 
 extension Diagnostic {
-  /// Returns the warning for a task that runs as root; it names no host, so that a plan shows it once.
+  /// Returns the warning that a task runs as root.
+  ///
+  /// The warning omits the host name, so that the plan shows it only once.
   static func runsAsRoot(
     insteadOf user: Become, because reason: String, alternative: String? = nil,
     at location: SourceLocation

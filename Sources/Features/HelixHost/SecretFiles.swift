@@ -2,10 +2,11 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// Records the files to which a task has written a secret, so that their content stays hidden in the plan that removes
-/// the secret from the task.
+/// Tracks which files on a host contain secrets.
+///
+/// When a secret is removed from a task, these records keep the file's old content out of the plan's diff.
 package enum SecretFiles {
-  /// The applied-state entries that each host stores.
+  /// The applied-state entries stored on each host.
   package typealias Records = [HostName: [String: String]]
 
   private static let prefix = "secret in "
@@ -29,10 +30,11 @@ package enum SecretFiles {
     }
   }
 
-  /// Adds the files that have a secret but no record, because an earlier version or another tool wrote them.
+  /// Detects and records untracked files that contain secrets, such as files written by an earlier version or another
+  /// tool.
   ///
-  /// `hasSecret` receives only lines that no task declares in plain text. An added file therefore already differs from
-  /// its task, so redacting its checksum does not cause a spurious change.
+  /// Lines that appear as plain text in a task are not passed to `hasSecret`. A detected file therefore already
+  /// differs from its task, so redacting its checksum cannot cause a spurious change.
   package static func detect(
     in observation: Observation, tasks: [TaskCall], addingTo records: inout Records,
     hasSecret: (String) -> Bool
@@ -61,10 +63,11 @@ package enum SecretFiles {
     }
   }
 
-  /// Returns whether the content that an older helix-infra last applied differs from both the file and its task.
+  /// Returns whether an older version of helix-infra may have written a secret to the file.
   ///
-  /// `AppliedState` hashes content with secrets replaced by names, so a mismatch suggests a secret without needing
-  /// its value. A file without secrets also matches if it has changed both on the host and in its task.
+  /// `AppliedState` replaces secrets with their names before hashing content. If the recorded hash matches neither
+  /// the file nor the task, the file probably contains a secret. A file that has changed both on the host and in its
+  /// task is a false positive.
   private static func mayHaveFormerSecret(
     _ file: (path: String, content: String), _ calls: [TaskCall], record: [String: String]
   ) -> Bool {
@@ -80,7 +83,7 @@ package enum SecretFiles {
     }
   }
 
-  /// Returns the content that a task writes, if it has no secret and is short enough for a fact to include it.
+  /// Returns the content that a task writes, or nil if the content has a secret or is too large for a diff.
   private static func shortContent(of call: TaskCall) -> String? {
     if let bytes = call.bytes {
       return bytes.count <= FileState.maxDiffBytes ? String(decoding: bytes, as: UTF8.self) : nil
@@ -93,7 +96,9 @@ package enum SecretFiles {
     text.utf8.split { $0 == 0x0A || $0 == 0x0D }.map { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// Removes the content of the recorded files from the facts, and their checksums, which would expose a short secret.
+  /// Redacts the content and checksum of each recorded secret file in the observed facts.
+  ///
+  /// The checksum is redacted because it would expose a short secret.
   package static func withhold(_ records: Records, from observation: inout Observation) {
     for (host, record) in records {
       guard case .answered(var answers) = observation.hosts[host] else { continue }

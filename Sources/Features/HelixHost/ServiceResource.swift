@@ -31,7 +31,7 @@ package struct ServiceResource: TaskResource {
   private let reloads: Bool
   /// The action that makes the unit load changed files; nil if the task neither restarts nor reloads it.
   private let refresh: UnitRefresh?
-  /// Files that earlier tasks of the play write.
+  /// The files written by earlier tasks in the play.
   private let files: [String]
 
   package init(_ call: TaskCall) throws(Diagnostics) {
@@ -53,7 +53,8 @@ package struct ServiceResource: TaskResource {
     address = ResourceAddress(host: host, kind: "service", name: Self.shortName(unit))
     location = call.location
     guard isPlain(name, and: ":-_.\\@"), name.first != "-" else {
-      // systemctl escapes other characters, and converts a path to a mount or device unit.
+      // Delegate names with special characters to Ansible. systemctl escapes such characters, and converts a path to
+      // a mount or device unit.
       throw arguments.error(
         in: "name", "invalid unit name \"\(name)\"",
         delegation: name.first == "-" ? .never : .always)
@@ -82,12 +83,12 @@ package struct ServiceResource: TaskResource {
         in: "masked", "\(unit) cannot be both masked and running",
         reason: "systemd cannot start a masked unit",
         remedy: "remove masked, or stop and disable the unit",
-        // Ansible accepts it if the unit is already running.
+        // Ansible allows `masked` with `state: started` if the unit is already running.
         delegation: mustBeEnabled == true ? .never : .always)
     }
   }
 
-  /// Whether the task acts on files that have changed.
+  /// Whether the task restarts or reloads a unit, or sets `daemon_reload`.
   static func refreshes(_ call: TaskCall) -> Bool {
     module.names.contains(call.module)
       && (["restarted", "reloaded"].contains(call.arguments["state"]?.text)
@@ -99,7 +100,9 @@ package struct ServiceResource: TaskResource {
     (K3sNodeRole.allCases.map(\.service) + ["k3s-node"]).contains { unit == "\($0).service" }
   }
 
-  /// Returns the error for a task on a k3s unit: tasks ignore quorum, and would stop all servers at once.
+  /// Returns the error for a task that targets a k3s unit.
+  ///
+  /// Tasks ignore etcd quorum, so such a task would stop all servers at once.
   private static func managedByRoleError(_ unit: String, at location: Diagnostic.Place)
     -> Diagnostic
   {
@@ -130,12 +133,14 @@ package struct ServiceResource: TaskResource {
 
   private var fact: Fact<UnitState> { UnitState.fact(of: unit, checksDefinition: reloads) }
 
-  /// The files that were modified after the unit last loaded them; nil if the task ignores files.
+  /// The fact that lists the files modified since the unit last loaded them; nil if the task ignores files.
   private var newerFiles: Fact<[String]>? {
     files.isEmpty ? nil : refresh?.newerFiles(among: files, of: unit)
   }
 
-  /// The earlier files that control access to the host; empty unless the unit has lockout protection.
+  /// Dependencies on earlier tasks whose files control access to the host.
+  ///
+  /// Only units with lockout protection have dependencies.
   package var dependencies: [Dependency] {
     guard ConnectionGuard.covers(unit: unit) else { return [] }
     return Dependency.on(
@@ -187,7 +192,7 @@ package struct ServiceResource: TaskResource {
     return .change(change)
   }
 
-  /// Makes the host roll the change back if it locks users out.
+  /// Adds lockout protection, which rolls the change back if it blocks SSH access.
   private func protect(
     _ change: inout ResourceChange, _ observed: UnitState, _ title: String, _ script: String
   ) {
@@ -211,12 +216,12 @@ package struct ServiceResource: TaskResource {
 
   /// Returns the name to pass to systemctl.
   ///
-  /// An alias is masked by its own name, because masking ctrl-alt-del.target must not mask reboot.target.
+  /// Aliases are not resolved for masking. For example, masking ctrl-alt-del.target must not mask reboot.target.
   private func target(_ observed: UnitState) -> String {
     observed.isMissing || mustBeMasked == true ? unit : observed.id
   }
 
-  /// Returns the error for a task that must start or enable a unit that stays masked.
+  /// Returns an error if the task would start or enable a masked unit.
   private func maskError(_ observed: UnitState) -> Diagnostic? {
     let starts = mustRun == true && (!observed.isActive || refresh != nil)
     guard observed.isMaskedUntilReboot || observed.isMasked && mustBeMasked != false,
@@ -240,7 +245,7 @@ package struct ServiceResource: TaskResource {
       at: location.map { .source($0) } ?? .resource(address))
   }
 
-  /// Returns a changed file or new package that the running unit will not have loaded when this task runs.
+  /// Returns a changed file or new package that requires the unit to be restarted or reloaded.
   private func staleFile(_ observed: UnitState, _ facts: inout FactReader) throws(Diagnostic)
     -> String?
   {
@@ -251,7 +256,7 @@ package struct ServiceResource: TaskResource {
       facts.changing(ResourceAddress(host: host, kind: "file", name: $0)) != nil
         || newer.contains($0)
     }
-    // Prefer a path that contains the unit's name, because the unit most likely reads it.
+    // Prefer a path containing the unit's name, because that file most likely belongs to the unit.
     return changed.last { $0.contains("/\(Self.shortName(observed.id))") } ?? changed.last
       ?? facts.newPackage(on: host)?.onHost
   }
@@ -262,7 +267,8 @@ package struct ServiceResource: TaskResource {
   }
 
   private func script(for observed: UnitState, _ unmet: [UnitSetting], refreshes: Bool) -> String {
-    // A package starts its services on installation, before later tasks write their configuration.
+    // Restart or reload a new unit instead of starting it. Its package starts it on installation, before later tasks
+    // write the configuration.
     let refreshVerb = refresh == .restart ? "restart" : "reload-or-restart"
     let startVerb = observed.isMissing && refresh != nil ? refreshVerb : "start"
     var verbs = unmet.map { $0.verb == "start" ? startVerb : $0.verb }
@@ -277,17 +283,19 @@ package struct ServiceResource: TaskResource {
       ])
   }
 
-  /// Returns the settings in the order they are applied: a masked unit can be neither enabled nor started.
+  /// Returns the unit's settings in the order in which they are applied.
+  ///
+  /// The mask setting comes first, because a masked unit cannot be enabled or started.
   private func settings(of observed: UnitState, isStale: Bool, _ facts: FactReader) -> [UnitSetting]
   {
     let changedFiles = facts.changing("file", on: host).map(\.resource.address.name)
-    // Ansible runs a oneshot unit every time; here, it runs again if anything may have changed its result.
+    // Rerun a completed oneshot unit only if a file or package has changed. Ansible reruns it every time.
     let isComplete =
       mustRun == true && observed.hasCompleted && !isStale && changedFiles.isEmpty
       && facts.newPackage(on: host) == nil
-    // A mask hides whether the unit is enabled.
+    // systemd does not report whether a masked unit is enabled.
     let isHidden = observed.isMasked && mustBeMasked == false && mustBeEnabled == false
-    // A new unit file may add an [Install] section.
+    // Assume that the unit can be enabled if its file changes, because the new file may add an [Install] section.
     let isEffective =
       mustBeEnabled != true || observed.canBeEnabled
       || changedFiles.contains { $0.hasSuffix("/\(observed.id)") }
@@ -309,7 +317,8 @@ package struct ServiceResource: TaskResource {
 
   /// Returns whether the unit counts as enabled.
   ///
-  /// An indirect unit with links counts only if the task disables it, because enabling it may create further links.
+  /// If the task disables an indirect unit, any existing link counts as enabled. If the task enables the unit,
+  /// existing links are not enough, because `systemctl enable` may create more.
   private func isEnabled(_ observed: UnitState) -> Bool {
     observed.isEnabled || mustBeEnabled == false && observed.hasIndirectLinks
   }

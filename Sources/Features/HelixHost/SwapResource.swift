@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// Swap disabled now and at boot (`ansible.posix.mount` with `fstype: swap, state: absent`).
+/// Disables swap now and at boot (`ansible.posix.mount` with `fstype: swap, state: absent`).
 ///
 /// By default, the kubelet refuses to start on a host with swap.
 package struct SwapResource: TaskResource {
@@ -17,14 +17,15 @@ package struct SwapResource: TaskResource {
   package let address: ResourceAddress
   package let location: SourceLocation?
   private let host: HostName
-  /// The swap area that the task names, if any.
+  /// The swap device or file specified by the task, if any.
   private let selected: String?
 
   package init(_ call: TaskCall) throws(Diagnostics) {
     host = call.host
     address = ResourceAddress(host: host, kind: "swap")
     location = call.location
-    // Ansible selects entries by the second field of /etc/fstab, which is "none" or "swap" for all swap areas.
+    // Prefer `src`. Ansible matches `path` against the second field of /etc/fstab, which is "none" or "swap" for
+    // every swap area.
     let arguments = Arguments(call)
     selected =
       arguments.text("src") ?? arguments.text("path").flatMap { $0.hasPrefix("/") ? $0 : nil }
@@ -35,7 +36,7 @@ package struct SwapResource: TaskResource {
     var active: [String]
     /// The entries of /etc/fstab that would enable swap at boot.
     var listed: [String]
-    /// The other systemd units that would enable swap at boot.
+    /// The systemd units that would enable swap at boot independently of /etc/fstab.
     var units: [String]
   }
 
@@ -84,7 +85,7 @@ package struct SwapResource: TaskResource {
         ]))
   }
 
-  /// Returns a warning if the task names one swap area, and the host has others.
+  /// Returns a warning if the task specifies one swap area but will disable additional areas too.
   private func warnings(for swap: Swap) -> [Diagnostic] {
     guard let selected,
       let others = Self.description(swap.listed.filter { $0 != selected } + swap.units)
@@ -99,7 +100,9 @@ package struct SwapResource: TaskResource {
     ]
   }
 
-  /// Returns the script that disables swap; swapped pages must fit into memory, and reading them may take minutes.
+  /// Returns the script that disables swap.
+  ///
+  /// The swapped-out pages must fit into memory, and reading them back may take minutes.
   private func script(for swap: Swap) -> String {
     renderScript(
       PackageResources.swap_off_sh,

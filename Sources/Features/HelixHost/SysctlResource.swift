@@ -19,12 +19,14 @@ package struct SysctlResource: TaskResource {
   package let location: SourceLocation?
   private let host: HostName
   private let key: KernelParameter
-  /// The name as the task writes it, dots or slashes; Ansible compares it exactly.
+  /// The parameter name exactly as written in the task, with dots or slashes.
+  ///
+  /// The spelling is preserved because Ansible compares names literally.
   private let writtenName: String
   /// The desired value; nil removes the parameter from the file.
   private let value: KernelValue?
   private let file: String
-  /// Whether the value is also set in the running kernel, as Ansible does on request.
+  /// Whether the value is also set in the running kernel (`sysctl_set` or `reload`).
   private let setsNow: Bool
 
   package init(_ call: TaskCall) throws(Diagnostics) {
@@ -35,7 +37,7 @@ package struct SysctlResource: TaskResource {
       throw arguments.error(
         in: "name", "invalid kernel parameter \"\(name)\"",
         remedy: "use the dotted name, for example net.ipv4.ip_forward",
-        // sysctl.d(5) also allows glob patterns, and a leading "-" that ignores errors.
+        // Delegate glob patterns and names with a leading "-" (ignore errors) to Ansible. sysctl.d(5) allows both.
         delegation: isPlain(name.trimmingWhitespace, and: "_-./:@+*?[]") && !name.contains("..")
           && name.contains(where: { "*?[-".contains($0) }) ? .always : .never)
     }
@@ -87,9 +89,10 @@ package struct SysctlResource: TaskResource {
       summary: { "\($0.running ?? "unknown to the kernel"), in file \($0.listed ?? "unset")" })
   }
 
-  /// A command that detects a file that systemd-sysctl does not read at boot.
+  /// A command that checks whether systemd-sysctl reads the file at boot.
   ///
-  /// It reads only the directories in sysctl.d(5). Debian links /etc/sysctl.conf into one of them until version 12.
+  /// systemd-sysctl reads only the directories listed in sysctl.d(5). Up to version 12, Debian links
+  /// /etc/sysctl.conf into one of these directories.
   private var bootCheck: String {
     let folders = ["/etc", "/run", "/usr/local/lib", "/usr/lib", "/lib"].map { "\($0)/sysctl.d" }
     if file.hasSuffix(".conf"), folders.contains(directories(above: file).first ?? "") {
@@ -149,7 +152,7 @@ package struct SysctlResource: TaskResource {
       mustSet ? FieldChange("running", before: observed.running, after: value) : nil,
       mustList ? FieldChange("in \(file)", before: observed.listed, after: value) : nil,
     ]
-    // Set the running value first, so that a value the kernel rejects is not persisted for the next boot.
+    // Set the running value first. If the kernel rejects the value, it is not persisted for the next boot.
     let script = [mustSet ? setCommand(value) : nil, mustList ? editScript(to: value) : nil]
       .compactMap(\.self).joined(separator: "\n")
     let title = "set \(key.name) to \(value)"
@@ -197,7 +200,7 @@ package struct SysctlResource: TaskResource {
     "printf '%s\\n' \(shellQuoted(value)) >\(shellQuoted(key.file))"
   }
 
-  /// Returns a script that sets the parameter in the file; nil removes it.
+  /// Returns a script that sets the parameter in the file, or removes the parameter if `value` is nil.
   private func editScript(to value: String?) -> String {
     let action = value.map { "set line=\(shellQuoted("\(writtenName)=\($0)"))" } ?? "remove"
     return """
@@ -209,7 +212,7 @@ package struct SysctlResource: TaskResource {
 }
 
 extension SysctlResource {
-  /// Returns a diagnostic for each task that reloads a file with parameters that an earlier task wrote but did not set.
+  /// Returns a diagnostic for each task whose reload would also activate parameters written by earlier tasks.
   ///
   /// Ansible reloads the whole file, whereas a native task sets only its own parameter.
   static func sharedReloads(among calls: [TaskCall]) -> [Diagnostic] {
@@ -233,8 +236,8 @@ extension SysctlResource {
 
 /// The name of a kernel parameter, in dotted and path form.
 ///
-/// According to sysctl.d(5), if the first separator is a dot, dots separate components and a slash represents a
-/// literal dot (`net.ipv4.conf.eth0/1.rp_filter`). If it is a slash, the name is a path.
+/// The first separator determines the form (sysctl.d(5)). In the dotted form, a slash represents a literal dot, as in
+/// `net.ipv4.conf.eth0/1.rp_filter`.
 struct KernelParameter: Sendable {
   /// The dotted form.
   let name: String

@@ -6,7 +6,7 @@ struct TaskConflicts {
   /// The tasks that remove a path, by host and path.
   private var removed: [HostName: [String: TaskCall]] = [:]
   private var present: [HostName: [String: [TaskCall]]] = [:]
-  /// The tasks that set the owner or mode of paths that other tasks may create.
+  /// The tasks that set the owner or mode of a path, either recursively or without creating the path.
   private var permissions: [(path: String, call: TaskCall)] = []
   private var packages: [HostName: [String: [TaskCall]]] = [:]
   /// The sysctl tasks, each of which manages one line of a file.
@@ -95,7 +95,9 @@ extension TaskConflicts {
     }
   }
 
-  /// Reports a copy into a directory in which other tasks manage paths, because it may overwrite one of those paths.
+  /// Reports a `copy` task if its `dest` is a directory containing paths managed by other tasks.
+  ///
+  /// The copy could overwrite one of the managed paths.
   private mutating func checkDestinations(on host: HostName) {
     let all = present[host] ?? [:]
     let copies = all.compactMapValues { $0.first { $0.sourceName != nil } }
@@ -139,7 +141,7 @@ extension TaskConflicts {
     return mode == own ? nil : "mode"
   }
 
-  /// Reports a task that writes the whole sysctl file without this parameter, and so removes it on every run.
+  /// Reports a conflict if another task overwrites the sysctl file with content that lacks this parameter's value.
   private mutating func checkFile(of call: TaskCall, among calls: [ResourceAddress: TaskCall]) {
     let path = call.arguments["sysctl_file"]?.text ?? "/etc/sysctl.conf"
     guard let parameter = call.arguments["name"]?.text.flatMap(KernelParameter.init),

@@ -2,12 +2,14 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// Collects the tasks of all plays, links each to the earlier ones, and merges tasks for the same resource.
+/// Collects the tasks of all plays, adds context from earlier tasks, and merges tasks for the same resource.
 package struct TaskDeclarations {
   private var calls: [ResourceAddress: TaskCall] = [:]
-  /// The merged task of each resource that several tasks declare.
+  /// The merged task for each resource declared by more than one task.
   private var joined: [ResourceAddress: TaskCall] = [:]
-  /// The services that take the position of their last task, so that they start after their files are written.
+  /// The services whose merged task runs at the position of the last original task.
+  ///
+  /// This ensures that a service starts after its files are written.
   private var placedLast: Set<ResourceAddress> = []
   /// The files and packages that the current play has declared so far.
   private var earlier: [HostName: [ResourceAddress]] = [:]
@@ -18,7 +20,9 @@ package struct TaskDeclarations {
 
   package mutating func beginPlay() { earlier = [:] }
 
-  /// Returns the task with context from earlier tasks, or nil if it only updates the package lists for later ones.
+  /// Adds context from earlier tasks to a task.
+  ///
+  /// Returns nil if the task only updates the package lists, because later `apt` tasks perform the update.
   package mutating func withEarlierTasks(_ call: TaskCall) -> TaskCall? {
     var call = call
     if PackageResource.module.names.contains(call.module) { return refreshes.inherited(by: call) }
@@ -41,13 +45,15 @@ package struct TaskDeclarations {
     joined[address] = merged
   }
 
-  /// Returns the conflicts between tasks; call it after all tasks are added.
+  /// Returns the conflicts between tasks.
+  ///
+  /// Call this method after adding all tasks.
   package mutating func findConflicts() -> [Diagnostic] {
     conflicts.compareAll(calls)
     return conflicts.diagnostics
   }
 
-  /// Merges tasks for the same resource, and moves files that control access next to the service that reads them.
+  /// Merges tasks for the same resource, and groups lockout-protected files with their service.
   package func joining(_ stages: [Stage]) throws(Diagnostics) -> [Stage] {
     ConnectionGuard.groupingFilesWithServices(try joiningTasks(stages))
   }
@@ -81,7 +87,9 @@ package struct TaskDeclarations {
 }
 
 extension TaskDeclarations {
-  /// Merges two tasks for the same resource; on a conflict, it keeps the first value and records an error.
+  /// Merges two tasks for the same resource.
+  ///
+  /// If the tasks conflict, the first task's value is kept and an error is recorded.
   private mutating func join(
     _ call: TaskCall, _ first: TaskCall, _ address: ResourceAddress
   ) -> TaskCall {
@@ -119,7 +127,7 @@ struct TaskSettings {
 
   /// - Parameters:
   ///   - call: The task.
-  ///   - isNamed: Whether the name identifies the resource; otherwise it is desired state, as for a hostname.
+  ///   - isNamed: Whether `name` identifies the resource. If false, `name` is desired state, such as a hostname.
   init(_ call: TaskCall, isNamed: Bool) {
     for entry in call.arguments.entries
     where !Self.behaviorArguments.contains(entry.key)
@@ -146,7 +154,9 @@ struct TaskSettings {
     }
   }
 
-  /// Whether this state implies the other one, as `restarted` implies `started` and `latest` implies `present`.
+  /// Whether this task's `state` implies the other task's `state`.
+  ///
+  /// For example, `restarted` implies `started`, and `latest` implies `present`.
   func subsumes(_ other: TaskSettings, in key: String) -> Bool {
     guard key == "state", let value = settings[key], let otherValue = other.settings[key] else {
       return false

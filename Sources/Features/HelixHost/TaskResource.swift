@@ -4,7 +4,7 @@ package import HelixSpec
 
 /// A resource type that implements an Ansible module.
 package protocol TaskResource: Resource {
-  /// The module's names and parameters; the first name is its canonical one.
+  /// The module's names and parameters, with the canonical name first.
   static var module: ModuleSpec { get }
   /// Returns whether this resource type handles a task; needed when several types share a module.
   static func handles(_ call: TaskCall) -> Bool

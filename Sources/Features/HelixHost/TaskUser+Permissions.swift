@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// Predicts whether a user can make the change of a task, after the earlier tasks of the run.
+/// Predicts whether a user will have permission to run a task, taking earlier tasks into account.
 extension TaskUser {
   /// The reason that a task needs root.
   struct RootRequirement {
@@ -15,7 +15,7 @@ extension TaskUser {
   private static let setGroupID = 0o2000
   private static let sticky = 0o1000
 
-  /// Returns the reason that the user cannot make the change; nil if it can.
+  /// Returns the reason that the change needs root, or nil if the user has sufficient permissions.
   func rootRequirement(for account: Account, _ access: PathAccess, _ facts: FactReader)
     -> RootRequirement?
   {
@@ -57,7 +57,9 @@ extension TaskUser {
     }
   }
 
-  /// Whether the requested mode has the set-group-ID bit, which chmod(2) silently clears for a user outside the group.
+  /// Whether the requested set-group-ID bit would be lost.
+  ///
+  /// chmod(2) silently clears the bit if the user is not a member of the file's group.
   private func losesSetGroupID(_ entry: Entry?, in parent: Entry, _ account: Account) -> Bool {
     let inherited = parent.mode & Self.setGroupID != 0 ? parent.group : nil
     guard let permissions = attributes.permissions,
@@ -88,7 +90,7 @@ extension TaskUser {
     return (entry, account.canWrite(in: entry))
   }
 
-  /// Returns the attributes of a path after the earlier changes of the run; nil if none affects it.
+  /// Predicts the attributes of a path after earlier tasks have run; nil if no earlier task affects the path.
   private func plannedEntry(
     _ path: String, from current: Entry?, _ account: Account, _ facts: FactReader
   ) -> Entry? {
@@ -106,7 +108,7 @@ extension TaskUser {
           let entry = Entry(
             mode: 0o755, owner: isOurs ? account.user.number : "",
             group: isOurs ? account.groups[0].number : "")
-          // The mode of a file does not apply to the directories that are created for it.
+          // A file's mode does not apply to its newly created parent directories.
           result = isParent && task.operation == .write ? entry : task.applied(to: entry)
         }
       }

@@ -17,7 +17,9 @@ struct FileDefaults: Sendable {
   var fileMode: String { String(0o666 & ~umask, radix: 8).zeroPadded(to: 4) }
 }
 
-/// Runs a file task as the user that Ansible would use if that user can make the change, and as root otherwise.
+/// Selects the user that runs a file task.
+///
+/// The task runs as the same user as in Ansible. If that user lacks permission, the task runs as root.
 struct TaskUser: Sendable {
   /// The operation on the path, which determines the permissions that the task needs.
   enum Operation: Sendable {
@@ -32,7 +34,7 @@ struct TaskUser: Sendable {
 
   let host: HostName
   private(set) var path: String
-  /// The path that a copy writes if `path` is a directory.
+  /// The destination file to use if `path` is a directory.
   private var pathInDirectory: String?
   let operation: Operation
   let attributes: FileAttributes
@@ -60,7 +62,7 @@ struct TaskUser: Sendable {
       includesContents: operation == .unlink || operation == .setAttributesRecursively)
   }
 
-  /// The same task for the file inside the directory at `path`; nil unless it copies a named source.
+  /// A copy of this value that targets `pathInDirectory`; nil if the task has no source file.
   private var inDirectory: TaskUser? {
     guard let pathInDirectory else { return nil }
     var inner = self
@@ -77,13 +79,13 @@ struct TaskUser: Sendable {
     return shared.map { $0.optional(as: .root) } + (shared + paths).map { $0.optional(as: become) }
   }
 
-  /// Chooses the user, and returns the result of `body`, which reads the facts of that user.
+  /// Selects the user for the task, and calls `body` to compare the facts gathered as that user.
   func compare(
     _ facts: inout FactReader,
     _ body: (inout FactReader, FileDefaults) throws(Diagnostic) -> ComparisonOutcome
   ) throws(Diagnostic) -> ComparisonOutcome {
     guard become != .root else {
-      // The steps contain the umask, so a saved plan need not rely on the fact.
+      // Read the umask without making a saved plan depend on the fact, because the steps already contain the value.
       let umask = facts.observation.value(of: Account.fact, on: host)?.umask
       return try body(&facts, FileDefaults(umask: umask ?? FileDefaults().umask))
     }
@@ -121,7 +123,7 @@ struct TaskUser: Sendable {
         insteadOf: become, because: cause.reason, alternative: cause.remedy, at: location))
   }
 
-  /// The description of the user in messages, which must be the same for all hosts.
+  /// A host-independent description of the user, for messages that must be identical on all hosts.
   var userDescription: String {
     if case .user(let name) = become { name } else { "the login user" }
   }
@@ -141,7 +143,9 @@ struct TaskUser: Sendable {
 }
 
 extension ComparisonOutcome {
-  /// Returns the outcome with a warning; an unchanged resource keeps its existing warning instead.
+  /// Adds a warning to the outcome.
+  ///
+  /// If an `.unchanged` outcome already has a warning, the new warning is dropped.
   func adding(warning: Diagnostic) -> ComparisonOutcome {
     switch self {
     case .unchanged(let reason, let other):

@@ -10,7 +10,7 @@ enum UnitRefresh: String {
     self == .restart ? "ActiveEnterTimestamp" : "StateChangeTimestamp"
   }
 
-  /// Returns the fact that lists the files that were modified after the unit last loaded them.
+  /// Returns a fact listing the files modified since the unit last loaded them.
   func newerFiles(among files: [String], of unit: String) -> Fact<[String]> {
     let stamp = UnitState.stampPath(of: unit)
     return Fact(

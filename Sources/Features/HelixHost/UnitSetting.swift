@@ -6,7 +6,9 @@ struct UnitSetting {
   let verb: String
   let isUnmet: Bool
 
-  /// Creates a setting; `words` and `verbs` are (false, true) pairs, and `current` is nil if it is unknown.
+  /// Creates a setting from its desired and current values.
+  ///
+  /// `words` and `verbs` each hold the text for false, then the text for true. `current` is nil if unknown.
   init(
     _ name: String, wanted: Bool?, current: Bool?, words: (String, String), verbs: (String, String)
   ) {

@@ -1,20 +1,22 @@
 import HelixModel
 import HelixPlan
 
-/// The state of a unit, according to systemd; systemctl(1) lists the unit file states under `is-enabled`.
+/// The state of a unit, as reported by systemd.
+///
+/// See `is-enabled` in systemctl(1) for the unit file states.
 struct UnitState: Sendable {
   /// The canonical name, which is needed because systemctl cannot enable a unit by an alias.
   var id: String
   var load: String
   var active: String
   var file: String
-  /// Whether `systemctl enable` would create no link, although the unit is not reported as enabled.
+  /// Whether the unit is not enabled but has no links for `systemctl enable` to create.
   var hasNothingToEnable: Bool
-  /// Whether the unit is indirect, and `systemctl disable` would remove a link.
+  /// Whether the unit's state is `indirect` and it has links for `systemctl disable` to remove.
   var hasIndirectLinks: Bool
-  /// Whether it is a oneshot unit that does not remain active after it exits.
+  /// Whether the unit has `Type=oneshot` and `RemainAfterExit=no`.
   var runsOnce: Bool
-  /// Whether `runsOnce` is true, and a task has run the unit successfully since the host booted.
+  /// Whether this is a oneshot unit that a task has run successfully since the last boot.
   var hasCompleted: Bool
   /// Whether systemd needs to reload the unit's files and the task sets `daemon_reload`.
   var isOutdated: Bool
@@ -58,7 +60,7 @@ extension UnitState {
         }
         let active = lines["ActiveState"] ?? ""
         let runsOnce = lines["Type"] == "oneshot" && lines["RemainAfterExit"] == "no"
-        // For an init script, the second UnitFileState replaces the first.
+        // Use the last UnitFileState line, because the query prints a second, overriding line for an init script.
         return UnitState(
           id: lines["Id"] ?? unit, load: load, active: active,
           file: lines.all("UnitFileState").last ?? "",

@@ -2,12 +2,12 @@ import HelixModel
 
 /// The `validate` argument of `copy` and `template`.
 ///
-/// helix-infra runs it with `sh`. Ansible formats it with `%`, splits it with `shlex`, expands `~` and `$NAME` in
-/// each word, and runs it without a shell (`run_command` in basic.py).
+/// helix-infra runs the command with `sh`, but Ansible uses no shell. Ansible formats the command with `%`, splits it
+/// with `shlex`, and expands `~` and `$NAME` in each word (`run_command` in basic.py).
 enum ValidationCommand {
   /// Returns the command, or nil if the task sets none.
   ///
-  /// - Throws: a diagnostic that delegates the play if a shell would interpret the command differently.
+  /// - Throws: a diagnostic if `sh` and Ansible would interpret the command differently. Ansible then runs the play.
   static func parse(_ arguments: Arguments, for path: String) throws(Diagnostics) -> String? {
     guard let command = arguments.text("validate"), !command.isEmpty else { return nil }
     // The path is substituted verbatim, whether or not the task quotes the placeholder.
@@ -43,7 +43,7 @@ enum ValidationCommand {
         return false
       }
     }
-    // A shell takes `NAME=value` before the program as an assignment.
+    // Reject a first word of the form `NAME=value`, because a shell treats it as an assignment.
     return quote == nil && words(of: command).first?.contains("=") != true
   }
 }

@@ -128,7 +128,9 @@ struct InventorySource {
   let parts: [Part]
   private let home: String?
 
-  /// The directory of the first source, which is the only one that cluster.yaml is read from.
+  /// The directory of the first source.
+  ///
+  /// cluster.yaml is read only from this directory.
   var folder: String { parts[0].folder }
 
   /// The directories whose group_vars/ and host_vars/ apply, lowest precedence first.
@@ -147,8 +149,8 @@ struct InventorySource {
 
   /// Converts a path in cluster.yaml to a path that is valid from the working directory.
   ///
-  /// Paths are relative to the inventory's parent directory. If the inventory is the working directory, it is also
-  /// the project root, and paths are relative to it.
+  /// Paths in cluster.yaml are relative to the inventory's parent directory. If the inventory is the working
+  /// directory, paths are relative to the working directory instead.
   func resolved(_ path: Located<String>) -> Located<String> {
     if let home, path.value.hasPrefix("~/") {
       return Located(home + path.value.dropFirst(), at: path.location)

@@ -2,29 +2,31 @@ package import HelixModel
 
 /// The inventory that a command reads.
 ///
-/// `--inventory` wins. Without it, a project with inventory/cluster.yaml uses inventory/, so that Ansible's settings
-/// never change the hosts of a managed cluster. Any other project follows `ANSIBLE_INVENTORY`, then ansible.cfg.
+/// `--inventory` takes precedence. Otherwise, if inventory/cluster.yaml exists, inventory/ is used, so that Ansible's
+/// settings never change the hosts of a managed cluster. The fallbacks are `ANSIBLE_INVENTORY`, then ansible.cfg.
 package struct InventorySelection: Sendable {
   package static let defaultDirectory = "inventory"
 
-  /// A directory or a hosts file, or several separated by commas.
+  /// A comma-separated list of directories or hosts files.
   package private(set) var source: String
-  /// The differences from what Ansible would select.
+  /// Warnings about differences between this inventory and the inventory that Ansible would select.
   package private(set) var warnings: [Diagnostic] = []
 
   /// The error to report if creating cluster.yaml in the inventory would change the selected hosts.
   package private(set) var clusterFileConflict: Diagnostic?
 
-  /// The sources that Ansible's settings select, relative to the working directory if they are in it.
+  /// The inventory sources selected by Ansible's settings.
+  ///
+  /// Paths inside the working directory are relative.
   private var ansibleSources: Located<[String]>?
 
   /// - Parameters:
   ///   - path: The value of `--inventory`, if it was given.
-  ///   - workingDirectory: The absolute path that relative paths start from.
+  ///   - workingDirectory: The absolute directory against which relative paths are resolved.
   ///   - reader: Reads the files and the environment.
   package init(_ path: String?, workingDirectory: String, reader: any SourceReader) {
     source = path ?? Self.defaultDirectory
-    // InventoryReader reports an unreadable ansible.cfg.
+    // Ignore an unreadable ansible.cfg here, because `InventoryReader` reports it.
     guard let setting = (try? AnsibleConfiguration(reader))?.inventory else { return }
     let prefix = workingDirectory + "/"
     let paths = setting.value.map { path in
@@ -55,7 +57,9 @@ package struct InventorySelection: Sendable {
     ]
   }
 
-  /// Returns a warning if Ansible's settings select a directory that contains the cluster.yaml next to these files.
+  /// Returns a warning if Ansible would mistake cluster.yaml for a hosts file.
+  ///
+  /// This happens if Ansible's settings select the whole directory containing `hostsFiles`.
   package func clusterFileWarning(hostsFiles: [String]) -> Diagnostic? {
     guard let sources = ansibleSources, let first = hostsFiles.first?.trimmingPrefix("./"),
       let directory = sources.value.first(where: { $0 == "." || first.hasPrefix("\($0)/") })
@@ -83,7 +87,9 @@ package struct InventorySelection: Sendable {
     return finder.paths(of: source)
   }
 
-  /// Ansible reads a directory recursively (`InventoryManager.parse_source` in lib/ansible/inventory/manager.py).
+  /// Returns a warning for each hosts file in a subdirectory, because helix-infra skips subdirectories.
+  ///
+  /// Ansible reads directories recursively (`InventoryManager.parse_source` in lib/ansible/inventory/manager.py).
   private static func skippedSubdirectories(
     of directory: String, reader: any SourceReader
   ) -> [Diagnostic] {

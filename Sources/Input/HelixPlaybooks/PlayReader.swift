@@ -46,7 +46,8 @@ struct PlayReader {
 
   /// Returns the play, or records errors and returns nil if neither engine can run it.
   ///
-  /// With `afterOthers`, an undefined variable causes delegation, because an earlier delegated play may define it.
+  /// `afterOthers` is true if an earlier play was delegated. An undefined variable then delegates this play too,
+  /// because the earlier play may define the variable.
   func playCall(afterOthers: Bool) -> PlayCall? {
     let engine = requestedEngine.flatMap { $0.text.flatMap(Engine.init) }
     if let requestedEngine, engine == nil { problems.add(wrongEngine(requestedEngine)) }
@@ -82,7 +83,9 @@ struct PlayReader {
     ).delegated(because: reason, prompts: prompts)
   }
 
-  /// The play's `vars_prompt` entries; Ansible reports invalid entries.
+  /// The play's `vars_prompt` entries.
+  ///
+  /// Invalid entries are skipped, because Ansible reports them.
   private var prompts: [VariablePrompt] {
     (entry.mapping["vars_prompt"]?.list ?? []).compactMap(\.mapping).compactMap { prompt in
       guard let name = prompt["name"]?.scalarText else { return nil }

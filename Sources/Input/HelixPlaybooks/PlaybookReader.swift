@@ -7,9 +7,9 @@ internal import HelixTemplates
 package struct PlaybookOptions: Sendable {
   /// `--limit`: a host pattern that narrows every play.
   package var limit: Located<String>?
-  /// `--tags`; empty means all.
+  /// The tags from `--tags`; an empty list selects all tasks.
   package var tags: [String]
-  /// `--skip-tags`; empty means none.
+  /// The tags from `--skip-tags`.
   package var skipTags: [String]
   /// The variables from `-e`, which have the highest precedence.
   package var extraVariables: Mapping
@@ -25,7 +25,7 @@ package struct PlaybookOptions: Sendable {
   }
 }
 
-/// Turns playbooks into calls: plays of tasks and roles, with templates rendered.
+/// Parses playbooks and renders their templates, producing the tasks and roles of each play.
 package struct PlaybookReader: Sendable {
   private let inventory: Inventory
   private let catalogue: ModuleCatalogue
@@ -46,7 +46,7 @@ package struct PlaybookReader: Sendable {
   ///
   /// The warnings and the inventory's connection settings reflect the variable files next to the playbooks.
   ///
-  /// - Throws: all independent errors, including errors in plays that tags exclude.
+  /// - Throws: all independent errors, even in plays excluded by tags.
   package func read(
     _ paths: [String]
   ) throws(Diagnostics) -> (plays: [PlayCall], warnings: [Diagnostic], inventory: Inventory) {
@@ -128,7 +128,9 @@ struct PlaybookContext {
   /// Whether an earlier play may add hosts or groups at run time.
   var makesGroups = false
 
-  /// Parses the templates in a node; records any errors and returns nil.
+  /// Parses the templates in a node.
+  ///
+  /// If parsing fails, this method records the errors and returns nil.
   func template(_ node: YAMLNode) -> TemplatedNode? {
     problems.catchingAll { () throws(Diagnostics) in
       try TemplatedNode(node, sources: sources.reader)
@@ -151,7 +153,7 @@ struct PlaySelection {
   }
 }
 
-/// Decides as Ansible does which tasks `--tags` and `--skip-tags` select.
+/// Filters tasks by `--tags` and `--skip-tags`, following Ansible's rules.
 struct TagFilter {
   private static let untagged: Set<String> = ["untagged"]
 

@@ -1,6 +1,8 @@
 import HelixModel
 
-/// Computes how often a cron expression runs, in the syntax of `ParseStandard` (robfig/cron parser.go).
+/// Computes the interval between the runs of a cron schedule.
+///
+/// The syntax matches `ParseStandard` in robfig/cron's parser.go.
 package enum CronSchedule {
   /// Returns the longest interval between two runs in seconds, ignoring daylight saving time.
   ///
@@ -10,7 +12,7 @@ package enum CronSchedule {
     if schedule.hasPrefix("TZ=") || schedule.hasPrefix("CRON_TZ=") {
       schedule = String(schedule.drop { $0 != " " }).trimmingWhitespace
     }
-    // Unlike fields, a descriptor allows no extra whitespace.
+    // Match descriptors such as `@daily` exactly. Only the five-field form allows extra whitespace.
     let every = "@every "
     if schedule.hasPrefix(every) { return interval(String(schedule.dropFirst(every.count))) }
     let words = fields(of: descriptors[schedule] ?? schedule)
@@ -28,7 +30,9 @@ package enum CronSchedule {
     return max(betweenDays, longestGap(in: times) ?? 0) * 60
   }
 
-  /// Returns the matching days since 1970 for 28 years, after which weekdays and leap years repeat.
+  /// Returns the matching dates in a 28-year period, as days since 1970.
+  ///
+  /// The pattern of weekdays and leap years repeats every 28 years.
   private static func dates(days: Field, months: Field, weekdays: Field) -> [Int] {
     (0..<28 * 366).filter { (number: Int) -> Bool in
       let date = CalendarDate(daysSince1970: number)
@@ -49,7 +53,7 @@ package enum CronSchedule {
       .map { String(decoding: $0, as: UTF8.self) }
   }
 
-  /// Returns the seconds, at least one, of a duration in the syntax of Go's `time.ParseDuration`.
+  /// Parses a duration like Go's `time.ParseDuration`, and returns it in seconds with a minimum of 1.
   private static func interval(_ text: String) -> Int? {
     var rest = text.unicodeScalars[...]
     if rest.first == "+" || rest.first == "-" { rest.removeFirst() }
@@ -82,10 +86,12 @@ package enum CronSchedule {
   /// The values that one field of an expression matches.
   private struct Field {
     private var values: Set<Int> = []
-    /// Whether the field has a `*` or `?` without a step above 1.
+    /// Whether the field contains `*` or `?` with no step or a step of 1.
     private(set) var isWildcard = false
 
-    /// Parses a list of values and ranges with optional steps; `names` starts at the lower bound.
+    /// Parses a list of values and ranges with optional steps.
+    ///
+    /// `names` lists symbolic values such as `jan`. The first name corresponds to the lower bound.
     init?(_ text: String, in bounds: ClosedRange<Int>, names: [String] = []) {
       func value(_ word: Substring) -> Int? {
         names.firstIndex(of: word.lowercased()).map { $0 + bounds.lowerBound } ?? Int(word)

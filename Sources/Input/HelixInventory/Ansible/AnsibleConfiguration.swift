@@ -8,7 +8,9 @@ package struct AnsibleConfiguration {
   ///
   /// The SSH plugin's own timeout settings are omitted, because the default of `--timeout` overrides them.
   private struct Setting {
-    /// The host variable that overrides the setting, under the alias that `ConnectionReader` checks last.
+    /// The host variable that overrides the setting.
+    ///
+    /// If the variable has aliases, this is the alias that `ConnectionReader` checks last.
     let variable: String
     let section: String
     let key: String
@@ -53,7 +55,7 @@ package struct AnsibleConfiguration {
     Setting("ansible_sudo_pass", "", "", "ANSIBLE_BECOME_PASS"),
   ]
 
-  /// The names of the settings that helix-infra applies: `section.key`, and environment variables.
+  /// The supported settings, listed both as `section.key` and by environment variable name.
   static let appliedNames =
     ([
       hostList, rolesPath, vaultIdentities, vaultPasswordFile, vaultLabel, vaultMatch,
@@ -117,7 +119,7 @@ package struct AnsibleConfiguration {
     ["1", "on", "t", "true", "y", "yes"].contains(text.lowercased())
   }
 
-  /// The environment overrides ansible.cfg.
+  /// Returns the warnings for a setting, using its environment variables if set and ansible.cfg otherwise.
   private static func warnings(
     for setting: ReportedSetting, in lines: [ConfigurationLine], reader: any SourceReader
   ) -> [Diagnostic] {
@@ -148,7 +150,7 @@ package struct AnsibleConfiguration {
     return paths.isEmpty ? nil : Located(paths, at: list.location)
   }
 
-  /// Replaces `$NAME` and `${NAME}`; like Python's `os.path.expandvars`, it keeps those that are not set.
+  /// Expands `$NAME` and `${NAME}`, leaving unset variables unchanged like Python's `os.path.expandvars`.
   private static func expanded(_ path: String, reader: any SourceReader) -> String {
     let parts = path.split(separator: "$", omittingEmptySubsequences: false)
     return parts.dropFirst().reduce(String(parts[0])) { result, part in
@@ -198,7 +200,7 @@ private struct ConfigurationLine {
     var sections: [String] = []
     // The indentation of the previous setting; nil if no continuation line can follow.
     var indentation: Int?
-    // A byte order mark would hide the first section.
+    // Strip any byte order mark, so that the first section header is recognized.
     let lines = String(String.UnicodeScalarView(text.unicodeScalars.drop { $0 == "\u{FEFF}" }))
       .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
     for (number, whole) in lines.enumerated() {
@@ -228,7 +230,7 @@ private struct ConfigurationLine {
     for position in found.indices {
       found[position].value.value = unquoted(found[position].value.value)
     }
-    // Every section inherits the keys of [DEFAULT] that it does not set.
+    // Each section inherits its missing keys from [DEFAULT].
     let inherited = found.filter { $0.section == "DEFAULT" }.flatMap { line in
       sections.uniqued().filter { name in
         !found.contains { $0.section == name && $0.key == line.key }

@@ -11,7 +11,9 @@ struct AnsibleReader {
   private let extraVariables: Mapping
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
-  /// Per-host errors, which fail a run only if it uses the host; also stored in `connectionProblems`.
+  /// The errors of each host, which are also stored in the host's `connectionProblems`.
+  ///
+  /// These errors are fatal only if the run uses the host.
   private var hostProblems: [HostName: [Diagnostic]] = [:]
   private(set) var hostsFiles: [String] = []
   private var undecrypted: [HostName: UndecryptedFile] = [:]
@@ -68,7 +70,9 @@ struct AnsibleReader {
     return (hosts, groups)
   }
 
-  /// Returns the general errors and the per-host errors of cluster nodes, which every cluster command uses.
+  /// Returns the inventory-wide errors and the errors of all cluster nodes.
+  ///
+  /// Node errors are included because every cluster command uses the nodes.
   func problems(withNodesOf inventory: Inventory) -> [Diagnostic] {
     let nodes = (inventory.cluster?.k3s.servers ?? []) + (inventory.cluster?.k3s.agents ?? [])
     return problems + nodes.flatMap { hostProblems[$0] ?? [] }
@@ -85,7 +89,9 @@ struct AnsibleReader {
       location: known.location)
   }
 
-  /// Sets each host's connection; must run last, because a template can refer to any host's variables.
+  /// Resolves each host's connection settings.
+  ///
+  /// This must run last, because a template can refer to any host's variables.
   private mutating func readConnections(of hosts: inout [Host], in groups: [HelixSpec.Group]) {
     let names = SharedVariables(
       Inventory(hosts: hosts, groups: groups), folder: folder, extraVariables: extraVariables)

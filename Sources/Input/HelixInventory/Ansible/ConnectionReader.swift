@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// Reads a host's `ansible_*` variables, with templates rendered, into its connection.
+/// Builds a host's connection settings from its rendered `ansible_*` variables.
 struct ConnectionReader {
   private let host: HostName
   private let variables: Mapping
@@ -43,7 +43,9 @@ struct ConnectionReader {
       .first { $0.value.value != .null }
   }
 
-  /// Returns a plaintext value, or records a secret value under `setting` and returns nil.
+  /// Returns the variable's value if it is plaintext.
+  ///
+  /// If the value is a secret, this method stores it under `setting` and returns nil.
   mutating func text(_ names: [String], orSecret setting: SecretSetting) -> String? {
     guard case .sensitive(let secret)? = entry(names)?.value.value else { return text(names) }
     secrets[setting] = secret
@@ -169,7 +171,9 @@ struct ConnectionReader {
 
   // MARK: - SSH arguments
 
-  /// Whether `UserKnownHostsFile=/dev/null` must be kept, because it restricts trust to the global file.
+  /// Whether the ssh arguments enable strict host key checking or specify a global known_hosts file.
+  ///
+  /// In that case, `UserKnownHostsFile=/dev/null` must be kept, because it restricts trust to the global file.
   private var restrictsKnownHosts: Bool {
     let options = ["ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args"]
       .compactMap { entry([$0])?.value.scalarText }
@@ -231,7 +235,7 @@ enum SSHOption: Hashable {
     return options
   }
 
-  /// Parses a setting as ssh does: whitespace, one `=`, or both separate the name from the value.
+  /// Parses a setting as ssh does, with the name and value separated by whitespace, one `=`, or both.
   private static func setting(_ text: String) -> SSHOption? {
     let text = text.drop(while: \.isWhitespace)
     guard let split = text.firstIndex(where: { $0 == "=" || $0.isWhitespace }) else { return nil }
@@ -254,7 +258,7 @@ enum SSHOption: Hashable {
   var discardsKnownHosts: Bool { value(of: "userknownhostsfile") == "/dev/null" }
 }
 
-/// The login user, privilege escalation and the host key.
+/// Parsing of passwords, privilege escalation, the host key and the transport.
 extension ConnectionReader {
   /// Returns a plaintext password, or nil if the password is a secret.
   mutating func password(_ names: [String], _ setting: SecretSetting) -> SecretValue? {
@@ -264,7 +268,7 @@ extension ConnectionReader {
   /// Returns the become method and the default become user.
   mutating func becomeMethod() -> BecomeMethod {
     let method = method()
-    // On hosts with sudo-rs, Ansible needs the classic sudo (sudo.ws); helix-infra works with both.
+    // Do not warn about sudo.ws, the classic sudo that Ansible needs on hosts with sudo-rs. helix-infra supports both.
     warnAboutUnused(
       "ansible_become_exe", unless: [method.rawValue, "/usr/bin/\(method.rawValue)", "sudo.ws"])
     warnAboutUnused("ansible_become_flags", unless: ["-H", "-S", "-n", "-H -S", "-H -S -n"])
@@ -313,7 +317,9 @@ extension ConnectionReader {
     return Located(key, at: entry.value.location)
   }
 
-  /// Parses `transport`; an unknown value only warns, because existing inventories may already use the name.
+  /// Parses the `transport` variable.
+  ///
+  /// An unknown value is only a warning, because existing inventories may use this variable for another purpose.
   mutating func transport() -> TransportChoice {
     guard let entry = entry(["transport"]) else { return .auto }
     let words = TransportChoice.allCases.map(\.rawValue)

@@ -37,7 +37,9 @@ enum ConnectionVariables {
   static let nonSecret = Set(supported).subtracting(
     addresses + ["ansible_user", "ansible_ssh_user"])
 
-  /// Variables that can contain templates; excludes `transport`, which may be an unrelated user variable.
+  /// The variables that can contain templates.
+  ///
+  /// `transport` is excluded, because it may be an unrelated user variable.
   static let templatable = loginPasswords + becomePasswords + supported + ["host_key"]
 
   static let all = Set(loginPasswords + becomePasswords + supported + ansibleOnly)
@@ -59,7 +61,9 @@ struct ConnectionTemplates {
 
   var warnings: [Diagnostic] { renderer.warnings }
 
-  /// Returns a host's rendered variables and any errors, which matter only when connecting to the host.
+  /// Returns a host's rendered variables and any rendering errors.
+  ///
+  /// The errors matter only if a command connects to the host.
   func rendered(_ host: Host) -> (variables: Mapping, problems: [Diagnostic]) {
     var variables = host.variables
     var problems: [Diagnostic] = []
@@ -78,7 +82,8 @@ struct ConnectionTemplates {
         }
       } catch {
         problems.append(renderingProblem(name, error))
-        // Keep the unrendered, unusable address: falling back to the host name could reach the wrong machine.
+        // Unset the variable, unless it is the address. An unset address would default to the host name, which could
+        // resolve to the wrong machine.
         if !ConnectionVariables.addresses.contains(name) { entry.value.value = .null }
       }
       variables.set(entry)

@@ -3,8 +3,8 @@ internal import HelixYAML
 
 /// Reads dynamic inventories: scripts and inventory plugin configurations.
 ///
-/// The user's `ansible-inventory` receives all hosts files together, since plugins such as `constructed` build on
-/// earlier sources. Its output excludes group_vars/ and host_vars/.
+/// All hosts files are passed to one `ansible-inventory` call, because plugins such as `constructed` build on earlier
+/// sources. The command's output excludes group_vars/ and host_vars/.
 struct DynamicInventory {
   private static let dataExtensions = [".yaml", ".yml", ".json", ".ini", ".config"]
 
@@ -73,7 +73,7 @@ extension DynamicInventory {
 
   /// Converts the output to the structure of a YAML hosts file.
   ///
-  /// Values that a plugin derived from secrets in the hosts files also become secrets.
+  /// If a plugin derives a value from a secret in a hosts file, the derived value also becomes a secret.
   func inventory(
     from answer: InventoryOutput, of files: [String]
   ) throws(Diagnostics) -> YAMLNode {
@@ -104,7 +104,9 @@ extension DynamicInventory {
     return YAMLNode(.mapping(groups), at: top)
   }
 
-  /// Replaces values that contain secrets with references, except in variables that cannot be secrets.
+  /// Replaces each value containing a secret with a secret reference.
+  ///
+  /// The variables in `ConnectionVariables.nonSecret` are left unchanged.
   private func hiding(
     _ secrets: [String], amongVariables node: YAMLNode, _ name: SecretName
   ) -> YAMLNode {
@@ -133,7 +135,7 @@ extension DynamicInventory {
     return node
   }
 
-  /// Attributes a problem in the `ansible-inventory` output to a host, since it has no file location.
+  /// Reports a problem in the `ansible-inventory` output against a host, because the output has no source file.
   static func attributed(
     _ problem: Diagnostic, at host: HostName, in answer: InventoryOutput, of files: [String]
   ) -> Diagnostic {

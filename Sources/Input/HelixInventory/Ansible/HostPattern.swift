@@ -63,7 +63,7 @@ package struct HostPattern: Sendable, Hashable {
 
 /// Resolves individual pattern terms against an inventory.
 private struct HostLookup {
-  /// The names that mean the controller when the inventory has no such host.
+  /// The names that refer to the controller, unless the inventory defines a host with that name.
   private static let controllerNames: Set<String> = ["localhost", "127.0.0.1", "::1"]
 
   private let names: [HostName]
@@ -79,7 +79,8 @@ private struct HostLookup {
   func hosts(ofGroup name: String) -> [HostName] { tree.hosts(of: name) }
 
   func hosts(for term: HostPattern.Term) throws(Diagnostic) -> [HostName] {
-    // Ansible first matches the whole term, including any "!" or "&", against host names, and then tries groups.
+    // Prefer an exact host name over a group, but only for plain terms. Ansible first compares the whole term,
+    // including any "!" or "&", with the host names.
     if term.sign == .plain, term.part == nil, known.contains(HostName(term.expression)) {
       return [HostName(term.expression)]
     }

@@ -29,7 +29,9 @@ struct HostPatternParser {
 
   // MARK: - Splitting
 
-  /// Splits the pattern at commas if it has any, and otherwise at colons outside brackets.
+  /// Splits the pattern into terms at commas.
+  ///
+  /// A pattern without commas is split at the colons outside brackets.
   private func pieces() -> [Substring] {
     let whole = text.value[...]
     let parts: [Substring]

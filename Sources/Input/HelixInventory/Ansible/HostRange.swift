@@ -2,7 +2,9 @@ internal import HelixModel
 
 /// Expands ranges in host names, such as `node[01:20]`, `db-[a:d]` and `rack[1:9:2]-node[1:4]`.
 enum HostRange {
-  /// A limit far above any real inventory, so that a typo cannot exhaust memory.
+  /// The maximum number of expanded names.
+  ///
+  /// The limit is far above any real inventory, and prevents a typo from exhausting memory.
   private static let maxNames = 100_000
 
   /// Returns the expanded host names, and `ansible_port` if the text ends in a port (`web:2222`).

@@ -4,7 +4,9 @@ package import HelixTemplates
 
 /// The template variables that all hosts of an inventory share.
 package final class SharedVariables: Sendable {
-  /// `inventory_dir` as the user specified it; nil in plays, where Ansible uses the absolute path.
+  /// The value of `inventory_dir`, as the user specified it.
+  ///
+  /// The value is nil in plays, because Ansible uses the absolute path there.
   let folder: String?
   package let extraVariables: Mapping
   let hosts: [String: Host]
@@ -83,9 +85,10 @@ package final class HostScope: VariableScope {
 struct GroupLists: VariableScope {
   let identity = "groups"
   private let tree: GroupTree
-  /// Cached host lists for the first groups, since templates read them once per host.
+  /// The cached host lists of the first 32 groups.
   ///
-  /// Other lists are computed on demand, because computing all takes quadratic time for nested groups.
+  /// Templates read these lists once per host. The remaining lists are computed on demand, because caching every
+  /// list takes quadratic time for nested groups.
   private var lists: [String: Value] = [:]
 
   init(_ inventory: Inventory) {
@@ -117,7 +120,7 @@ private struct HostVariables: VariableScope {
   var memberNames: [String] { shared.hosts.keys.sorted() }
 }
 
-/// The facts that Ansible injects as variables and helix-infra does not.
+/// The names of Ansible's fact variables, which helix-infra does not provide.
 enum FactNames {
   private static let facts: Set<String> = [
     "all_ipv4_addresses", "all_ipv6_addresses", "apparmor", "architecture", "bios_date",
@@ -133,7 +136,7 @@ enum FactNames {
     "virtualization_role", "virtualization_type",
   ]
 
-  /// Returns a member that raises an error if `name` is an Ansible fact, or nil otherwise.
+  /// If `name` is an Ansible fact, returns a placeholder that raises an error when a template uses it.
   ///
   /// If facts were merely undefined, the `default` filter would silently give a different result than in Ansible.
   static func refusal(of name: String) -> Member? {

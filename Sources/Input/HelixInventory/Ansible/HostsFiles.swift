@@ -3,7 +3,9 @@ internal import HelixYAML
 
 /// Finds the files of an inventory that list hosts.
 struct HostsFiles {
-  /// The conventional names of a hosts file; a file with another name is recognized by its content.
+  /// The conventional names of a hosts file.
+  ///
+  /// Files with other names are recognized by their content.
   static let names =
     ["hosts", "inventory"].flatMap { ["\($0).yaml", "\($0).yml", "\($0).ini", $0] }
 
@@ -25,12 +27,14 @@ struct HostsFiles {
     }
   }
 
-  /// Whether a file has the name or the content of a hosts file.
+  /// Whether a file is a hosts file, judging by its name or content.
   func isHostsFile(_ path: String) -> Bool {
     Self.names.contains { path.hasSuffix("/\($0)") } || listsHosts(path)
   }
 
-  /// Whether Ansible would read a file in an inventory directory, excluding helix-infra's own files.
+  /// Whether an entry in an inventory directory could be a hosts file.
+  ///
+  /// helix-infra's own files and the files that Ansible ignores are excluded.
   private static func isCandidate(_ name: String) -> Bool {
     !TypedDocuments.names.contains(name) && !["group_vars", "host_vars"].contains(name)
       && !name.hasPrefix(".") && !name.hasPrefix("hosts-")
@@ -77,7 +81,7 @@ struct HostsFiles {
     return found
   }
 
-  /// Whether a file is a dynamic inventory, an INI file, or has groups with hosts or children.
+  /// Whether a file is a dynamic inventory, an INI file, or a YAML file whose groups have `hosts` or `children`.
   private func listsHosts(_ path: String) -> Bool {
     guard !DynamicInventory(reader: reader).isDynamic(path) else { return true }
     guard let text = (try? reader.text(of: path)) ?? nil else { return false }

@@ -14,12 +14,12 @@ struct INIInventory {
   private let file: String
   private(set) var draft: InventoryDraft
   private var group = InventoryDraft.ungrouped
-  /// The current section; nil after an invalid header, whose lines are skipped.
+  /// The current section, or nil while skipping the lines after an invalid header.
   private var section: Section? = .hosts
   private var defined: Set<String>
   private var pendingGroups: [PendingGroup] = []
 
-  /// Creates a parser that adds to the draft from earlier files.
+  /// Creates a parser that extends `draft`, the inventory parsed from earlier files.
   init(file: String, _ draft: InventoryDraft) {
     self.file = file
     self.draft = draft

@@ -76,14 +76,16 @@ private struct PythonLiteral {
     return true
   }
 
-  /// Consumes `closing`; if that is nil, checks for the end of the input or a comment instead.
+  /// Consumes the closing bracket, or checks for a comment or the end of the input if `closing` is nil.
   private mutating func takeEnd(_ closing: Unicode.Scalar?) -> Bool {
     if let closing { return take(closing) }
     skipBlanks()
     return rest.isEmpty || rest.first == "#"
   }
 
-  /// Parses a list or tuple; outside square brackets, a single value without a comma is returned unwrapped.
+  /// Parses a list or tuple.
+  ///
+  /// As in Python, `1` and `(1)` are single values, whereas `[1]` and `(1,)` are collections.
   private mutating func elements(closing: Unicode.Scalar?, depth: Int) -> Value? {
     var elements: [YAMLNode] = []
     var commas = 0
@@ -96,9 +98,10 @@ private struct PythonLiteral {
     return closing == nil && elements.isEmpty ? nil : .list(elements)
   }
 
-  /// Parses a dictionary or a set, which Ansible converts to a list.
+  /// Parses a dictionary or a set.
   ///
-  /// Collections are not valid keys, so `{{ "x" }}` remains a template.
+  /// As in Ansible, a set becomes a list. The template `{{ "x" }}` is not parsed as a nested set, because
+  /// collections are not valid keys.
   private mutating func braces(depth: Int) -> Value? {
     var entries = Mapping()
     var elements: [YAMLNode] = []
@@ -167,7 +170,7 @@ private struct PythonLiteral {
       return Double("\(parts.joined(separator: "."))e\(sign)\(digits)").map(Value.number)
     }
     guard mantissa.count == 1 else { return Double(parts.joined(separator: ".")).map(Value.number) }
-    // Python has no decimal numbers with leading zeros: 0644 is text.
+    // Python rejects decimal numbers with leading zeros, so 0644 remains a string.
     guard parts[0].first != "0" || parts[0].allSatisfy({ $0 == "0" }) else { return nil }
     return Int(parts[0]).map(Value.integer) ?? .text(parts[0])
   }

@@ -9,7 +9,9 @@ struct InventoryDraft {
     var parents: [String] = []
     var hosts: [HostName] = []
     var variables = Mapping()
-    /// `ansible_group_priority`; among groups of equal depth, the higher number takes precedence.
+    /// The value of `ansible_group_priority`.
+    ///
+    /// Among groups of equal depth, the higher priority takes precedence.
     var priority = 1
     /// The length of the longest path from `all`.
     var depth = 0
@@ -109,7 +111,9 @@ struct InventoryDraft {
     groups[child]?.parents.append(parent)
   }
 
-  /// Uses a bidirectional search, so that the cost depends on the smaller side.
+  /// Returns whether the group `upper` is an ancestor of the group `lower`.
+  ///
+  /// To limit its cost, the search runs from both groups and stops as soon as either direction is exhausted.
   private func isAncestor(_ upper: String, of lower: String) -> Bool {
     // `reconcile` makes every group a descendant of `all`.
     guard upper != Self.all else { return true }
@@ -121,7 +125,7 @@ struct InventoryDraft {
     return above.contains(upper) || below.contains(lower)
   }
 
-  /// Takes one step of a search through the groups, and returns false if the search is complete.
+  /// Visits the next group in a graph search; returns false if no groups remain.
   private func visitNext(
     _ waiting: inout [String], _ found: inout Set<String>, along edges: (Group) -> [String]
   ) -> Bool {
@@ -155,7 +159,7 @@ extension InventoryDraft {
     warnAboutSharedNames()
   }
 
-  /// Visits each group once, after all of its parents.
+  /// Computes the depth of each group, visiting parents before their children.
   private mutating func computeDepths() {
     var unvisitedParents = groups.mapValues(\.parents.count)
     var waiting = [Self.all]

@@ -3,7 +3,7 @@ package import HelixSpec
 
 /// Formats an inventory like `ansible-inventory` with `--list`, `--host` or `--graph`.
 package enum InventoryListing {
-  /// Names that Ansible sets itself and never lists, even when an inventory sets them.
+  /// The magic variables that `ansible-inventory` omits from its output, even if the inventory sets them.
   private static let unlisted: Set<String> = [
     "ansible_async_path", "ansible_collection_name", "ansible_config_file",
     "ansible_dependent_role_names", "ansible_diff_mode", "ansible_facts", "ansible_forks",
@@ -83,7 +83,7 @@ package enum InventoryListing {
   private static func listed(_ host: Host) -> Mapping {
     Mapping(host.variables.entries.filter { !unlisted.contains($0.key) }).mapValues { entry in
       var node = entry.value
-      // Literal text that looks like a template is stored escaped, so print the original.
+      // Print the original text of a literal that was escaped to prevent template rendering.
       if let text = node.text, let written = node.written, text.contains("{{ '{' }}") {
         node.value = .text(written)
       }

@@ -40,7 +40,7 @@ extension InventoryReader {
     seen.warnings = (inventory.warnings + ansible.warnings).uniqued()
     let hosts = Dictionary(
       ansibleInventory.hosts.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
-    // Update only the existing hosts, because the files still list lost nodes.
+    // Update existing hosts without adding any, because the hosts files may still list nodes excluded as lost.
     for position in seen.hosts.indices {
       guard let host = hosts[seen.hosts[position].name] else { continue }
       seen.hosts[position].variables = host.variables
@@ -57,7 +57,7 @@ extension InventoryReader {
 }
 
 extension Inventory {
-  /// The inventory for one playbook directory, and the hosts that its plays target.
+  /// The inventory with one playbook directory's variables applied, and the hosts targeted by that directory's plays.
   package typealias View = (inventory: Inventory, hosts: Set<HostName>)
 
   /// Returns the inventory with each host's connection settings taken from the playbooks that target it.

@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// An Ansible setting that changes the hosts, variables or values of a play, and that helix-infra does not apply.
+/// An unsupported Ansible setting that causes a warning because it can affect a play's hosts, variables or values.
 ///
 /// Names and defaults are from `ansible-config list -t all` of ansible-core 2.19 and 2.22.
 struct ReportedSetting: Sendable {
@@ -9,7 +9,9 @@ struct ReportedSetting: Sendable {
   let environment: [String]
   /// A description of helix-infra's behavior, for the warning.
   private let behavior: String
-  /// Whether helix-infra already matches a value, given as its lower-case, comma-separated elements.
+  /// Returns whether helix-infra already behaves as the setting's value requires.
+  ///
+  /// The argument is the value, lowercased and split at commas.
   private let isSatisfied: @Sendable ([String]) -> Bool
 
   private init(
@@ -101,7 +103,7 @@ struct ReportedSetting: Sendable {
         "ANSIBLE_SOPS_\($0)"
       },
       "uses secrets.identity in cluster.yaml, and the keys that sops finds by default"),
-    // The secret key is omitted, because a warning would print its line.
+    // Do not warn about the AWS secret key, because the warning would print the line containing the key.
     .init(
       ["community.sops.aws_profile", "community.sops.aws_access_key_id"],
       ["ANSIBLE_SOPS_AWS_PROFILE", "ANSIBLE_SOPS_AWS_ACCESS_KEY_ID"],
@@ -189,7 +191,7 @@ struct ReportedSetting: Sendable {
       "the Ansible setting \(name) applies only to plays that ansible-playbook runs",
       reason: "helix-infra \(behavior)",
       remedy: "check that the plan is correct without it, or remove it from \(value.location.file)",
-      // A location would print the line, and with it the password.
+      // Omit the location for a password, because the diagnostic would print the source line.
       at: name == "password" ? nil : Diagnostic.Place.source(value.location), severity: .warning)
   }
 }

@@ -1,6 +1,8 @@
 internal import HelixModel
 
-/// Suggests hosts and groups without confusing servers and agents: "worker" is only three edits from "server".
+/// Suggests corrections for host and group names without confusing servers with agents.
+///
+/// Edit distance alone is not enough, because "worker" is only three edits from "server".
 enum RoleNames {
   private static let roles: [[String]] = [["server", "master"], ["agent", "worker"]]
 

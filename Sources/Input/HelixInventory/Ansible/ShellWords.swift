@@ -3,7 +3,7 @@ enum ShellWords {
   /// Returns the words, or nil for an unclosed quotation mark or a trailing backslash.
   static func split(_ text: String, comments: Bool = false) -> [String]? {
     var words: [String] = []
-    // Nil between words, because an empty quoted string is also a word.
+    // The current word, or nil between words. An empty string is a valid word if it was quoted.
     var word: String?
     var rest = text[...]
     while let character = rest.popFirst() {

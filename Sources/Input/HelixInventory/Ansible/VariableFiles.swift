@@ -13,7 +13,9 @@ struct UndecryptedFile {
   let path: String
   let problems: [Diagnostic]
 
-  /// Unresolvable placeholders for the affected hosts' variables, since the file could override any variable.
+  /// Unresolvable placeholders that replace the variables of each affected host.
+  ///
+  /// None of the host's variables can be trusted, because the file could override any of them.
   var variables: Mapping {
     let top = SourceLocation(file: path)
     let address = SecretName.vaulted(file: path).entry("ansible_host")
@@ -29,7 +31,7 @@ struct UndecryptedFile {
 
 /// Finds and reads the files in group_vars/ and host_vars/, following Ansible and `community.sops`.
 struct VariableFiles {
-  /// The extensions that Ansible tries after the bare file or directory name; the first match wins.
+  /// The extensions that Ansible tries, in order, if there is no file or directory without an extension.
   private static let extensions = [".yml", ".yaml", ".json"]
   /// The maximum number of individual warnings about files that match no host or group.
   private static let maxWarnings = 10
@@ -38,7 +40,9 @@ struct VariableFiles {
   private let folder: String
   private(set) var problems: [Diagnostic] = []
   private(set) var warnings: [Diagnostic] = []
-  /// Undecryptable files, keyed by `host_vars/HOST` or `group_vars/GROUP`; errors for `all` go to `problems`.
+  /// The files that could not be decrypted, keyed by `host_vars/HOST` or `group_vars/GROUP`.
+  ///
+  /// A failure in `group_vars/all` is recorded in `problems` instead.
   private(set) var undecrypted: [String: UndecryptedFile] = [:]
 
   /// - Parameters:
@@ -119,7 +123,9 @@ struct VariableFiles {
     return "\(root)/\(first)"
   }
 
-  /// Lists variable files recursively, skipping directories with a dot in their name; a file path is returned as is.
+  /// Lists variable files recursively, skipping directories with a dot in their name.
+  ///
+  /// If `path` is a file, the result contains only that file.
   private mutating func filesBelow(_ path: String) -> [String] {
     let files = catching { reader throws(Diagnostic) in
       try reader.files(below: path) { name, isFolder in

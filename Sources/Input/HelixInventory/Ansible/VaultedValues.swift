@@ -26,7 +26,9 @@ package final class VaultedValues: SecretStore {
   /// Returns whether a text starts with the ansible-vault header.
   package static func isEncrypted(_ text: String) -> Bool { text.hasPrefix(headerPrefix) }
 
-  /// Returns a vault file's variables as secrets, or a mapping marked as undecrypted if decryption is disabled.
+  /// Returns the variables of a vault file as secret references.
+  ///
+  /// If decryption is disabled, the result is an empty mapping with `undecryptedFile` set.
   static func variables(
     in text: String, file: String, reader: any SourceReader
   ) throws(Diagnostics) -> Mapping {
@@ -54,7 +56,7 @@ package final class VaultedValues: SecretStore {
   private static func document(
     _ text: String, file: String, _ reader: any SourceReader
   ) throws(Diagnostic) -> YAMLNode? {
-    // Plaintext line numbers do not correspond to lines of the encrypted file.
+    // Point at the top of the file, because line numbers in the plaintext do not match the encrypted file.
     let top = SourceLocation(file: file)
     guard let bytes = try reader.decrypted(text, at: top, toHide: false) else { return nil }
     do {
@@ -139,7 +141,7 @@ extension VaultedValues {
       guard let document = try Self.document(text, file: file, reader) else { return [:] }
       Self.collect(document, .vaulted(file: file), into: &contents)
     } else {
-      // Any value from ansible-inventory may derive from a secret, so index all of them by key path.
+      // Index every value in ansible-inventory's output by key path, because any value may derive from a secret.
       let isAnswer = file.hasPrefix("\(InventoryOutput.program) ")
       let documents =
         try? isAnswer

@@ -8,7 +8,7 @@ struct YAMLInventory {
 
   private(set) var draft: InventoryDraft
 
-  /// Creates a parser that adds to the draft from earlier files.
+  /// Creates a parser that extends `draft`, the inventory parsed from earlier files.
   init(_ draft: InventoryDraft) { self.draft = draft }
 
   mutating func read(_ document: YAMLNode) {
@@ -98,7 +98,9 @@ struct YAMLInventory {
     return "\(word[..<sign]): \(word[word.index(after: sign)...])"
   }
 
-  /// Returns a section's entries; as in Ansible, a bare word is a mapping with that single key.
+  /// Returns a section's entries.
+  ///
+  /// As in Ansible, a plain string is treated as a mapping with that string as its only key.
   private mutating func entries(of section: Mapping.Entry, what: String) -> Mapping? {
     let node = section.value
     switch node.value {

@@ -145,13 +145,13 @@ extension AWSDocument {
       $0.key.isEmpty || $0.key.contains("=") || $0.value.scalarText == nil
     }
     let repeated = environment.entries.filter { secrets[$0.key] != nil }
-    // A wildcard would become part of the role's policy.
+    // Require an ARN without wildcards, because the ARN is copied into the IAM role's policy.
     let unresolvable = secrets.entries.filter {
       let parts = ($0.value.scalarText ?? "").split(separator: ":")
       return parts.count < 6 || parts[0] != "arn" || !["ssm", "secretsmanager"].contains(parts[2])
         || parts.joined().contains(where: "*?".contains)
     }
-    // A value may be a secret, so no diagnostic points at its line.
+    // Report errors at the service instead of the variable, because the variable's line may contain a secret.
     return invalid.map {
       Diagnostic(
         "invalid variable \"\($0.key)\"",

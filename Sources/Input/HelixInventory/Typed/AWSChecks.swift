@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// Checks of aws.yaml that its schema cannot express.
+/// Validation rules for aws.yaml that the schema cannot express.
 extension AWSDocument {
   static func problems(_ document: YAMLNode) -> [Diagnostic] {
     guard let top = Fields(document) else { return [] }

@@ -1,9 +1,9 @@
 internal import HelixModel
 import HelixSpec
 
-/// Checks of cluster.yaml that its schema cannot express.
+/// Validation rules for cluster.yaml that the schema cannot express.
 struct ClusterChecks {
-  /// The oldest k3s version whose flags, limits and upgrades are known.
+  /// The oldest k3s version for which helix-infra knows the flags, limits and upgrade rules.
   ///
   /// The health check of a server needs the node condition `EtcdIsVoter` (k3s commit c5cd7b3d6).
   private static let oldestKnown = (minor: 28, patch: 4)
@@ -25,7 +25,7 @@ struct ClusterChecks {
     hosts = Dictionary(inventory.hosts.map { ($0.name, $0) }) { first, _ in first }
   }
 
-  /// Runs all checks, skipping the host checks unless `checkingHosts` is true.
+  /// Runs the checks, including the host checks if `checkingHosts` is true.
   mutating func check(checkingHosts: Bool) {
     checkName()
     checkVersion()
@@ -134,7 +134,7 @@ struct ClusterChecks {
 
   // MARK: - Hosts
 
-  /// Returns the hosts that a key's patterns select, or nil if a pattern is invalid.
+  /// Returns the hosts selected by the patterns under `key`, or nil if a pattern is invalid.
   private mutating func select(_ key: String) -> [HostName]? {
     do throws(Diagnostic) {
       guard let pattern = try HostPattern(joining: k3s.texts(key)) else { return [] }

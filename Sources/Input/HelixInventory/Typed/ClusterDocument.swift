@@ -186,7 +186,9 @@ enum ClusterDocument {
     (try? HostPattern(joining: patterns)?.select(from: hosts)) ?? []
   }
 
-  /// Adds the endpoint to `tls-san`, since nodes can join through it only if the server certificate covers it.
+  /// Adds the endpoint to `tls-san`.
+  ///
+  /// Nodes can join through the endpoint only if the server certificate includes its address.
   private static func addingTLSSAN(
     _ config: Mapping, _ endpoint: Located<String>?
   ) -> Mapping {

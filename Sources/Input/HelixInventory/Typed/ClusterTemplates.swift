@@ -2,10 +2,10 @@ internal import HelixModel
 import HelixSpec
 internal import HelixTemplates
 
-/// Renders the templates of cluster.yaml and `k3s_config` with the variables of its nodes.
+/// Renders the templates in cluster.yaml and `k3s_config`, using each node's variables.
 ///
-/// cluster.yaml applies to all nodes, so a template must render the same value on each: on every server under
-/// `server-config`, on every agent under `agent-config`, and on all nodes elsewhere.
+/// A template in cluster.yaml must render to the same value on every node to which it applies. `server-config`
+/// applies to servers, `agent-config` to agents, and everything else to all nodes.
 struct ClusterTemplates {
   private let inventory: Inventory
   private let names: SharedVariables
@@ -26,7 +26,7 @@ struct ClusterTemplates {
     let agents = hosts(k3s?.texts("agents") ?? [])
     return mapping(document) { templates, entry in
       switch entry.key {
-      // The secrets commands read this section without host variables.
+      // Reject templates in this section, because the `secrets` commands read it without host variables.
       case "secrets": templates.rejectingTemplates(entry.value)
       case "k3s":
         templates.mapping(entry.value) { templates, entry in
@@ -46,7 +46,9 @@ struct ClusterTemplates {
   /// The variables that the templates have read so far.
   var usedVariables: Set<String> { renderer.usedVariables }
 
-  /// Returns the rendered `k3s_config` variable of each node of a rendered cluster.yaml.
+  /// Renders the `k3s_config` variable of each node.
+  ///
+  /// `document` is the already rendered cluster.yaml.
   mutating func hostConfigs(_ document: YAMLNode) -> [HostName: Mapping] {
     let k3s = Fields(document)?.fields("k3s")
     var configs: [HostName: Mapping] = [:]

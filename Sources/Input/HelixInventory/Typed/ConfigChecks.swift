@@ -27,7 +27,7 @@ struct ConfigChecks {
     for part in ["server-config", "agent-config"] { checkImageThresholds(in: part) }
   }
 
-  /// Checks the variable `k3s_config` of a node; `NodeNameChecks` checks its `node-name`.
+  /// Checks a node's `k3s_config` variable, except for `node-name` (see `NodeNameChecks`).
   mutating func check(hostConfig: Mapping, isServer: Bool) {
     let known = problems
     for entry in hostConfig.entries where entry.key != "node-name" {
@@ -39,7 +39,7 @@ struct ConfigChecks {
     warnings = warnings.uniqued()
   }
 
-  /// Warns about settings that the servers should share, but that their `k3s_config` variables set differently.
+  /// Warns if `k3s_config` gives servers different values for a setting that must match on all servers.
   mutating func checkAgreement(of hostConfigs: [Mapping]) {
     for flag in K3sFlags.all where flag.sharing == .expected {
       let common = k3s.open("server-config")[flag.name] ?? k3s.open("config")[flag.name]
@@ -114,11 +114,11 @@ struct ConfigChecks {
       remedy: nearest.map { "did you mean \"\($0)\"?" }
         ?? "see \"k3s server --help\"; write flags without the leading dashes",
       at: entry.keyLocation, severity: isNewer ? .warning : .error)
-    // A newer k3s version may have flags that are not in the table.
+    // Only warn if the k3s version is newer than the `K3sFlags` table, because the flag may be new.
     if isNewer { warnings.append(diagnostic) } else { problems.append(diagnostic) }
   }
 
-  /// Rejects a server-only flag in a section that applies to agents, which would fail to start.
+  /// Rejects a server-only flag in a section that applies to agents, because the agents would fail to start.
   private mutating func checkServerOnlyFlag(_ key: String, at entry: Mapping.Entry, in part: String)
   {
     guard appliesToAgents(part) else { return }
@@ -184,7 +184,9 @@ struct ConfigChecks {
     }
   }
 
-  /// k3s discards the error of its cron parser (pkg/etcd/snapshot.go, `setSnapshotFunction`).
+  /// Warns about an invalid snapshot schedule.
+  ///
+  /// k3s silently ignores cron parse errors (pkg/etcd/snapshot.go, `setSnapshotFunction`).
   private mutating func checkSchedule(_ node: YAMLNode) {
     guard let text = node.scalarText, CronSchedule.longestInterval(of: text) == nil else { return }
     warnings.append(
@@ -198,7 +200,9 @@ struct ConfigChecks {
         at: node.location, severity: .warning))
   }
 
-  /// k3s passes the value to a client that adds the scheme and rejects a path (pkg/etcd/s3/s3.go; k3s issue 8924).
+  /// Warns if the S3 endpoint is not a host with an optional port.
+  ///
+  /// The S3 client in k3s adds the scheme itself and rejects paths (pkg/etcd/s3/s3.go; k3s issue 8924).
   private mutating func checkS3Endpoint(_ node: YAMLNode) {
     let hostAndPort = #/(?:[\w.\-]+|\[[0-9A-Fa-f:.]+\])(?::[0-9]+)?/?/#
     guard let text = node.scalarText, text.wholeMatch(of: hostAndPort) == nil else { return }
@@ -219,7 +223,9 @@ struct ConfigChecks {
         remedy: "use a path such as /srv/k3s", at: node.location))
   }
 
-  /// Rejects a common octal file mode that JSON, `| int` or Ansible converted to decimal.
+  /// Rejects a file mode that looks like a common octal mode converted to decimal.
+  ///
+  /// JSON, the `int` filter and Ansible can all cause this conversion.
   private mutating func checkMode(_ node: YAMLNode) {
     let text = node.scalarText ?? node.value.templateText
     guard let octal = K3sFlags.mode(convertedTo: text) else { return }
@@ -261,7 +267,9 @@ struct ConfigChecks {
     (node.scalarText ?? "").split(separator: ",").map(\.trimmingWhitespace)
   }
 
-  /// k3s also accepts the undocumented `tailscale`, and any name on a node with `flannel-conf`
+  /// Validates the value of `flannel-backend`.
+  ///
+  /// k3s also accepts the undocumented `tailscale` backend. If `flannel-conf` is set, k3s accepts any name
   /// (pkg/agent/flannel/setup.go, `createFlannelConf`).
   private mutating func checkFlannelBackend(_ word: String, at place: SourceLocation) {
     guard !K3sFlags.flannelBackends.contains(word), word != "tailscale" else { return }
@@ -280,7 +288,7 @@ struct ConfigChecks {
         severity: .warning))
   }
 
-  /// Returns the labels or taints of a list, in which one item may have several, separated by commas.
+  /// Returns the labels or taints in a list, splitting each item at commas.
   private static func items(_ nodes: [YAMLNode]) -> [Located<String>] {
     nodes.flatMap { node -> [Located<String>] in
       let parts = node.scalarText?.split(separator: ",", omittingEmptySubsequences: false) ?? []
@@ -315,9 +323,9 @@ struct ConfigChecks {
         at: place))
   }
 
-  /// Checks that the low image GC threshold is below the high threshold, or the kubelet fails to start.
+  /// Checks that the low image GC threshold is below the high threshold, as the kubelet requires at startup.
   ///
-  /// Setting only one threshold can easily cross the default of the other.
+  /// If the user sets only one threshold, it can easily conflict with the other threshold's default.
   private mutating func checkImageThresholds(in part: String) {
     let own = k3s.open(part)
     let common = k3s.open("config")["kubelet-arg"]
@@ -357,7 +365,7 @@ struct ConfigChecks {
 
   private mutating func checkArgument(_ node: YAMLNode, of key: String) {
     guard let written = node.scalarText else { return }
-    // k3s removes two leading dashes before it adds its own (pkg/util/args.go, `GetArgs`).
+    // Allow a `--` prefix, because k3s strips it before building the flag (pkg/util/args.go, `GetArgs`).
     let text = written.trimmingPrefix("--")
     // etcd 3.6 removed this flag (CHANGELOG-3.6); k3s ships etcd 3.6 since v1.33.11 and v1.34.
     if key == "etcd-arg", text == "enable-v2" || text == "enable-v2=true",

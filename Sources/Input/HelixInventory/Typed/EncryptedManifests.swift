@@ -3,10 +3,10 @@ internal import HelixYAML
 
 /// The documents of SOPS-encrypted manifest files, and the secret name of each encrypted value.
 ///
-/// Values are found by their ciphertext, which is unique and which kustomize preserves. The source file is
-/// decrypted, because its MAC does not match kustomize's output.
+/// Each value is identified by its ciphertext, which is unique and survives a kustomize build. Decryption uses the
+/// source file, because the SOPS MAC is not valid for kustomize's output.
 struct EncryptedManifests {
-  /// The documents that have content.
+  /// The non-empty documents.
   private(set) var documents: [YAMLNode] = []
   private(set) var warnings: [Diagnostic] = []
   private(set) var names: [String: SecretName] = [:]
@@ -29,7 +29,7 @@ struct EncryptedManifests {
   mutating func add(_ text: String, file: String) throws(Diagnostics) {
     let (all, found) = try YAMLReader.readManifests(text, file: file, source: .encrypted)
     warnings += found
-    // sops also adds its block to empty documents, such as the one after a final `---`.
+    // Skip empty documents, such as one after a final `---`. sops adds its metadata block even to these documents.
     for (number, document) in all.enumerated()
     where document.value != .null && document.mapping?.keys != ["sops"] {
       documents.append(document)
@@ -37,7 +37,9 @@ struct EncryptedManifests {
     }
   }
 
-  /// Adds the local files of a kustomization; kubectl has already built it, so it has no cycles.
+  /// Recursively adds the encrypted local files of a kustomization.
+  ///
+  /// No cycle check is needed, because kubectl has already built the kustomization.
   mutating func add(kustomization directory: String, reader: any SourceReader) throws {
     for name in ["kustomization.yaml", "kustomization.yml", "Kustomization"] {
       let file = "\(directory)/\(name)"
@@ -52,7 +54,7 @@ struct EncryptedManifests {
           try add(kustomization: path, reader: reader)
           continue
         }
-        // An entry can also be a URL or an inline patch.
+        // Skip entries that cannot be read as files, because they may be URLs or inline patches.
         guard let text = try? reader.text(of: path),
           text.contains(EncryptedVariables.ciphertextPrefix)
         else { continue }

@@ -4,7 +4,7 @@ internal import HelixTemplates
 
 /// Finds variables that configure other k3s installers and have no effect in helix-infra.
 struct InstallerVariables {
-  /// Each setting of helix-infra, with the variables that it replaces.
+  /// Each helix-infra setting, with the equivalent variables of other installers.
   ///
   /// Sources: inventory-sample.yml of k3s-io/k3s-ansible, inventory/sample/group_vars/all.yml of
   /// timothystewart6/k3s-ansible, and README.md of PyratLabs/ansible-role-k3s.
@@ -33,10 +33,10 @@ struct InstallerVariables {
     ),
   ]
 
-  /// Names that are also common elsewhere, and are therefore reported only together with others.
+  /// Generic variable names, which are reported only if an installer-specific variable is also set.
   private static let generic: Set<String> = ["token", "extra_args"]
 
-  /// The variables that hold the value of a single k3s setting.
+  /// Maps installer variables to the k3s flags that they set.
   private static let settings = [
     "flannel_iface": "flannel-iface", "cluster_cidr": "cluster-cidr", "k3s_node_ip": "node-ip",
     "k3s_server_location": "data-dir",
@@ -51,9 +51,10 @@ struct InstallerVariables {
     self.variables = variables
   }
 
-  /// Returns one warning for all ignored variables, except those that a template has `used`.
+  /// Returns a single warning that lists the ignored variables.
   ///
-  /// It has no source location, because the quoted line could contain a token.
+  /// The variables in `used` are excluded, because a template reads them. The warning has no source location,
+  /// because the quoted line could contain a token.
   func warning(used: Set<String>) -> Diagnostic? {
     let nodes = (k3s.servers + k3s.agents).compactMap { variables.hosts[$0.rawValue] }
     var ignored: [Mapping.Entry] = []
@@ -75,7 +76,7 @@ struct InstallerVariables {
         + " in cluster.yaml or k3s_config", severity: .warning)
   }
 
-  /// Returns whether a host sets a variable to a value that the cluster is not known to have.
+  /// Returns whether a host sets an installer variable whose value may differ from the cluster's configuration.
   private func isIgnored(_ name: String, replacedBy key: String, on host: Host) -> Bool {
     guard let node = host.variables[name], !Self.isEmpty(node.value) else { return false }
     let scope = HostScope(host, variables)

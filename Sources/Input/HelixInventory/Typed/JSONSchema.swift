@@ -12,7 +12,7 @@ package struct JSONSchema: Sendable {
 
   private init(_ keywords: [String: Value]) { self.keywords = keywords }
 
-  /// Serializes the schema, with `definitions` as the targets of `reference`.
+  /// Serializes the schema as a JSON document, with `definitions` under `$defs`.
   package func document(title: String, definitions: [String: JSONSchema] = [:]) -> String {
     var whole = keywords
     whole["$schema"] = .text("https://json-schema.org/draft/2020-12/schema")

@@ -211,7 +211,7 @@ struct UserDataFiles {
           reason: "paths are relative to the parent of the inventory directory",
           remedy: "correct the path, or create the file", at: file.location)
       }
-      // A Linux shell would treat the CR of Windows line endings as part of each command.
+      // Convert Windows line endings, because a Linux shell would treat each CR as part of the command.
       let lines = text.replacing("\r\n", with: "\n")
       guard Self.formatPrefixes.contains(where: lines.hasPrefix) else {
         throw Diagnostic(

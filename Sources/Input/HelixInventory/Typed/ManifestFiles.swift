@@ -11,7 +11,7 @@ struct ManifestFiles {
   private(set) var warnings: [Diagnostic] = []
   /// The errors from `kubectl kustomize`.
   ///
-  /// They fail only the commands that apply manifests, not the commands that inspect the cluster.
+  /// These errors are fatal only for commands that apply manifests. Commands that inspect the cluster still work.
   private(set) var kustomizeErrors: [Diagnostic] = []
 
   init(reader: any SourceReader) {
@@ -26,7 +26,9 @@ struct ManifestFiles {
     "add *.yaml, *.yml or *.json files, or remove the directory from \"files\" in cluster.yaml"
   )
 
-  /// Returns the objects for each group of paths, in file order; a file belongs to the first group that lists it.
+  /// Returns the objects for each group of paths, in file order.
+  ///
+  /// If several groups list the same file, the file belongs to the first group.
   mutating func read(
     _ groups: [[Located<String>]], emptyMessage: EmptyFolderMessage = Self.emptyMessage
   ) -> [[ManifestObject]] {
@@ -55,7 +57,7 @@ extension ManifestFiles {
   private struct Source {
     var documents: [YAMLNode]
     var origin: SecretDocument.Origin
-    /// The secret names by ciphertext.
+    /// Maps each ciphertext to its secret name.
     var names: [String: SecretName] = [:]
   }
 
@@ -107,7 +109,7 @@ extension ManifestFiles {
     return nil
   }
 
-  /// Returns nil for a file that is not encrypted.
+  /// Parses a SOPS-encrypted manifest file; returns nil if the file is not encrypted.
   private mutating func encrypted(_ text: String, file: String) throws(Diagnostics) -> Source? {
     guard text.contains(EncryptedVariables.ciphertextPrefix) else { return nil }
     var found = EncryptedManifests()
@@ -125,7 +127,9 @@ extension ManifestFiles {
     return documents.flatMap(items).map { keepingStrings(in: $0, at: []) }
   }
 
-  /// Keeps a name, label or annotation such as `y` or `1e3` as a string, as earlier versions did.
+  /// Treats ambiguous values such as `y` or `1e3` as strings in names, labels and annotations.
+  ///
+  /// This preserves the behavior of earlier helix-infra versions.
   private mutating func keepingStrings(in node: YAMLNode, at path: [String]) -> YAMLNode {
     let maps = [["metadata", "labels"], ["metadata", "annotations"]]
     if let mapping = node.mapping, maps.contains(where: { $0.starts(with: path) }) {
@@ -217,7 +221,7 @@ extension ManifestFiles {
     do throws(Diagnostic) {
       if isEncrypted { try secret.requireReadableMetadata() }
       guard let object = self.object(top) else { return nil }
-      // With a mistyped apiVersion, the values of a Secret would otherwise be shown in the plan.
+      // Treat the object as a Secret even if its apiVersion is mistyped, so that its values stay out of the plan.
       let hasValues = SecretDocument.valueFields.contains { top[$0] != nil }
       if object.isSecret || object.kind == "Secret" && hasValues {
         return try attaching(secret, to: object)
@@ -279,7 +283,7 @@ extension ManifestFiles {
     return nil
   }
 
-  /// Moves the content of a Secret from the object's body to its `secret`.
+  /// Moves the content of a Secret from the object's `body` property to its `secret` property.
   private mutating func attaching(
     _ document: SecretDocument, to object: ManifestObject
   ) throws(Diagnostic) -> ManifestObject {
@@ -294,7 +298,7 @@ extension ManifestFiles {
     return object
   }
 
-  /// Removes the SOPS metadata from a plaintext object that shares an encrypted file with a Secret.
+  /// Removes the SOPS metadata from an unencrypted object stored in the same file as an encrypted Secret.
   private func withoutSOPSBlock(_ object: ManifestObject) throws(Diagnostic) -> ManifestObject {
     var object = object
     object.body = Mapping(object.body.entries.filter { $0.key != "sops" })
@@ -334,7 +338,7 @@ extension ManifestFiles {
 // MARK: - Namespaces and duplicates
 
 extension ManifestFiles {
-  /// Defaults the namespace of namespaced objects, and removes it from cluster-scoped objects.
+  /// Sets the default namespace on namespaced objects, and clears the namespace of cluster-scoped objects.
   private mutating func assignNamespaces(_ objects: inout [ManifestObject]) {
     let added = Dictionary(
       objects.compactMap(Self.definition), uniquingKeysWith: { first, _ in first })

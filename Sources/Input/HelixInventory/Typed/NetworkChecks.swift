@@ -14,7 +14,7 @@ struct NetworkChecks {
   ]
 
   private let k3s: Fields
-  /// The `k3s_config` of one server; the networks are the same on all of them.
+  /// The `k3s_config` of one server, which is sufficient because all servers use the same networks.
   private let serverOverrides: Mapping?
   private let nodes: [Host]
   private(set) var problems: [Diagnostic] = []
@@ -72,7 +72,8 @@ struct NetworkChecks {
 
   /// Checks that the pod and Service networks have the same IP families.
   ///
-  /// k3s checks this only after creating the datastore, when neither network can be changed (pkg/agent/run.go).
+  /// k3s checks this only after creating the datastore, when it is too late to change either network
+  /// (pkg/agent/run.go).
   private mutating func checkFamilies(_ pods: [Network], _ services: [Network]) {
     guard let pod = pods.first, let service = services.first,
       families(pods) != families(services), let place = service.location ?? pod.location
@@ -84,7 +85,8 @@ struct NetworkChecks {
           "\(pod.name) is \(families(pods)), but \(service.name) is \(families(services))",
           reason: reason, remedy: "give both the same IP families in the same order", at: place))
     } else if pods.count > 1 || services.count > 1 {
-      // The default network has only the node's IP family. Only warn, because config.yaml.d may override it.
+      // The unset network defaults to the node's single IP family. Only warn, because config.yaml.d may set the
+      // network.
       let (dual, unset) = pod.location == nil ? (service, pod) : (pod, service)
       warnings.append(
         Diagnostic(
@@ -127,7 +129,8 @@ struct NetworkChecks {
       guard !services.isEmpty, !services.contains(where: { $0.range.contains(address) }) else {
         continue
       }
-      // Kubelets accept any resolver, such as NodeLocal DNSCache; only the packaged CoreDNS needs a Service IP.
+      // Only warn if another resolver, such as NodeLocal DNSCache, may be in use. Kubelets accept any resolver, but
+      // the packaged CoreDNS needs a Service IP.
       report(
         asWarning: has("coredns", in: "disable") || text.value.hasPrefix("169.254."),
         Diagnostic(

@@ -25,7 +25,7 @@ package struct NewInventory: Sendable {
       + "all:\n\(variables)  children:\n" + group("server", servers) + group("agent", agents)
   }
 
-  /// The networks that replace the defaults of k3s; nil if no host is in the defaults.
+  /// Alternative pod and Service networks, if a host's address is inside the k3s default networks.
   package var replacementNetworks: (pods: String, services: String)? {
     let addresses = (servers + agents).filter(\.looksLikeAddress)
     let free = stride(from: 42, to: 255, by: 10).first { octet in
@@ -95,7 +95,9 @@ package struct NewInventory: Sendable {
         && !text.looksLikeAddress
   }
 
-  /// Compares IP addresses by value, and DNS names without regard to case.
+  /// An error for each duplicate address.
+  ///
+  /// IP addresses are compared by value, and DNS names are compared case-insensitively.
   private var duplicates: [Diagnostic] {
     var seen: Set<[UInt8]> = []
     let repeated = (servers + agents).filter { address in

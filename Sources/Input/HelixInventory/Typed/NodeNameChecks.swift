@@ -2,7 +2,8 @@ internal import HelixModel
 
 /// Checks that every node has a valid name, and that no host name or node name refers to two hosts.
 ///
-/// Commands accept both names, and the removal of a lost server addresses it by its node name.
+/// Names must be unambiguous, because commands accept both host names and node names. A lost server is also removed by
+/// its node name.
 enum NodeNameChecks {
   static func problems(of nodes: [Host], _ configs: [HostName: Mapping]) -> [Diagnostic] {
     var problems: [Diagnostic] = []

@@ -1,9 +1,9 @@
 internal import HelixModel
 internal import HelixTemplates
 
-/// A scope in which octal integers are the text that the user wrote: `0640`, not 416.
+/// A variable scope that exposes octal integers as their original text, such as `0640` instead of 416.
 ///
-/// A template loses how a number was written, but k3s reads a mode as octal digits
+/// Templates normally render numbers in decimal, but k3s parses file modes as octal
 /// (`strconv.ParseInt(…, 8, 0)` in its pkg/server/server.go).
 struct OctalScope: VariableScope {
   private let base: any VariableScope
@@ -40,7 +40,7 @@ struct OctalScope: VariableScope {
 }
 
 extension YAMLNode {
-  /// Takes octal digits from the same template as rendered in an `OctalScope`.
+  /// Restores octal notation using `other`, the result of rendering the same template in an `OctalScope`.
   ///
   /// Types and arithmetic results still come from the normal rendering.
   func withOctalDigits(from other: YAMLNode?) -> YAMLNode {

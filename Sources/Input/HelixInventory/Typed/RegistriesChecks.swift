@@ -3,8 +3,8 @@ import HelixSpec
 
 /// Warns about the parts of `k3s.registries` that k3s ignores or cannot read.
 ///
-/// The structure is that of rancher/wharfie pkg/registries/types.go, which k3s decodes without rejecting unknown keys.
-/// No message quotes a value, because a misplaced one may be a password.
+/// The expected structure is defined in rancher/wharfie pkg/registries/types.go. k3s silently ignores unknown keys.
+/// Messages never quote values, because a misplaced value may be a password.
 struct RegistriesChecks {
   private static let text = Schema.text(example: "a")
   private static let mirror: Schema = fields([
@@ -16,7 +16,9 @@ struct RegistriesChecks {
       "ca_file": text, "cert_file": text, "key_file": text, "insecure_skip_verify": .bool,
     ]),
   ])
-  /// The schemas of the supported sections; `RegistriesFile` rejects any other section except `auths`.
+  /// The schemas of the supported sections.
+  ///
+  /// `RegistriesFile` rejects all other sections except `auths`.
   static let sections: [String: Schema] = ["mirrors": mirror, "configs": config]
 
   private(set) var warnings: [Diagnostic] = []
@@ -25,7 +27,7 @@ struct RegistriesChecks {
     .fields(schemas.map { .optional($0.key, $0.value, "") })
   }
 
-  /// Checks the registries, and the k3s settings of the nodes that get them.
+  /// Checks `k3s.registries` and the nodes' `private-registry` settings.
   init(_ registries: Mapping, settings: [Mapping]) {
     for section in registries.entries { check(section) }
     for path in settings.compactMap({ $0["private-registry"] }).uniqued()

@@ -1,7 +1,7 @@
 internal import HelixModel
 import HelixSpec
 
-/// The `rollout:` section of cluster.yaml, formerly `turns:`: its schema, spec and checks.
+/// The schema, parser and checks for the `rollout` section of cluster.yaml, formerly named `turns`.
 enum RolloutDocument {
   static let schema = Schema.fields([
     watch,
@@ -17,7 +17,7 @@ enum RolloutDocument {
         + " and must be idempotent. A hook that fails stops the rollout."),
   ])
 
-  /// The schema of `turns:`, which has the hooks next to `watch`.
+  /// The schema of the deprecated `turns` section, in which hooks are not nested under `hooks`.
   static let deprecatedSchema = Schema.fields([watch] + hooks)
 
   /// The default timeout of a check, in seconds.
@@ -79,7 +79,7 @@ enum RolloutDocument {
     return .either(.list(of: command), command)
   }
 
-  /// Returns the rollout settings of cluster.yaml, under either name.
+  /// Reads the `rollout` section, or its alias `turns`.
   static func spec(_ top: Fields, in hosts: Inventory) -> RolloutSpec {
     var spec = RolloutSpec()
     spec.watch = (top.fields("rollout") ?? top.fields("turns"))?.seconds("watch") ?? spec.watch
@@ -112,7 +112,7 @@ enum RolloutDocument {
       guard let fields = Fields(node) else { return command }
       command.place = fields.text("on").flatMap { .init(rawValue: $0.value) } ?? command.place
       command.timeout = fields.seconds("timeout") ?? command.timeout
-      // Bad patterns were reported by `problems`.
+      // Ignore invalid patterns here, because `problems` reports them.
       if let pattern = try? HostPattern(joining: fields.texts("hosts")) {
         command.hosts = (try? pattern.select(from: hosts)).map { Set($0) }
       }
@@ -168,7 +168,7 @@ enum RolloutDocument {
       }
   }
 
-  /// Returns the error for a host pattern that is invalid or matches no host; its command would never run.
+  /// Returns an error if a command would never run because its host pattern is invalid or matches no host.
   private static func patternProblem(
     _ command: YAMLNode, of noun: String, in hosts: Inventory
   ) -> Diagnostic? {

@@ -8,7 +8,7 @@ package indirect enum Schema: Sendable {
   case enumeration([String])
   case integer(ClosedRange<Int>)
   case bool
-  /// Seconds, as `300`, `90s`, `5m` or `1h30m`.
+  /// A duration, such as `300` (seconds), `90s`, `5m` or `1h30m`.
   case duration
   /// A duration that may also be zero.
   case durationOrZero
@@ -21,7 +21,9 @@ package indirect enum Schema: Sendable {
   case mapping(of: Schema)
   /// A mapping whose keys are validated elsewhere.
   case open
-  /// Two alternatives, tried in order; if neither matches, errors refer to the second.
+  /// Either of two schemas, tried in order.
+  ///
+  /// If neither matches, the errors are reported against the second schema.
   case either(Schema, Schema)
 
   /// One key of a mapping.
@@ -31,11 +33,13 @@ package indirect enum Schema: Sendable {
     package var isRequired: Bool
     /// The description in the JSON Schema and the reference pages.
     ///
-    /// For a required key, it starts with a noun phrase ("The …"), which errors quote as `subject`.
+    /// The description of a required key must start with a noun phrase ("The …"), because error messages quote it.
     package var meaning: String
-    /// The value that applies if the key is absent; nil if there is none or it depends on other keys.
+    /// The default value, or nil if the key has no fixed default.
     var defaultValue: Value?
-    /// Whether the key is an old name that still works but is never suggested.
+    /// Whether the key is deprecated.
+    ///
+    /// A deprecated key still works, but is never suggested as a correction.
     package var isDeprecated = false
 
     package static func required(_ key: String, _ schema: Schema, _ meaning: String) -> Field {

@@ -1,7 +1,7 @@
 internal import HelixModel
 import HelixSpec
 
-/// Converts a YAML document to a Secret whose values are secret references, without decrypting it.
+/// Converts a YAML document to a Secret, using secret references instead of decrypting the values.
 struct SecretDocument {
   /// The source of a document, which determines the suggested fix for its errors.
   enum Origin {
@@ -13,14 +13,16 @@ struct SecretDocument {
 
   let top: Fields
   let origin: Origin
-  /// The secret names by ciphertext.
+  /// Maps each ciphertext to its secret name.
   let names: [String: SecretName]
 
   /// The location of `kind`, used for all diagnostics so that they never quote a line with a secret value.
   private var location: SourceLocation { top["kind"]?.location ?? top.location }
   private var file: String { shellQuoted(location.file) }
 
-  /// A warning for the last-applied annotation, which repeats the values and which the usual SOPS rule skips.
+  /// A warning if the Secret has kubectl's last-applied annotation.
+  ///
+  /// The annotation contains a copy of the values, and the usual SOPS rule does not encrypt annotations.
   var warnings: [Diagnostic] {
     guard top.fields("metadata")?.fields("annotations")?[Self.lastApplied] != nil else { return [] }
     return [
@@ -32,7 +34,7 @@ struct SecretDocument {
     ]
   }
 
-  /// Rejects a document of any kind whose identity or metadata is encrypted.
+  /// Throws if the document's apiVersion, kind, type or metadata is encrypted, even if it is not a Secret.
   func requireReadableMetadata() throws(Diagnostic) {
     let metadata = ["name", "namespace", "labels", "annotations"].map {
       top.fields("metadata")?[$0]
@@ -44,7 +46,8 @@ struct SecretDocument {
     let commands =
       origin == .kustomization
       ? "" : ": helix-infra secrets decrypt -i \(file) && helix-infra secrets encrypt -i \(file)"
-    // Adding the setting to a shared rule would leave files such as the cluster token unencrypted.
+    // Suggest a separate rule. Adding `encrypted_regex` to a shared rule would leave other files, such as the cluster
+    // token, unencrypted.
     throw Diagnostic(
       "the kind, type or metadata of this object is encrypted",
       reason: "only the values of a Secret may be encrypted, which takes a separate creation rule"

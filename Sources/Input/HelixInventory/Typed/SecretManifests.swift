@@ -1,7 +1,7 @@
 internal import HelixModel
 import HelixSpec
 
-/// Reads the files of `secrets.bootstrap.secrets`.
+/// Reads the Secret manifests listed under `secrets.bootstrap.secrets` in cluster.yaml.
 struct SecretManifests {
   private let reader: any SourceReader
   private(set) var problems: [Diagnostic] = []
@@ -73,7 +73,7 @@ struct SecretManifests {
 }
 
 extension SecretManifests {
-  /// Reports Secrets that are declared twice, or in the upgrade controller's manifests.
+  /// Reports Secrets that are declared twice or that appear in the upgrade controller's manifests.
   static func misplaced(in cluster: ClusterSpec) -> [Diagnostic] {
     var problems: [Diagnostic] = []
     let bootstrap = cluster.secrets?.bootstrap?.allSecrets ?? []
@@ -99,7 +99,7 @@ extension SecretManifests {
     return problems
   }
 
-  /// Suggests `manifests` in the errors for a `bootstrap` section that only lists Secrets.
+  /// If `bootstrap` has only a `secrets` key, extends its errors with a suggestion to use `manifests` instead.
   static func suggestManifests(in problems: inout [Diagnostic], of cluster: YAMLNode) {
     guard let bootstrap = Fields(cluster)?.fields("secrets")?.fields("bootstrap"),
       bootstrap.mapping.keys == ["secrets"]

@@ -99,7 +99,9 @@ struct TypedDocuments {
     }
   }
 
-  /// Returns the `helix_cluster` variable, with which another site's hosts file overrides cluster.yaml.
+  /// Returns the `helix_cluster` variable.
+  ///
+  /// The hosts file of another site uses this variable to override settings in cluster.yaml.
   private mutating func clusterOverrides(_ hosts: [Host]) -> YAMLNode? {
     let name = "helix_cluster"
     let entries = hosts.compactMap { $0.variables.entry(name) }
@@ -138,7 +140,7 @@ struct TypedDocuments {
     return nil
   }
 
-  /// Warnings for the typed files next to an inventory source other than the first.
+  /// A warning for each typed file that is ignored because it is outside the first inventory source's directory.
   private var ignoredDocuments: [Diagnostic] {
     inventorySource.variableFolders.filter { $0 != folder }
       .flatMap { other in Self.names.map { "\(other)/\($0)" } }.filter(reader.exists).map {
@@ -150,7 +152,9 @@ struct TypedDocuments {
       }
   }
 
-  /// Detects a playbook, since an inventory in the repository root may be next to a playbook named cluster.yml.
+  /// Returns whether a file is a playbook.
+  ///
+  /// An inventory in the repository root may share its directory with a playbook named cluster.yml.
   private func isPlaybook(_ path: String) -> Bool {
     guard let text = try? reader.text(of: path) else { return false }
     return (try? YAMLReader.readOne(text, file: path))?.list != nil

@@ -1,6 +1,6 @@
 internal import HelixModel
 
-/// Checks of the `upgrade` section that its schema cannot express.
+/// Validation rules for the `upgrade` section that the schema cannot express.
 struct UpgradeChecks {
   private let upgrade: Fields
   private let wanted: Located<K3sVersion>?
@@ -130,7 +130,7 @@ struct UpgradeChecks {
         remedy: "set concurrency: \(spare)", at: place))
   }
 
-  /// Rejects `prepare` for servers, whose Jobs would deadlock waiting for the server upgrade.
+  /// Rejects `prepare` for servers, because a server's upgrade Job would wait for itself.
   private mutating func refusePrepare(_ plan: Fields) {
     guard !usesSSHStrategy, let entry = plan.entry("prepare") else { return }
     problems.append(

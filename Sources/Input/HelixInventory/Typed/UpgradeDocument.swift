@@ -3,7 +3,9 @@ import HelixSpec
 
 /// The schema and parser of the `upgrade` section of cluster.yaml.
 enum UpgradeDocument {
-  /// The default system-upgrade-controller version, against which its behavior was verified.
+  /// The default version of system-upgrade-controller.
+  ///
+  /// The controller's behavior was verified against this version.
   static let controllerVersion = "v0.13.4"
 
   private static let defaultPlan = UpgradeSpec.PlanSpec(location: SourceLocation(file: ""))

@@ -123,7 +123,9 @@ struct CallParser {
     }
   }
 
-  /// Reads a file with a constant path immediately, so that its errors are reported even if no host matches.
+  /// Loads a source file whose path is constant.
+  ///
+  /// The file is loaded during parsing, so that its errors are reported even if no host matches.
   private func file(_ entry: Mapping.Entry, rendered: Bool) -> ModuleCall.Content? {
     let place = entry.value.location
     guard let path = entry.value.text else {

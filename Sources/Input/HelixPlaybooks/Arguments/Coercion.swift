@@ -14,7 +14,8 @@ struct Coercion {
 
   /// Whether Ansible treats the value like a missing argument.
   ///
-  /// An empty mode is a symbolic mode without operations. The copy action takes a null `force` as false.
+  /// An empty mode counts as omitted, because it is a symbolic mode with no operations. A null `force` does not
+  /// count, because Ansible's copy action treats it as false.
   func isOmitted(_ node: YAMLNode) -> Bool {
     node.value == .null && parameter.name != "force" || node.text == TaskScope.omitPlaceholder
       || parameter.type == .mode && node.text == ""
@@ -96,7 +97,9 @@ struct Coercion {
     }
   }
 
-  /// Ansible expands `$NAME` and `${NAME}` in paths (`check_type_path` in module_utils/common/validation.py).
+  /// Returns a path argument, or delegates the play to Ansible if the path contains `$NAME` or `${NAME}`.
+  ///
+  /// Ansible expands environment variables in paths (`check_type_path` in module_utils/common/validation.py).
   private func path(of node: YAMLNode) throws(Diagnostic) -> String {
     let path = try text(of: node)
     let scalars = path.unicodeScalars
@@ -162,7 +165,9 @@ struct Coercion {
 }
 
 extension Coercion {
-  /// Delegates a value that contains `omit`; Ansible removes such elements from lists and mappings.
+  /// Delegates the play to Ansible if `omit` is nested inside a value.
+  ///
+  /// Only Ansible can remove omitted elements from lists and mappings.
   static func rejectNestedOmit(in value: Value, at place: SourceLocation) throws(Diagnostic) {
     guard containsOmit(value) else { return }
     throw Diagnostic(
@@ -236,8 +241,8 @@ enum FileMode {
 
   /// Returns whether an integer is probably an octal mode that lacks its leading zero, such as 644.
   ///
-  /// A variable's source text is not available, so this detects implausible results: decimal 644 is 01204, and 400
-  /// is 0620. Plausible values are accepted, such as 1023, which is 01777.
+  /// A variable's source text is not available, so this method checks whether the resulting mode is plausible.
+  /// Decimal 644 (octal 01204) and 400 (octal 0620) are implausible, whereas 1023 (octal 01777) is accepted.
   private static func lacksLeadingZero(_ number: Int) -> Bool {
     let (owner, group, others) = (number >> 6 & 7, number >> 3 & 7, number & 7)
     let isUsual = owner & 4 != 0 && group & ~owner == 0 && others & ~group == 0

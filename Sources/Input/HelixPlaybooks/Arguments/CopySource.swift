@@ -31,7 +31,8 @@ struct CopySource {
     var shared = task
     shared.arguments = Mapping(arguments.entries.filter { $0.key != "directory_mode" })
     if isFolder || destination.hasSuffix("/") {
-      // As with Ansible, missing parents get the task's owner. The default mode is the one that mkdir sets.
+      // Always set `directory_mode`, so that new parent directories get the task's owner, as in Ansible. The fallback
+      // keeps mkdir's default mode.
       shared.arguments.set("directory_mode", mode?.value ?? .text("u+rwx"), at: place)
     } else {
       shared.sourceName = items.first?.name

@@ -113,7 +113,7 @@ struct ModuleCall {
   ) throws(Diagnostic) -> YAMLNode {
     let result = try renderer.render(template, in: scope.forFiles)
     try Coercion.rejectNestedOmit(in: result.value, at: place)
-    // Ansible writes an empty file for a template whose only result is none.
+    // If the template evaluates to `none`, write an empty file, as Ansible does.
     if result.value == .null { return YAMLNode(.text(""), at: place) }
     if case .sensitive = result.value { return YAMLNode(result.value, at: place) }
     guard let text = result.value.written else {

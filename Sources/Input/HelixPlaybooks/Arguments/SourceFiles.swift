@@ -18,7 +18,7 @@ final class SourceFiles {
     return text
   }
 
-  /// Reads all files that Ansible might use with a playbook, so that changing one invalidates a saved plan.
+  /// Reads every file that Ansible might use with a playbook, so that a saved plan can detect changes to the files.
   func trackFiles(beside folder: String) {
     let folder = folder.isEmpty ? "." : folder
     let plays = names(in: folder).filter { $0.hasSuffix(".yaml") || $0.hasSuffix(".yml") }
@@ -55,7 +55,7 @@ final class SourceFiles {
             return CopySource(
               items: try contents(of: candidate, as: name, at: place), isFolder: true)
           } catch {
-            // Ansible copies dangling and circular symlinks as symlinks.
+            // Delegate the play on a read error, because Ansible can copy dangling and circular symlinks as links.
             throw error.delegated()
           }
         }
@@ -79,7 +79,7 @@ final class SourceFiles {
         remedy: "remove that link; at most \(Self.maxDepth) directory levels are copied")
     }
     var items: [CopySource.Item] = []
-    // Ansible creates the top directory only as a parent, and leaves an existing one unchanged (`_walk_dirs`).
+    // Omit the top directory. Ansible creates it only as a parent, and never changes it if it exists (`_walk_dirs`).
     if depth > 0 { items.append(.init(name: String(name.dropLast()), content: .folder)) }
     for entry in try reader.names(in: folder) ?? [] {
       let path = FilePath.joined(folder, entry)
@@ -116,7 +116,7 @@ final class SourceFiles {
   ) throws(Diagnostics) -> Template {
     let file: (path: String, text: String)
     do { file = try findFile(path, in: "templates", beside: folder, at: place) } catch {
-      // Ansible also renders templates that are not valid UTF-8.
+      // Delegate the play if the file is readable, because Ansible can render templates that are not valid UTF-8.
       let isReadable = candidates(path, in: "templates", beside: folder)
         .contains { (try? reader.bytes(of: $0)) != nil }
       throw Diagnostics(isReadable ? error.delegated() : error)
@@ -161,7 +161,7 @@ final class SourceFiles {
     let inSubfolder = FilePath.joined(folder, "\(subfolder)/\(path)")
     let beside = FilePath.joined(folder, path)
     var candidates = path.hasPrefix("/") ? [path] : [inSubfolder, beside]
-    // `playbook_dir` can be relative, so a path that starts with it is also tried unchanged.
+    // If the path already starts with `playbook_dir`, which can be relative, also try the path unchanged.
     if !folder.isEmpty, path.hasPrefix("\(folder)/") { candidates.append(path) }
     return candidates
   }

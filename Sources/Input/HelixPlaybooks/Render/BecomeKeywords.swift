@@ -5,10 +5,12 @@ internal import HelixTemplates
 /// The `become` and `become_user` keywords of a play or task.
 struct BecomeKeywords {
   var become: Bool?
-  /// Whether `become_user` is set; a native play supports only root.
+  /// Whether `become_user` is set.
+  ///
+  /// The value is not stored, because native plays support only `root`.
   var hasBecomeUser: Bool
 
-  /// Returns a task's keywords with the defaults of its play.
+  /// Returns the task's keywords, inheriting unset values from the play.
   func inheriting(_ play: BecomeKeywords) -> BecomeKeywords {
     BecomeKeywords(
       become: become ?? play.become, hasBecomeUser: hasBecomeUser || play.hasBecomeUser)
@@ -17,7 +19,7 @@ struct BecomeKeywords {
   /// Returns the user that Ansible would run a task as.
   ///
   /// Variables override keywords, which override ansible.cfg and the environment (Ansible's "Controlling how Ansible
-  /// behaves: precedence rules"). The connection has the result of the inventory, `-e` and the configuration.
+  /// behaves: precedence rules"). The host's `connection` already reflects the inventory, `-e` and ansible.cfg.
   func user(in scope: TaskScope, _ renderer: Renderer) throws(Diagnostic) -> Become {
     guard try isEnabled(in: scope, renderer) else {
       return scope.host.host.connection.user == "root" ? .root : .never
@@ -47,7 +49,7 @@ struct BecomeKeywords {
 }
 
 extension TaskScope {
-  /// Returns a rendered variable that the task or its play defines, unless `-e` overrides it.
+  /// Renders a variable defined by the task or its play; returns nil if the variable is undefined or `-e` sets it.
   fileprivate func playbookVariable(
     _ name: String, _ renderer: Renderer
   ) throws(Diagnostic) -> YAMLNode? {

@@ -74,7 +74,9 @@ struct TaskScope: VariableScope {
     return scope
   }
 
-  /// An identity distinct from the host's `hostvars` scope, which lacks play and task variables.
+  /// The identifier of this scope.
+  ///
+  /// It must differ from the identifier of the host's `hostvars` scope, which has no play or task variables.
   var identity: String { "task on \(host.identity)" }
 
   var sharedNames: Set<String> { loopVariable == nil ? ["groups"] : [] }

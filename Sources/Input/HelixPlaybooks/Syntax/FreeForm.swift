@@ -13,7 +13,7 @@ package struct FreeForm {
   private let text: String
   private let scalars: [Unicode.Scalar]
   private let sources: any SourceReader
-  /// The term for an entry and the suggested alternative syntax, for error messages.
+  /// Wording for error messages: the name of an entry, such as "argument", and an alternative syntax to suggest.
   private let (noun, otherForm): (String, String)
 
   package init(

@@ -2,7 +2,7 @@ internal import HelixModel
 import HelixSpec
 internal import HelixTemplates
 
-/// Checks one play's keys and parses it.
+/// Validates and parses one play.
 struct PlayParser {
   private let entry: PlayEntry
   private let context: PlaybookContext
@@ -120,7 +120,7 @@ struct PlayParser {
   }
 }
 
-/// A play as written, checked as far as it can be without knowing its hosts.
+/// A parsed play that has passed all host-independent checks.
 struct PlaySyntax {
   var name: TemplatedNode?
   var hosts: YAMLNode

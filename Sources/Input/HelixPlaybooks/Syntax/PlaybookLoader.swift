@@ -6,7 +6,7 @@ internal import HelixYAML
 struct PlayEntry {
   /// The diagnostic for an import condition that only Ansible can evaluate.
   var condition: Diagnostic?
-  /// Whether the entry is, or follows, an import that only Ansible can resolve.
+  /// Whether the entry comes at or after an import that only Ansible can resolve.
   var followsUnresolvedImport = false
   var mapping: Mapping
   var location: SourceLocation
@@ -37,7 +37,9 @@ struct PlaybookLoader {
   /// The stack of importing files, used to detect cycles.
   private var chain: [String] = []
   private var count = 0
-  /// The first import that only Ansible can resolve; the indexes of later plays are unknown.
+  /// The first import that only Ansible can resolve.
+  ///
+  /// The indexes of all plays after this import are unknown.
   private var unresolvedImport: Diagnostic?
 
   init(_ context: PlaybookContext) { self.context = context }

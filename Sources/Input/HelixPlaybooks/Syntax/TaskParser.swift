@@ -2,7 +2,7 @@ internal import HelixModel
 import HelixSpec
 internal import HelixTemplates
 
-/// Checks one task's keys and parses it.
+/// Validates and parses one task.
 struct TaskParser {
   private let mapping: Mapping
   private let location: SourceLocation
@@ -90,7 +90,7 @@ struct TaskParser {
     let modules = context.catalogue.modules.flatMap(\.names)
     let keys = PlaybookKeywords.task.supported.union(PlaybookKeywords.task.others)
     let nearest = nearestName(to: entry.key, among: modules + keys)
-    // A very close match is a typo, because no collection module has such a similar short name.
+    // Treat a very close match as a typo. No real collection module has a short name that close to a known name.
     let near =
       entry.key.contains(".")
       ? nil

@@ -1,4 +1,4 @@
-/// Well-known Ansible modules that native plays do not support, grouped by the reason to report.
+/// Well-known Ansible modules without native support, grouped by the reason they are unsupported.
 enum UnsupportedModules {
   /// Modules that run an action instead of declaring a state.
   private static let actions: Set<String> = [
@@ -94,7 +94,7 @@ enum UnsupportedArguments {
     ],
   ]
 
-  /// Returns whether an argument that native plays require is optional in Ansible.
+  /// Returns whether an argument is optional in Ansible but required in native plays.
   static func isOptional(_ argument: String, _ module: String) -> Bool {
     short(module) == "mount" && argument == "fstype"
   }
@@ -109,7 +109,9 @@ enum UnsupportedArguments {
     names[short(module)]?.contains(argument) == true
   }
 
-  /// Returns whether a value is valid only in Ansible; any `fstype` qualifies, as there are too many to list.
+  /// Returns whether an argument's value is supported only by Ansible.
+  ///
+  /// Every `fstype` value is assumed to be valid in Ansible, because there are too many to list.
   static func has(_ value: String, in argument: String, of module: String) -> Bool {
     values[short(module)]?[argument]?.contains(value) == true || argument == "fstype"
   }

@@ -31,28 +31,28 @@ package struct AWSSpec: Sendable {
     /// The bucket that holds Velero's backups.
     package var veleroBucket: Located<String>?
     package var platform: Platform
-    /// The Kubernetes minor version of an EKS target; nil means that of the cluster's k3s.
+    /// The Kubernetes minor version of an EKS target; nil means the cluster's k3s version.
     package var version: Located<String>?
     /// The maximum age of the newest snapshot, in seconds; nil for no limit.
     package var recoveryPoint: Int?
     /// The disk size of each machine, in GiB.
     package var diskSize = Target.defaultDiskSize
-    /// An existing network; nil creates one for the target.
+    /// The existing network to use; if nil, a new network is created for the target.
     package var network: Network?
     /// TCP ports that are open to the internet.
     package var ports = Target.defaultPorts
     /// Local commands that must succeed before traffic is switched to the target.
     package var checks: [Located<String>] = []
     package var dns: DNSRecord?
-    /// The `namespace/name` of deployments that a drill does not start, in addition to the built-in list.
+    /// The Deployments to keep stopped during a drill, as `namespace/name`, in addition to the built-in list.
     package var stoppedInDrills: [Located<String>] = []
     /// The restore settings for node-bound volumes; nil if their data does not move with the cluster.
     package var restore: Restore?
-    /// The limits of the elastic group; nil if there is none.
+    /// The minimum and maximum size of the elastic agent group; nil if autoscaling is disabled.
     package var autoscale: ClosedRange<Int>?
     /// The files and directories that are applied to an EKS target before the restore.
     package var manifests: [String] = []
-    /// The storage classes of the primary site that an EKS target provides with EBS.
+    /// The primary site's storage classes to map to EBS on an EKS target.
     package var storageClasses = Target.defaultStorageClasses
     /// The services of an ECS target.
     package var services: [Service] = []
@@ -97,14 +97,14 @@ package struct AWSSpec: Sendable {
     case command(String)
   }
 
-  /// The restore of node-bound volumes after a move.
+  /// The settings for restoring node-bound volumes after the cluster moves to another site.
   package struct Restore: Sendable, Hashable {
     package static let defaultVeleroNamespace = "velero"
 
     package enum Method: Sendable, Hashable {
       /// The backups of a Velero Schedule.
       case velero(schedule: String, namespace: String)
-      /// Local commands that restore a backup and take one.
+      /// Local commands for restoring and creating backups.
       case commands(restore: String, backup: String)
     }
 
@@ -132,7 +132,7 @@ package struct AWSSpec: Sendable {
     package var name: String
     package var image: String
     package var port: Int?
-    /// The port of the load balancer; nil for the container's.
+    /// The load balancer's port; nil uses the container's port.
     package var publicPort: Int?
     /// The number of tasks during a failover.
     package var count = Service.defaultCount
@@ -141,7 +141,7 @@ package struct AWSSpec: Sendable {
     /// The memory allocation, in MiB.
     package var memory = Service.defaultMemory
     package var environment: [String: String] = [:]
-    /// The ARN of the secret or parameter with each variable's value.
+    /// Maps each environment variable to the ARN of the secret or parameter that holds its value.
     package var secrets: [String: String] = [:]
 
     package init(name: String, image: String, port: Int?) {
@@ -151,18 +151,20 @@ package struct AWSSpec: Sendable {
     }
   }
 
-  /// The format version; 2 requires a helix-infra that maintains the cluster record.
+  /// The format version of aws.yaml.
+  ///
+  /// Only helix-infra versions that maintain the cluster record accept format version 2.
   package var version = 1
   package var targets: [Target]
-  /// The account that may be changed; nil means whichever the credentials belong to.
+  /// The only AWS account that helix-infra may change; nil allows any account.
   package var account: Located<String>?
   /// The region of resources that belong to no target.
   package var region: Located<String>?
   /// Public SSH keys that may log in to the machines.
   package var authorizedKeys: [String] = []
-  /// Networks that reach SSH and the Kubernetes API.
+  /// The networks allowed to access SSH and the Kubernetes API.
   package var allowedNetworks: [String] = []
-  /// Buckets that a separate stack creates and retains.
+  /// The S3 buckets created and retained by a separate CloudFormation stack.
   package var buckets: [Located<String>] = []
 
   package init(targets: [Target], account: Located<String>? = nil) {
@@ -172,7 +174,7 @@ package struct AWSSpec: Sendable {
 }
 
 extension AWSSpec {
-  /// Converts a name to a logical ID of CloudFormation: letters and digits, with each word capitalized.
+  /// Converts a name to a CloudFormation logical ID: letters and digits, with each word capitalized.
   package static func logicalID(of name: String) -> String {
     name.split { !$0.isASCII || !($0.isLetter || $0.isNumber) }
       .map { $0.prefix(1).uppercased() + $0.dropFirst() }.joined()

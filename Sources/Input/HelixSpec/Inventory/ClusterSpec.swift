@@ -4,7 +4,7 @@ package import HelixModel
 package struct ClusterSpec: Sendable {
   package var name: Located<String>
   package var k3s: K3sSpec
-  /// The playbook that runs when the command line names none.
+  /// The playbook to run if none is given on the command line.
   package var playbook: Located<String>?
   package var kubeconfig: KubeconfigSpec?
   package var upgrade: UpgradeSpec?
@@ -30,10 +30,10 @@ package struct K3sSpec: Sendable {
   package var agents: [HostName]
   /// Registration address: virtual IP, DNS name or load balancer.
   package var endpoint: Located<String>?
-  /// Whether the endpoint is a virtual IP that the servers hold themselves.
+  /// Whether the endpoint is a virtual IP managed by the servers.
   package var usesVirtualIP = false
   package var token: Located<SecretName>
-  /// Every node's config.yaml.
+  /// The config.yaml settings for all nodes.
   package var config = Mapping()
   /// Overrides of `config` on servers.
   package var serverConfig = Mapping()
@@ -42,7 +42,9 @@ package struct K3sSpec: Sendable {
   /// The `k3s_config` variable of each node that has one, with its templates rendered.
   package var hostConfig: [HostName: Mapping] = [:]
   package var artifacts = ArtifactOrigin.releases
-  /// Image archives for every node, in addition to those of k3s; nil if nodes get none.
+  /// The image archives to copy to every node along with the k3s air-gap images.
+  ///
+  /// If nil, no images are copied.
   package var images: [String]?
   /// The contents of every node's registries.yaml; nil if the file is not managed.
   package var registries: Located<Mapping>?
@@ -79,9 +81,9 @@ extension K3sSpec {
     (hostConfig[host]?["node-name"]?.scalarText ?? host.rawValue).lowercased()
   }
 
-  /// Returns the node name that a command-line argument, a host name or a node name, refers to.
+  /// Resolves a command-line argument to a node name.
   ///
-  /// Validation ensures that no name refers to two hosts.
+  /// The argument can be a host name or a node name. Validation ensures that no name refers to two hosts.
   package func nodeName(forArgument argument: String) -> String {
     let name = argument.lowercased()
     return hostConfig.keys.first { $0.rawValue.lowercased() == name }.map(nodeName(of:)) ?? name
@@ -175,7 +177,9 @@ package struct SecretsSpec: Sendable {
 
 /// The Secrets that the cluster needs so that Flux can decrypt manifests.
 package struct BootstrapSpec: Sendable {
-  /// The namespace of the Secret with the identities; Flux looks in the Kustomization's own.
+  /// The namespace of the Secret that stores the age identities.
+  ///
+  /// Flux looks for this Secret in the namespace of the Kustomization.
   package var namespace: Located<String>
   package var name: Located<String>
   /// Secrets from the repository that must exist before Flux is installed.
@@ -189,7 +193,7 @@ package struct BootstrapSpec: Sendable {
     self.manifests = manifests
   }
 
-  /// The Secret for the identities, without its data, followed by `manifests`.
+  /// All bootstrap Secrets: the age identity Secret (without data), followed by `manifests`.
   package var allSecrets: [SecretManifest] {
     let identities = SecretManifest(
       namespace: namespace.value, name: name.value, data: [], location: name.location)

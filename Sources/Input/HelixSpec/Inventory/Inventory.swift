@@ -12,20 +12,21 @@ package struct Inventory: Sendable {
   package var cluster: ClusterSpec?
   package var linode: LinodeSpec?
   package var aws: AWSSpec?
-  /// The autoscaler binary that servers get for Linode pools; nil if this machine has none.
+  /// The Linode autoscaler binary to upload to servers; nil if it is not available on this machine.
   package var autoscaler: LocalProgram?
   /// Nodes that the operator has marked as permanently lost; they are removed from `hosts`.
   package private(set) var lost = LostNodes()
   package var warnings: [Diagnostic]
   /// The store for values that ansible-vault has encrypted; nil if the inventory was built in memory.
   package var vaultedValues: (any SecretStore)?
-  /// The failover target that the hosts belong to, from its hosts file; nil for the primary site and for a drill.
+  /// The name of the failover target, read from the hosts file; nil for the primary site and for a drill.
   package var target: String? {
     hosts.lazy.compactMap { $0.variables["helix_place"]?.text }.first { $0 != "home" }
   }
 
-  /// The `k3s.environment` of these hosts; nil if it is empty, and on the machines of a failover or a drill, which
-  /// cannot reach the proxy of the primary site.
+  /// The `k3s.environment` variables for these hosts, or nil if there are none.
+  ///
+  /// The value is also nil for failover and drill hosts, because they cannot reach the primary site's proxy.
   package var k3sEnvironment: Located<Mapping>? {
     guard let environment = cluster?.k3s.environment, !environment.value.isEmpty,
       hosts.allSatisfy({ $0.variables["helix_place"] == nil })

@@ -15,7 +15,7 @@ package struct LinodeSpec: Sendable {
     package var maximum: Int
     package var labels: [String: String]
     package var taints: [String]
-    /// The user's own cloud-init user data, which a machine runs before it joins.
+    /// Custom cloud-init user data, which runs before the machine joins the cluster.
     package var userData: Located<TemplateText>?
 
     package init(

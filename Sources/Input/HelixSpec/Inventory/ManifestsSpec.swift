@@ -1,10 +1,14 @@
 package import HelixModel
 
-/// Options for helix-infra in a manifest's annotations; these are not applied.
+/// The helix-infra options set in a manifest's annotations.
+///
+/// These annotations are not applied to the cluster.
 package struct ManifestOptions: Hashable, Sendable {
-  /// All supported annotations; any other with the prefix would be silently ignored.
+  /// The names of all supported annotations.
+  ///
+  /// Other `helix.infra/` annotations are rejected, because they would silently have no effect.
   package static let annotations = [waitKey, timeoutKey, forceKey]
-  /// The prefix of all these annotations.
+  /// The prefix of helix-infra's annotations.
   package static let prefix = "helix.infra/"
 
   private static let waitKey = "\(prefix)wait"
@@ -77,7 +81,9 @@ package struct ManifestObject: Hashable, Sendable {
   package var name: String
   /// The whole object, including `apiVersion` and `kind`.
   package var body: Mapping
-  /// The content of a Secret, whose `body` has no values.
+  /// The content of the object if it is a Secret.
+  ///
+  /// A Secret's values are stored here instead of in `body`.
   package var secret: SecretManifest?
   /// The location of the manifest, or of the setting that generated the object.
   package var location: SourceLocation
@@ -121,7 +127,7 @@ package struct ManifestsSpec: Sendable {
   package var phases: [ManifestPhase]
   /// Whether previously applied objects are deleted when they are removed from the files.
   package var prune: Bool
-  /// The errors of directories that could not be built.
+  /// The errors from building kustomization directories.
   package var buildErrors: [Diagnostic] = []
   package var location: SourceLocation
 
@@ -137,12 +143,14 @@ package struct ManifestsSpec: Sendable {
 
 /// Objects that are applied together.
 package struct ManifestPhase: Sendable, Hashable {
-  /// The name; nil if there is only one phase, whose readiness nothing waits for.
+  /// The name of the phase.
+  ///
+  /// The name is nil for the single implicit phase, which has no phase-level readiness wait.
   package var name: String?
   package var objects: [ManifestObject]
   /// Additional readiness checks.
   package var checks: [ReadyCheck] = []
-  /// Whether the objects are no longer managed once they are ready.
+  /// Whether to stop managing the objects once they are ready.
   package var isAppliedOnce = false
   /// Seconds until the phase counts as failed.
   package var timeout = 600
@@ -180,7 +188,7 @@ package enum KindScope: Sendable, Hashable {
     "admissionregistration.k8s.io/ValidatingAdmissionPolicyBinding",
   ]
 
-  /// Groups in which all other kinds are namespaced.
+  /// The API groups whose kinds are namespaced unless listed in `clusterScopedKinds`.
   private static let knownGroups: Set<String> = [
     "", "apps", "autoscaling", "batch", "coordination.k8s.io", "discovery.k8s.io",
     "events.k8s.io", "helm.cattle.io", "k3s.cattle.io", "networking.k8s.io", "policy",

@@ -10,7 +10,7 @@ package struct UpgradeSpec: Sendable, Hashable {
     case ssh
   }
 
-  /// The strategy of an `upgrade:` section that names none.
+  /// The strategy to use if the `upgrade:` section does not specify one.
   package static let defaultStrategy = Strategy.controller
 
   package var strategy: Strategy
@@ -61,7 +61,7 @@ extension UpgradeSpec {
     }
   }
 
-  /// The upgrade settings for one node role, which both strategies use.
+  /// The upgrade settings for servers or for agents, used by both upgrade strategies.
   package struct PlanSpec: Sendable, Hashable {
     /// The number of nodes that are upgraded at once.
     package var concurrency = 1
@@ -70,12 +70,14 @@ extension UpgradeSpec {
     package var cordon = true
     /// The Kubernetes tolerations of the upgrade pods; nil tolerates the servers' taints.
     package var tolerations: [YAMLNode]?
-    /// Whether no other upgrade may run on a node at the same time.
+    /// Whether to prevent other upgrades from running on a node at the same time.
     package var exclusive = false
     package var window: Window?
     /// The time limit for upgrading one node, in seconds.
     package var deadline: Int?
-    /// The image whose `prepare` waits for the servers; nil means k3s-upgrade's own.
+    /// The image of the `prepare` container, which waits for the servers to be upgraded.
+    ///
+    /// If nil, the k3s-upgrade image is used.
     package var prepare: Located<String>?
     package var location: SourceLocation
 
@@ -91,7 +93,7 @@ extension UpgradeSpec {
     package var timeout: Int
     /// Seconds that a pod may take to terminate; nil uses the pod's own grace period.
     package var gracePeriod: Int?
-    /// Whether to also remove pods that no controller recreates.
+    /// Whether to also delete pods that are not managed by a controller.
     package var force = false
     package var deleteEmptyDirData = true
     package var ignoreDaemonSets = true
@@ -129,7 +131,7 @@ extension UpgradeSpec {
 package struct OSUpdateSpec: Sendable, Hashable {
   /// The reboot policy.
   package enum Reboot: String, Sendable, Hashable, CaseIterable {
-    /// Reboots if the system requires it, or if the update includes a package that will require it.
+    /// Reboots only if the operating system or an updated package requires a reboot.
     case whenRequired = "when-required"
     /// Reboots after every update.
     case always

@@ -1,17 +1,19 @@
-/// The directory in which k3s stores the data of a node, which the `data-dir` setting selects.
+/// The k3s data directory of a node, configured by `data-dir`.
 ///
-/// The kubelet's directory does not depend on it (k3s pkg/agent/config/config.go, `RootDir`).
+/// The kubelet's directory does not depend on this setting (k3s pkg/agent/config/config.go, `RootDir`).
 package struct K3sDataDirectory: Sendable, Hashable {
   package static let key = "data-dir"
   package static let standard = K3sDataDirectory(path: "/var/lib/rancher/k3s")
-  /// The directory as a shell variable, for scripts that are shared by all nodes and source data-dir.sh.
+  /// The directory as a shell variable, for use in scripts shared by all nodes.
+  ///
+  /// A script must source data-dir.sh to define the variable.
   package static let onHost = K3sDataDirectory(path: #""$helix_data""#)
 
   package let path: String
 
   private init(path: String) { self.path = path }
 
-  /// Creates the directory for a value of the setting, without repeated and trailing slashes.
+  /// Normalizes a `data-dir` value by removing repeated and trailing slashes.
   package init(_ setting: String) {
     path =
       (setting.hasPrefix("/") ? "/" : "") + setting.split(separator: "/").joined(separator: "/")
@@ -19,7 +21,8 @@ package struct K3sDataDirectory: Sendable, Hashable {
 
   /// The reason that the path is invalid; nil if it is valid.
   ///
-  /// The kill and uninstall scripts contain the path unquoted, and compare it with the text of /proc/self/mounts.
+  /// The rules are strict because the kill and uninstall scripts use the path unquoted, and compare it literally with
+  /// /proc/self/mounts.
   package var problem: String? {
     guard path.hasPrefix("/") else { return "it must be an absolute path" }
     let names = path.split(separator: "/")
@@ -32,13 +35,15 @@ package struct K3sDataDirectory: Sendable, Hashable {
 
   /// The directory with the cluster's identity, datastore and snapshots.
   package var server: String { "\(path)/server" }
-  /// The token that a server uses, always in the full form.
+  /// The path of the server's token file, which always contains the token in its full format.
   package var serverToken: String { "\(server)/token" }
-  /// A link to the server's token, unless agents have their own (k3s pkg/server/server.go, `printTokens`).
+  /// The path of the agent token file.
+  ///
+  /// Without a separate agent token, this is a symlink to the server token (k3s pkg/server/server.go, `printTokens`).
   package var agentToken: String { "\(server)/agent-token" }
   package var tls: String { "\(server)/tls" }
   package var serverCA: String { "\(tls)/server-ca.crt" }
-  /// The keys with which a server encrypts Secrets.
+  /// The path of the file containing the encryption keys for Secrets.
   package var secretsKey: String { "\(server)/cred/encryption-config.json" }
   package var secretsState: String { "\(server)/cred/encryption-state.json" }
   package var database: String { "\(server)/db" }

@@ -1,4 +1,6 @@
-/// The description of one flag of k3s, which is also a key of its config.yaml.
+/// The metadata of a k3s flag.
+///
+/// Each flag is also a key in the k3s config.yaml.
 package struct K3sFlag: Sendable {
   package enum ValueType: String, Sendable { case flag, text, number, list }
 
@@ -18,16 +20,20 @@ package struct K3sFlag: Sendable {
   package enum Sharing: Sendable {
     /// Different values are an error.
     case required
-    /// Different values are a warning, because released versions accept them.
+    /// Different values cause only a warning, because released versions of helix-infra accept them.
     case expected
-    /// Values may differ. A value that all servers have also applies to failover targets.
+    /// Values may differ between servers.
+    ///
+    /// If all servers have the same value, failover targets use that value too.
     case ifEqual
   }
 
   /// The manual procedure that changes a value in a running cluster.
   package enum Procedure: Sendable {
     case rebuild, networkMigration, reencryption, newPort, tokenRotation
-    /// All servers restart together, so a single server needs no procedure.
+    /// All servers must restart at the same time.
+    ///
+    /// A single-server cluster needs no manual procedure.
     case outage
   }
 
@@ -40,7 +46,7 @@ package struct K3sFlag: Sendable {
     case commaSet
   }
 
-  /// The validation of a value, in addition to its type.
+  /// An additional check to run on the value after its type is validated.
   package enum Check: Sendable {
     case arguments, components, dataDirectory, fileMode, flannelBackend, labels, s3Endpoint,
       schedule, taints
@@ -59,22 +65,25 @@ package struct K3sFlag: Sendable {
   package let alias: String?
   /// The environment variable that k3s uses if the flag is not set otherwise.
   package let variable: String?
-  /// The default of k3s, where helix-infra depends on it; otherwise empty.
+  /// The k3s default value; empty if helix-infra does not need to know the default.
   package let defaultValue: String
   package let secrecy: Secrecy
   package let sharing: Sharing?
-  /// The manual procedure for a value that is fixed once the cluster exists; nil for other flags.
+  /// The manual procedure required to change the value in an existing cluster; nil if none is required.
   package let procedure: Procedure?
   package let form: Form?
   package let check: Check?
   package let refusal: Refusal?
-  /// Whether a node with this flag lacks a component, or has its data where helix-infra does not look for it.
+  /// Whether the flag disables a node component or moves data to a location unknown to helix-infra.
   package let changesLayout: Bool
-  /// Whether k3s hides the flag, and released versions of helix-infra therefore neither imported nor compared it.
+  /// Whether this is a hidden k3s flag.
+  ///
+  /// Released versions of helix-infra did not import or compare hidden flags.
   package let isHidden: Bool
   /// The first patch version that supports the flag, for v1.28 and each following minor version.
   ///
-  /// Nil marks a minor version that never supported it. Minor versions beyond the list support it from patch 0.
+  /// A nil element means that the minor version never supported the flag. Minor versions beyond the end of the list
+  /// support the flag from patch 0.
   let since: [Int?]
   /// The equivalent of `since` for agents, which gained some flags later than servers (k3s ff679fb3a).
   let sinceOnAgents: [Int?]

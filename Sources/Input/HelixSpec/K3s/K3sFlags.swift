@@ -2,7 +2,7 @@ package import HelixModel
 
 /// Looks up the flags of k3s, which are the keys of its config.yaml.
 package enum K3sFlags {
-  /// Returns the flag for a key, with or without the `+` suffix that appends; nil for an unknown one.
+  /// Returns the flag for a config key, ignoring a `+` (append) suffix; nil if the flag is unknown.
   package static subscript(key: String) -> K3sFlag? {
     byName[key.hasSuffix("+") ? String(key.dropLast()) : key]
   }
@@ -14,9 +14,9 @@ package enum K3sFlags {
     all.filter(condition).map(\.name)
   }
 
-  /// The names of flags by their short names.
+  /// Maps each short flag name to the full flag name.
   package static let aliases: [String: String] = names(by: \.alias)
-  /// The names of flags by their environment variables.
+  /// Maps each environment variable to the name of its flag.
   package static let variables: [String: String] = names(by: \.variable)
 
   private static let byName: [String: K3sFlag] = Dictionary(
@@ -26,7 +26,7 @@ package enum K3sFlags {
     Dictionary(uniqueKeysWithValues: all.compactMap { flag in key(flag).map { ($0, flag.name) } })
   }
 
-  /// Returns the first version that supports a listed flag, or nil if the given version already does.
+  /// Returns the next k3s version that supports a known flag, or nil if `release` already supports the flag.
   package static func firstRelease(
     with flag: String, after release: K3sVersion, onAgents: Bool
   ) -> String? {
@@ -39,7 +39,9 @@ package enum K3sFlags {
     return "v1.\(28 + next.offset).\(next.element ?? 0)"
   }
 
-  /// The newest minor version that the table covers; a later one may have more flags.
+  /// The newest k3s minor version covered by the flag table.
+  ///
+  /// Later versions may have additional flags.
   package static let lastMinor = 37
 
   /// The packaged components that `disable` accepts; `gateway-api-crd` came with v1.37.0 (k3s issue 14564).
@@ -50,7 +52,9 @@ package enum K3sFlags {
 
   package static let flannelBackends = ["host-gw", "none", "vxlan", "wireguard-native"]
 
-  /// Returns the common file mode, in octal, whose decimal value is the given text; nil if there is none.
+  /// Converts the decimal form of a common file mode back to octal, such as `420` to `0644`.
+  ///
+  /// Returns nil for any other text.
   package static func mode(convertedTo text: String) -> String? {
     let common = [0o400, 0o440, 0o444, 0o600, 0o640, 0o644, 0o660, 0o664, 0o666]
     return common.first { String($0) == text }.map { "0" + String($0, radix: 8) }

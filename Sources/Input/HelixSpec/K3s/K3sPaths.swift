@@ -1,9 +1,11 @@
-/// The paths that k3s and its official installer use, so that either tool can adopt a node from the other.
+/// The paths of k3s files on a node.
+///
+/// helix-infra uses the same paths as the official installer, so that each tool can adopt the other's nodes.
 package enum K3sPaths {
-  /// The marker that a failover writes, which names the active site.
+  /// The marker file in which a failover records the name of the active site.
   package static let movedMarker = "/etc/rancher/helix-moved"
   package static let binary = "/usr/local/bin/k3s"
-  /// The tokens that the cluster has had since its first rotation, kept to decrypt older snapshots.
+  /// The history of cluster tokens, kept from the first token rotation onward to decrypt older snapshots.
   package static let keptTokens = "/var/lib/helix-infra/k3s-tokens"
   /// The hashes of the cluster's successive CAs, oldest first, recorded since its first CA rotation.
   package static let authorities = "/var/lib/helix-infra/k3s-authorities"
@@ -16,7 +18,7 @@ package enum K3sPaths {
   /// The user's drop-in files, which override the config in the order of their names.
   package static let configDirectory = "/etc/rancher/k3s/config.yaml.d"
   package static let registries = "/etc/rancher/k3s/registries.yaml"
-  /// The variables of `k3s.environment`.
+  /// The environment file that contains the `k3s.environment` variables.
   package static let declaredEnvironment = "/etc/rancher/k3s/helix-infra.env"
   package static let token = "/etc/rancher/k3s/token"
   package static let kubeconfig = "/etc/rancher/k3s/k3s.yaml"
@@ -37,13 +39,16 @@ package enum K3sPaths {
 
   /// Returns whether a path is an environment file to which helix-infra or the k3s installer writes secrets.
   ///
-  /// The installer's file has `K3S_TOKEN`, and its unit is `k3s` or `k3s-NAME` (k3s install.sh, `create_env_file`).
+  /// The installer writes `K3S_TOKEN` to the environment file of a unit named `k3s` or `k3s-NAME`
+  /// (k3s install.sh, `create_env_file`).
   package static func isSecretEnvironment(_ path: String) -> Bool {
     path == declaredEnvironment
       || path.hasPrefix("/etc/systemd/system/k3s") && path.hasSuffix(".service.env")
   }
 
-  /// Returns the drop-in that adds `declaredEnvironment` to a service; it sorts late, because the last value wins.
+  /// Returns the path of the systemd drop-in that adds `declaredEnvironment` to a service.
+  ///
+  /// The name starts with `zz-`, because later drop-ins take precedence.
   package static func environmentDropIn(_ service: String) -> String {
     "/etc/systemd/system/\(service).service.d/zz-helix-infra-environment.conf"
   }

@@ -1,10 +1,12 @@
 import HelixModel
 
-/// The labels that name a node's role, which only the API can set: a kubelet fails to start with one.
+/// The `node-role.kubernetes.io/` labels.
+///
+/// These labels must be set through the API, because the kubelet fails to start if it is configured with them.
 package enum RoleLabel {
   private static let prefix = "node-role.kubernetes.io/"
 
-  /// Returns whether a `key` or `key=value` names a role other than those by which k3s identifies its servers.
+  /// Returns whether a label (`key` or `key=value`) is a role label other than the built-in k3s server roles.
   package static func isCustom(_ label: String) -> Bool {
     let key = String(label.prefix { $0 != "=" })
     return key.hasPrefix(prefix)

@@ -17,7 +17,7 @@ package struct ModuleSpec: Sendable, Hashable {
     case any
     /// A file next to the playbook, optionally rendered as a template.
     ///
-    /// Resource types never see it: text arrives as the argument `content`, and binary data as `TaskCall.bytes`.
+    /// Resource types receive the content instead of the path: text in `content`, and binary data in `TaskCall.bytes`.
     case sourceFile(rendered: Bool)
   }
 
@@ -28,7 +28,9 @@ package struct ModuleSpec: Sendable, Hashable {
     package var isRequired: Bool
     /// The allowed values; empty allows any value.
     package var choices: [String]
-    /// Whether the value may contain secrets, which is allowed only if it is written to the host's own disk.
+    /// Whether the value may contain secrets.
+    ///
+    /// Secrets are allowed only in values that are written to the host's disk.
     package var mayHoldSecrets: Bool
 
     package init(

@@ -6,7 +6,7 @@ package struct PlayCall: Sendable {
   package var hosts: [HostName]
   package var items: [PlayItem]
   package var location: SourceLocation
-  /// The position at which `ansible-playbook` finds the play; nil if it cannot or must not run it.
+  /// The position of the play in its playbook; nil if the play cannot be delegated to `ansible-playbook`.
   package var source: PlaySource?
 
   package init(
@@ -36,7 +36,7 @@ package struct PlayCall: Sendable {
 }
 
 extension [Diagnostic] {
-  /// Returns the first problem that delegating the play to `ansible-playbook` would avoid.
+  /// Returns the first problem that can be resolved by delegating the play to `ansible-playbook`.
   package func reasonForAnsible(afterOthers: Bool = false) -> Diagnostic? {
     first { $0.delegation == .always || $0.delegation == .afterOthers && afterOthers }
   }
@@ -47,7 +47,9 @@ package struct PlaySource: Sendable, Hashable {
   /// The index among the playbooks on the command line.
   package var playbook: Int
   package var number: Int
-  /// Whether all later plays are included too, because only Ansible can determine their number.
+  /// Whether this position also includes all later plays.
+  ///
+  /// This is needed after an import that only Ansible can resolve, because the later plays cannot be counted.
   package var andLater: Bool
 
   package init(playbook: Int, number: Int, andLater: Bool = false) {
@@ -106,7 +108,7 @@ package struct TaskCall: Sendable {
   package var arguments: Mapping
   /// The contents of the file to copy, if they are not text.
   package var bytes: [UInt8]?
-  /// The name of the source file, which is appended to `dest` if that is a directory on the host.
+  /// The name of the source file, which is appended to `dest` if `dest` is a directory on the host.
   package var sourceName: String?
   package var host: HostName
   package var title: String
@@ -115,7 +117,9 @@ package struct TaskCall: Sendable {
   /// Whether the name of the login user is a secret.
   package var isLoginSecret = false
   package var location: SourceLocation
-  /// The files and packages that the play's earlier tasks manage on this host, for tasks that react to changes.
+  /// The files and packages managed on this host by earlier tasks in the play.
+  ///
+  /// This is set only for tasks that react to changes, such as a service restart.
   package var earlier: [ResourceAddress] = []
 
   package init(
