@@ -10,7 +10,7 @@ import Testing
 struct CommandExampleTests {
   @Test("each command line parses", arguments: Page.all)
   func parse(page: Page) throws {
-    // Blocks marked `text` show output, which may start with the program's name.
+    // Skip `text` blocks. They show output, which may also start with the program name.
     let lines = page.codeBlocks.filter { $0.language != "text" }.flatMap {
       $0.text.replacingOccurrences(of: "\\\n", with: " ").components(separatedBy: "\n")
     }
@@ -27,7 +27,7 @@ struct CommandExampleTests {
     }
   }
 
-  @Test("the help of each command has an example of that command")
+  @Test("every command's help includes a usage example")
   func examples() {
     for (name, command) in Self.commands where command.subcommands.isEmpty {
       let examples = command.discussion.components(separatedBy: "Examples:\n").dropFirst()
@@ -35,7 +35,7 @@ struct CommandExampleTests {
     }
   }
 
-  @Test("the help of each command ends with the shared SSH and vault options")
+  @Test("every command's help lists the SSH and vault options last")
   func sharedOptionsComeLast() throws {
     let shared = ["SSH OPTIONS:", "VAULT OPTIONS:"]
     var seen: Set<String> = []
@@ -65,7 +65,7 @@ struct CommandExampleTests {
       }
   }
 
-  /// Returns the arguments of the helix-infra command in a line of shell or of a CI file, if any.
+  /// Returns the arguments of the helix-infra command on a shell or CI line, or nil if there is no such command.
   private static func arguments(in line: String) throws -> [String]? {
     guard let name = line.range(of: "helix-infra ") else { return nil }
     let before = line[..<name.lowerBound].trimmingCharacters(in: .whitespaces)

@@ -6,17 +6,19 @@ import Testing
 @testable import HelixCLI
 @testable import HelixInventory
 
-@Suite("commands that messages suggest")
+@Suite("commands suggested in messages")
 struct FixCommandTests {
   private static let subcommands = HelixInfra.configuration.subcommands.map { $0._commandName }
 
-  /// Returns the commands that a message offers for pasting: everything from ": helix-infra" to the end of the line.
+  /// Returns the suggested commands in a message.
+  ///
+  /// Each command extends from ": helix-infra" to the end of the line.
   private static func commands(in message: String) -> [String] {
     message.components(separatedBy: "\n").flatMap { line -> [String] in
       guard let start = line.range(of: ": helix-infra ") else { return [] }
       return line[start.upperBound...].components(separatedBy: " && helix-infra ")
     }
-    // "helix-infra" can also be the subject of a sentence.
+    // Require a known subcommand, to skip ordinary sentences that start with "helix-infra".
     .filter { command in subcommands.contains { "\(command) ".hasPrefix("\($0) ") } }
   }
 
@@ -25,7 +27,7 @@ struct FixCommandTests {
     return try HelixInfra.parseAsRoot(words)
   }
 
-  @Test("each command parses, ends its message, and has the privileges that it needs")
+  @Test("every suggested command is valid and can be pasted as is")
   func sources() {
     let all = StringLiterals.all.flatMap { literal in
       Self.commands(in: literal.text).map { (file: literal.file, command: $0) }
@@ -35,7 +37,8 @@ struct FixCommandTests {
       let own = command.components(separatedBy: " -- ")[0]
       #expect(!own.contains(/[,;()]|\.$/), "\(file): prose follows the command: \(command)")
       do {
-        // A placeholder at the end of a word represents optional arguments. Others may have to be numbers.
+        // Remove a placeholder attached to the last word, because it stands for optional arguments. Replace the
+        // remaining placeholders with 1, because some arguments must be numbers.
         let filled = command.replacing("secrets set VALUE VALUE", with: "secrets set VALUE '[0]'")
           .replacing(/([a-z])VALUE$/) { $0.output.1 }.replacing("VALUE", with: "1")
         guard let exec = try Self.parse(filled) as? ExecCommand else { continue }
@@ -49,7 +52,7 @@ struct FixCommandTests {
     }
   }
 
-  @Test("no message suggests a command for a node without naming the node")
+  @Test("suggested node commands always specify the node")
   func bareCommands() {
     let bare =
       /(: |run |with |check )(sudo )?(journalctl|systemctl|k3s kubectl|kubectl) (?!--context)/
@@ -60,7 +63,7 @@ struct FixCommandTests {
   }
 
   @Test(
-    "a script reaches the host unchanged, as root",
+    "a suggested exec command runs its script unchanged as root",
     arguments: ["systemctl stop k3s", "du -xh '/a b' | sort -h; echo \"$HOME\""])
   func asRoot(script: String) throws {
     let command = try #require(
@@ -69,13 +72,13 @@ struct FixCommandTests {
     #expect(exec.become && exec.pattern == "a" && exec.command.joined(separator: " ") == script)
   }
 
-  @Test("the command for a node's journal parses")
+  @Test("the suggested logs command is valid")
   func logs() throws {
     _ = try Self.parse(try #require(Self.commands(in: "fix: " + FixCommand.logs(of: "a")).first))
   }
 
   @Test(
-    "commands in fix lines get the inventory of the run",
+    "adds the current --inventory option to suggested commands",
     arguments: [
       ("status -i b", "apply --lost m", "apply --inventory b --lost m"),
       ("plan --inventory=b", "etcd list", "etcd list --inventory b"),

@@ -30,7 +30,7 @@ struct ManualTests {
     #expect(Set(pages).subtracting(linked).sorted() == [])
   }
 
-  @Test("the pages that messages, comments and examples name exist")
+  @Test("every page referenced in messages, comments and examples exists")
   func namedPages() throws {
     let found = try run(
       "grep",

@@ -50,7 +50,7 @@ struct Page: CustomTestStringConvertible, Sendable {
       .map { $0.element.replacingOccurrences(of: "\n", with: " ") }
   }
 
-  /// The relative links, as a path from the root of the repository and an anchor.
+  /// The page's relative links, each split into a repository path and an optional anchor.
   var links: [(path: String, anchor: String?)] {
     prose.components(separatedBy: "](").dropFirst().map { $0.prefix { $0 != ")" } }
       .filter { !$0.contains("://") }.map { target in

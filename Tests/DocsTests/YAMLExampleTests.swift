@@ -7,9 +7,9 @@ import Testing
 
 @testable import HelixInventory
 
-/// An example names its file in its first line, as in `# inventory/cluster.yaml`.
+/// Validates YAML examples that start with a file name comment, such as `# inventory/cluster.yaml`.
 ///
-/// With `(excerpt)` after the name, it may omit required keys.
+/// If the file name is followed by `(excerpt)`, the example may omit required keys.
 @Suite("YAML examples in the manual")
 struct YAMLExampleTests {
   private static let schemas = [
@@ -38,7 +38,9 @@ struct YAMLExampleTests {
   }
 }
 
-/// The released example, whose linode.yaml and aws.yaml are active, with some files replaced.
+/// The released example project, with some files replaced.
+///
+/// Its linode.yaml and aws.yaml are enabled.
 private struct ExampleProject: SourceReader {
   let replacing: [String: String]
 

@@ -21,7 +21,7 @@ struct DriftOriginTests {
     plan.pending.map(\.address).filter { !plan.notes.consequences.contains($0) }.map { "\($0)" }
   }
 
-  @Test("hooks, restarts, drains and snapshots caused by changed files are not counted as drift")
+  @Test("does not count follow-up changes, such as hooks and restarts, as drift")
   func consequences() throws {
     #expect(
       drift(try fixture("turns-around-agents")) == (1...3).map { "worker-\($0)/k3s-config" })
@@ -29,7 +29,7 @@ struct DriftOriginTests {
     #expect(!upgrade.isEmpty && upgrade.allSatisfy { $0.hasSuffix("/k3s-artifact") }, "\(upgrade)")
   }
 
-  @Test("pending hooks and a restart without a changed file count as drift")
+  @Test("counts pending hooks and restarts as drift if no file changed")
   func pendingHooksAndRestarts() throws {
     #expect(drift(try fixture("turns-owed")) == ["worker-1/after:restart", "cluster/after-all"])
     #expect(drift(try fixture("restart-forgotten")).contains { $0.hasSuffix("/k3s-service") })
@@ -43,7 +43,7 @@ struct DriftOriginTests {
 
   // MARK: - Records
 
-  /// Reads records in the format of the file on the host.
+  /// Returns the applied state for a host whose state file contains `records`.
   private func state(_ records: Records) -> AppliedState {
     let text = (records[Self.host] ?? [:]).map { "\($0.value)\t\($0.key)\n" }.joined()
     return AppliedState(
@@ -52,7 +52,9 @@ struct DriftOriginTests {
       ]))
   }
 
-  /// Returns a plan that writes a file and shows the change as a digest or as a diff.
+  /// Returns a plan that writes a file.
+  ///
+  /// `asDiff` selects whether the change is shown as a diff or as a digest.
   private func filePlan(_ text: String, over current: String, asDiff: Bool) throws -> Plan {
     let field =
       asDiff
@@ -105,7 +107,7 @@ struct DriftOriginTests {
   }
 
   @Test(
-    "after an apply by another build, attributes drift to the host only if the applied content was edited",
+    "does not mistake changes from a different helix-infra build for drift on the host",
     arguments: [true, false], ["1234", nil] as [String?])
   func newerVersion(asDiff: Bool, recordedBuild: String?) throws {
     var records = applying(try filePlan("one", over: "", asDiff: asDiff), sources: "files")
@@ -119,7 +121,8 @@ struct DriftOriginTests {
     }
   }
 
-  @Test("attributes an unrecorded resource to the host only after an apply by this build")
+  @Test(
+    "attributes an unrecorded resource to the host only if the current build made the last apply")
   func noRecord() throws {
     let added = try filePlan("one", over: "", asDiff: true)
     let earlier: Records = [Self.host: ["sources": "files"]]
@@ -129,7 +132,7 @@ struct DriftOriginTests {
     #expect(origin(added, records, sources: "files") == "host")
   }
 
-  @Test("a missing local kubeconfig is not a change on the host")
+  @Test("does not report a missing local kubeconfig as drift on the host")
   func kubeconfig() throws {
     var plan = try fixture("fresh-three-servers-four-agents")
     let records = applying(plan, sources: "files")
@@ -144,7 +147,7 @@ struct DriftOriginTests {
     let edited = try filePlan("one", over: "edited", asDiff: true)
     let restored = state(applying(created, sources: "files")).unsettledRecords
     #expect(origin(edited, restored, sources: "files") == "unknown")
-    // A rotation, or an apply of one playbook, does not record the digest of all files.
+    // Pass no source digest, like a key rotation or an apply of a single playbook.
     let repaired = applying(try fixture("nothing-to-do"), to: restored, sources: nil)
     #expect(origin(edited, repaired, sources: "edited files") == "host")
   }

@@ -14,8 +14,8 @@ import Testing
 
 /// An excerpt of real program output with its expected interpretation.
 ///
-/// Each file names its source and the program version. Messages of k3s, etcd and kubectl that helix-infra
-/// matches belong in these recordings, and must never be taken from the lab.
+/// Each recording file names its source and the program version. Every k3s, etcd or kubectl message that helix-infra
+/// matches should have a recording. Never take these messages from the test lab.
 struct Recording: Sendable, CustomTestStringConvertible {
   let name: String
   /// The name of the parser, which selects a case in `RecordingTests.interpretsRecording`.
@@ -41,7 +41,9 @@ struct Recording: Sendable, CustomTestStringConvertible {
 
   var testDescription: String { name }
 
-  /// The fields of the object in `kubectl describe` or YAML output, keyed by the JSONPaths that helix-infra queries.
+  /// The recorded object's fields, keyed by the JSONPaths that helix-infra queries.
+  ///
+  /// The fields are parsed from `kubectl describe` or YAML output.
   var object: [String: String] {
     var object = [".metadata.name": "server-1"]
     var labels: [String] = []
@@ -63,7 +65,7 @@ struct Recording: Sendable, CustomTestStringConvertible {
       } else if cells.count == 6 {
         condition(cells[0], cells[1], cells[4])
       } else if cells[0] == "Warning" {
-        // A failed Job has the same reason in its event and its condition.
+        // Derive the condition from the event, because a failed Job uses the same reason in both.
         condition("Failed", "True", cells[1])
       } else if label.count == 2 {
         labels.append(#""\#(label[0])":"\#(label[1])""#)
@@ -87,7 +89,7 @@ struct RecordingTests {
     try host.program("systemctl", "exit 0")
   }
 
-  @Test("a recording gets the right diagnosis", arguments: Recording.all)
+  @Test("interprets each recording as expected", arguments: Recording.all)
   func interpretsRecording(_ recording: Recording) throws {
     let printRecording = "cat <<'END'\n\(recording.text)END"
     let meaning: String
@@ -121,7 +123,7 @@ struct RecordingTests {
     #expect(meaning == recording.meaning)
   }
 
-  /// Returns the cause that a wait derives from the output of its diagnosis script.
+  /// Returns the cause that `WaitPolicy` detects in the output of a diagnosis script.
   private func diagnosedCause(_ output: String, _ diagnosis: TimeoutDiagnosis) -> String {
     var policy = WaitPolicy(interval: .seconds(1), backsOff: false)
     policy.recordDiagnosis(output, by: diagnosis)
@@ -150,11 +152,13 @@ struct RecordingTests {
     return diagnosedCause(result.output, PodDiagnosis.diagnosis)
   }
 
-  /// Summarizes the unhealthy pods, emulating field selectors and treating pods that are not running as failed.
+  /// Summarizes the unhealthy pods in a recording.
+  ///
+  /// The kubectl stub emulates field selectors, and treats every pod that is not running as failed.
   private func pods(_ recording: Recording) throws -> String {
     let rows = recording.text.split(separator: "\n").map { "default \($0)" }
     let running = rows.filter { $0.contains("Running") }
-    // Job pods never have restartPolicy Always. The upgrade controller's Job pods are identified here by name.
+    // Emulate the `restartPolicy!=Always` selector, which matches all Job pods, by finding upgrade Job pods by name.
     let jobPods = rows.filter { $0.hasPrefix("default apply-") }
     let printed = { (rows: [String]) in
       rows.isEmpty ? ":" : "printf '%s\\n' \(rows.map(shellQuoted).joined(separator: " "))"
@@ -209,7 +213,8 @@ struct RecordingTests {
 
   /// Describes the node's etcd membership as seen by another server.
   ///
-  /// That server lists the recorded member name. If there is none, it lists only itself, as after a cluster reset.
+  /// The other server's member list contains the recorded member name. If the recording has no member name, the list
+  /// contains only that server, as it would after a cluster reset.
   private func member(_ object: [String: String]) throws -> String {
     try stubKubectl("nodes", object)
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")
@@ -243,7 +248,7 @@ struct RecordingTests {
       }.joined(separator: "; ")
   }
 
-  @Test("ignores errors that a server returned to clients or has recovered from")
+  @Test("ignores client errors and already resolved errors in a server's journal")
   func ignoresIrrelevantErrors() throws {
     try host.program("systemctl", "case \"$*\" in *LoadState*k3s.service) echo =loaded ;; esac")
     try host.program(
@@ -275,7 +280,7 @@ struct RecordingTests {
     #expect(try host.run(.wait(HealthGate(node: server).etcdIsHealthy)).status == 0)
   }
 
-  @Test("loads the recordings, and no suggested fix uninstalls k3s")
+  @Test("never suggests uninstalling k3s as a fix")
   func fixesNeverUninstall() {
     #expect(Recording.all.count >= 47)
     for knownError in JoinDiagnosis.afterRestart.knownErrors

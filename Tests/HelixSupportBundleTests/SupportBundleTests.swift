@@ -14,7 +14,9 @@ import Testing
 struct SupportBundleTests {
   private let root: ScratchFolder
 
-  /// A project whose hosts are unreachable, without any network access.
+  /// Creates a project with unreachable hosts.
+  ///
+  /// Connections fail without using the network.
   init() throws {
     root = try ScratchFolder()
     try root.write(
@@ -100,7 +102,7 @@ struct SupportBundleTests {
     }
   }
 
-  @Test("logs runs no key command, which could wait for the user")
+  @Test("the logs command never runs a key command, because it could prompt the user")
   func logsIsNotInteractive() throws {
     try root.program("#!/bin/sh\necho asked >\(root.file("asked"))\n", "bin/key")
     let environment = [
@@ -113,7 +115,7 @@ struct SupportBundleTests {
     #expect(root.files(below: ".").contains("asked"))
   }
 
-  @Test("tar reads long names and files of any length")
+  @Test("writes a valid tar archive for long file names and any file size")
   func archive() throws {
     let long = SupportBundle.file("journals", HostName(String(repeating: "../h", count: 25)), "log")
     let files = [long: "ä\n", "empty": "", "block": String(repeating: "x", count: 512)]
@@ -198,7 +200,7 @@ struct SupportBundleTests {
       "etc/rancher/node/password": "canary18\n", "etc/rancher/k3s/token": "canary19\n",
     ]
     for (path, text) in files { try root.write(text, to: path) }
-    // The output has the form of systemd 257.
+    // Stub systemctl with the output format of systemd 257.
     try root.program(
       """
       #!/bin/sh
@@ -216,7 +218,7 @@ struct SupportBundleTests {
       """, "bin/systemctl")
   }
 
-  /// Runs facts with the scratch directory as the host's root.
+  /// Gathers facts using the scratch directory as the host's root file system.
   private func observe(_ requests: [FactRequest]) throws -> Observation {
     let script = ObservationScript(requests, nonce: "nonce")
     let text = String(

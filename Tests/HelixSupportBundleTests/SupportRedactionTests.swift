@@ -8,7 +8,7 @@ struct SupportRedactionTests {
   private let patterns = TextRedactor(values: [])
 
   @Test(
-    "an unknown credential is found by its form or name",
+    "detects an undeclared credential by its format or key name",
     arguments: [
       ("join K10ab12::server:canary now", "join K10ab12::‹redacted› now"),
       ("K10ab12::abcdef.canary0123456789", "K10ab12::‹redacted›"),
@@ -39,7 +39,7 @@ struct SupportRedactionTests {
   func unknown(text: String, expected: String) { #expect(patterns.redacted(text) == expected) }
 
   @Test(
-    "the data in a logged container is redacted, whatever it contains",
+    "redacts environment values, commands and arguments in a logged container spec",
     arguments: [
       "Env:[]EnvVar{EnvVar{Name:A,Value:§,ValueFrom:nil,},EnvVar{Name:B,Value:§,ValueFrom:nil,},},} start failed",
       "Env:[{Name:A Value:§ ValueFrom:nil} {Name:B Value: ValueFrom:&EnvVarSource{}}]",
@@ -53,12 +53,13 @@ struct SupportRedactionTests {
   func container(form: String, value: String) {
     let text = patterns.redacted(form.replacing("§", with: "canary\(value)canary"))
     #expect(!text.contains("canary"), "\(text)")
-    // An unmatched closing delimiter also redacts the start of the line.
+    // Skip the exact comparison if the value contains a closing delimiter. In that case, the start of the line is
+    // redacted too.
     if !value.contains("ValueFrom") { #expect(text == form.replacing("§", with: "‹redacted›")) }
   }
 
   @Test(
-    "other logged objects and parts of lines are redacted",
+    "redacts values in logged objects, hook commands and SQL statements",
     arguments: [
       ("EnvVar{Name:A,Value:§\nnext\nEnvVar{Name:B,Value:§,ValueFrom:nil,}", "a, b"),
       ("first\n§,ValueFrom:nil,},EnvVar{Name:B,Value:,ValueFrom:nil,}", "rest of a value"),
@@ -77,7 +78,7 @@ struct SupportRedactionTests {
   }
 
   @Test(
-    "redacts a value that is truncated at the start or end of a journal, and keeps other entries",
+    "redacts a value cut off at the start or end of a journal",
     arguments: [
       "{Name:ndots Value:5}\npanic: kept", "{Name:ndots Value:5}\nk3s.service: kept",
       "canary\ncanary,ValueFrom:nil,}\nI1227 11:00:15.928 kept",
@@ -91,7 +92,7 @@ struct SupportRedactionTests {
   }
 
   @Test(
-    "diagnostic text is kept",
+    "does not redact ordinary diagnostic text",
     arguments: [
       "Slow SQL (total time: 1s): SELECT 1", "Command:[] and ports [80 443]",
       "&Container{Name:db,Command:[],Args:[],WorkingDir:,VolumeMount{Name:a,ReadOnly:true,}",
@@ -118,7 +119,7 @@ struct SupportRedactionTests {
     #expect(redactor.redacted("password=1two words end") == "password=‹redacted› end")
   }
 
-  @Test("JSON stays valid, and an incomplete string is removed")
+  @Test("keeps JSON valid and redacts an unterminated string")
   func json() {
     let redactor = TextRedactor(values: [("pin", SecretValue("12345"))])
     #expect(

@@ -6,13 +6,15 @@ private let layers = [
   "CLI", "Application", "Features", "Domain", "Input", "Access", "Syntax", "Engine",
 ]
 
-/// The index in `layers` of each module.
+/// Maps each module name to the index of its layer in `layers`.
 private let layerOfModule: [String: Int] = Dictionary(
   uniqueKeysWithValues: layers.enumerated().flatMap { index, layer in
     entries(of: "Sources/\(layer)").map { ($0, index) }
   })
 
-/// The Swift modules; Package.swift declares what each may import, and the build enforces it.
+/// The names of the Swift modules.
+///
+/// Package.swift declares each module's allowed imports, and the build enforces them.
 private let modules = layerOfModule.keys.filter { !$0.hasPrefix("C") }.sorted()
 
 /// Pure modules that import nothing from the platform, not even Foundation.
@@ -29,7 +31,7 @@ private let pureModules = platformIndependentModules.union(["HelixInventory", "H
 
 @Suite("source code conventions")
 struct HouseRulesTests {
-  @Test("every module is in a layer, and imports nothing from a higher one")
+  @Test("no module imports from a higher layer")
   func layering() throws {
     #expect(entries(of: "Sources").sorted() == layers.sorted())
     for (module, layer) in layerOfModule {
@@ -61,7 +63,7 @@ struct HouseRulesTests {
     for module in modules {
       for file in try sources(of: module) {
         for line in file.lines where importedModule(line) == "CLibSSH2" {
-          // The same module map links libcrypto.
+          // Allow EdwardsPoint.swift, which imports CLibSSH2 because that module map also links libcrypto.
           let usesLibcrypto = file.path.hasSuffix("/HelixAge/Recipients/EdwardsPoint.swift")
           #expect(module == "HelixSSH" || usesLibcrypto, "\(file.path)")
           #expect(line.hasPrefix("private import") || line.hasPrefix("internal import"))
@@ -83,7 +85,9 @@ struct HouseRulesTests {
     }
   }
 
-  /// Checks `for` loops and the `Character` type, which the redefined `String` methods in HelixModel cannot cover.
+  /// Checks `for` loops over text and uses of the `Character` type.
+  ///
+  /// HelixModel redefines `String` methods to work on scalars, but it cannot change these two cases.
   @Test("text is processed by Unicode scalar, not by Character")
   func textIsScalars() throws {
     for module in modules {

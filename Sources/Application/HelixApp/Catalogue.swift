@@ -10,23 +10,23 @@ import HelixRollout
 package import HelixSpec
 import HelixUpgradeController
 
-/// The built-in roles, and the extensions that modules above the application layer register.
+/// The registry of built-in roles and of extensions added by higher-level modules.
 package struct Catalogue: Sendable {
-  /// Returns warnings, or throws if the inventory's hosts must not be changed now.
+  /// A preflight check that returns warnings, or throws an error to block changes to the hosts.
   ///
   /// The observation is nil when the check is repeated after approval.
   package typealias Preflight =
     @Sendable (Inventory, any SecretStore, Observation?) async throws -> [Diagnostic]
 
   package var roles: [any BuiltInRole.Type]
-  /// The diagnoses of waits that time out.
+  /// The diagnoses that explain why a wait timed out.
   package var diagnoses: [TimeoutDiagnosis]
   package var nodeAddOns: [any NodeAddOn.Type] = []
   package var preflights: [Preflight] = []
   /// Pseudo-hosts whose commands run on this machine, such as a cloud's CLI.
   package var localHosts: Set<HostName> = []
 
-  /// The features below the application layer.
+  /// The catalogue of features implemented below the application layer.
   package static let core = Catalogue(
     roles: [
       K3sRole.self, RolloutUpdateRole.self, SOPSAgeRole.self, ManifestsRole.self,
@@ -40,14 +40,14 @@ package struct Catalogue: Sendable {
   /// The types of provider instructions that a saved plan may contain.
   static let providerChanges: [any ProviderChange.Type] = [LinodeChange.self]
 
-  /// Resource types that can drift although no user has changed a file or a host.
+  /// Resource types that can drift without any user change to a file or host.
   static let selfDriftingTypes: Set<String> = [
     AfterAllHook.address.kind, AfterHook.kind, AutoscalerService.kind, BeforeAllHook.address.kind,
     BeforeHook.kind, ResourceAddress.kubeconfig.kind, LinodePool.kind, OSUpdate.kind,
     PackageLists.kind,
   ]
 
-  /// The names and arguments that playbooks are checked against.
+  /// The module and role specifications used to validate playbooks.
   package var specs: ModuleCatalogue {
     ModuleCatalogue(modules: NativeModules.specs, roles: roles.map { $0.role })
   }
@@ -77,12 +77,12 @@ package struct Catalogue: Sendable {
           remedy: "create cluster.yaml with the keys cluster and k3s"))
     }
     let own = try operation.resources(for: spec, in: inventory)
-    // A rotation applies the k3s role.
+    // Key rotations apply the k3s role, so include the role's add-ons.
     return operation is any KeyRotation
       ? own + (try addOns(for: spec.k3s.servers + spec.k3s.agents, inventory)) : own
   }
 
-  /// Returns an operation as one stage of a plan.
+  /// Returns a plan stage containing the operation's resources.
   func stage(
     _ title: String, of operation: any ClusterOperation, _ inventory: Inventory
   ) throws(Diagnostics) -> Stage {
@@ -100,7 +100,7 @@ package struct Catalogue: Sendable {
   }
 }
 
-/// Resources that another feature adds to the hosts that get the k3s role.
+/// A feature that adds resources to every host with the k3s role.
 package protocol NodeAddOn: Sendable {
   static func resources(
     on hosts: [HostName], in inventory: Inventory

@@ -3,7 +3,7 @@ package import HelixModel
 /// An error that makes a command exit with a specific status.
 package struct Failure: Error {
   package var status: ExitStatus
-  /// Empty if the cause has been reported already.
+  /// The diagnostics to print, or an empty array if the error was already reported.
   package var diagnostics: [Diagnostic]
 
   package init(_ status: ExitStatus, _ diagnostics: [Diagnostic] = []) {
@@ -13,7 +13,7 @@ package struct Failure: Error {
 
   package init(_ status: ExitStatus, _ diagnostic: Diagnostic) { self.init(status, [diagnostic]) }
 
-  /// Classifies an error; nil if it has no diagnostics for the user.
+  /// Converts an error to a `Failure`, or returns nil if the error has no user-facing diagnostics.
   package init?(classifying error: any Error) {
     switch error {
     case let failure as Failure: self = failure

@@ -22,7 +22,7 @@ package enum OwnerOnlyFile {
   ///
   /// - Throws: a `Diagnostic` when it cannot be written.
   package static func write(_ data: Data, to path: String) throws(Diagnostic) {
-    // A rename would replace a device or a symbolic link such as /dev/stdout.
+    // Accept only regular files. The atomic rename would replace a device or a symbolic link such as /dev/stdout.
     let type = try? FileManager.default.attributesOfItem(atPath: path)[.type] as? FileAttributeType
     guard type == nil || type == .typeRegular else {
       throw Diagnostic(

@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The k3s configuration of a node as text that can be shared.
+/// A node's k3s configuration, redacted so that it is safe to share.
 package enum RedactedNodeConfig {
   package static func requests(_ role: K3sNodeRole, in cluster: K3sCluster) -> [FactRequest] {
     cluster.facts.settings.requests(role) + [cluster.facts.settings.registries]

@@ -8,12 +8,14 @@ import HelixSystem
 package struct SupportBundle {
   /// The text of each file by its path in the archive.
   var files: [String: String] = [:]
-  /// The credentials that each host has, which are redacted in all files.
+  /// The credentials found on each host.
+  ///
+  /// These credentials are redacted from all files in the bundle.
   var credentials: [HostName: [SecretValue]] = [:]
   /// The hosts and files that could not be collected.
   package private(set) var missing: [(part: String, reason: Diagnostic)] = []
 
-  /// Returns the path of a host's file; a host name may contain any character.
+  /// Returns the archive path of a host's file, escaping `%` and `/` in the host name.
   static func file(_ directory: String, _ host: HostName, _ suffix: String) -> String {
     let name = host.rawValue.replacing("%", with: "%25").replacing("/", with: "%2F")
     return "\(directory)/\(name).\(suffix)"
@@ -41,7 +43,9 @@ package struct SupportBundle {
     }
   }
 
-  /// Returns all files in order, including missing.txt, without secrets and terminal control characters.
+  /// Returns all files sorted by path, with secrets redacted and control characters escaped.
+  ///
+  /// The result includes missing.txt.
   package func redactedFiles(_ secrets: KnownSecrets, _ renderer: some SupportBundleRenderer) -> [(
     path: String, text: String
   )] {

@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixStatus
 
-/// Renders the text files of a support bundle as the corresponding commands print them.
+/// Renders the text files of a support bundle in the same format as the CLI's output.
 package protocol SupportBundleRenderer {
   /// The version of helix-infra.
   var version: String { get }

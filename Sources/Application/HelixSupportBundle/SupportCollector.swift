@@ -9,8 +9,8 @@ import HelixStatus
 
 /// Reads the contents of a support bundle from the nodes.
 ///
-/// Only the first round waits for an unreachable host. Each later round is a query of its own, so that a failure loses
-/// only that part.
+/// Hosts that are unreachable in the first query are skipped afterwards. Each remaining part of the bundle is queried
+/// separately, so that a failure affects only that part.
 package struct SupportCollector {
   package typealias Requests = [HostName: [FactRequest]]
   /// Gathers facts; the second argument returns any follow-up requests.
@@ -54,7 +54,7 @@ package struct SupportCollector {
       unreachable[host] =
         first.unreachableReason(of: host)
         ?? first.answer(SupportFacts.credentials.request.id, on: host)?.failure
-      // Without the host's credentials, its configuration and journal could not be redacted.
+      // Skip a host if its credentials are unreadable. They are needed to redact its configuration and journal.
       bundle.attempt(host.rawValue) { bundle in
         bundle.credentials[host] = try SupportFacts.credentials.value(in: first, of: host)
         readable.append(host)

@@ -5,7 +5,9 @@ package import HelixPlan
 
 /// The facts that only a support bundle reads.
 package enum SupportFacts {
-  /// The credentials on a node, which are read only to redact them in the logs of every node.
+  /// The credentials stored on a node.
+  ///
+  /// They are read only so that they can be redacted from the logs of all nodes.
   package static let credentials = Fact<[SecretValue]>(
     "k3s-credentials",
     command: renderScript(
@@ -85,7 +87,7 @@ package enum SupportFacts {
       throw Diagnostic(
         "the API did not list the events", reason: error.isEmpty ? "kubectl timed out" : error)
     }
-    // The limit may have cut the first line inside a secret.
+    // If the output was truncated, drop the first line. It may start in the middle of a secret.
     let isTruncated = answer.output.utf8.count >= eventBytes
     let rows = isTruncated ? answer.output.drop { $0 != "\n" }.dropFirst() : answer.output[...]
     return eventColumns.map(\.0).joined(separator: "\t") + "\n" + rows

@@ -3,9 +3,10 @@ package import HelixModel
 import HelixSSH
 import HelixSystem
 
-/// A .tar.gz file that is built in memory; the system's tar would need temporary files.
+/// A .tar.gz archive built in memory.
 ///
-/// The format is POSIX pax: https://pubs.opengroup.org/onlinepubs/9699919799/utilities/pax.html.
+/// The system's tar is not used because it would need temporary files. The format is POSIX pax:
+/// https://pubs.opengroup.org/onlinepubs/9699919799/utilities/pax.html.
 package struct TarArchive {
   private static let blockSize = 512
   private static let nameSize = 100
@@ -13,13 +14,15 @@ package struct TarArchive {
   private let time: Int
   private var bytes: [UInt8] = []
 
-  /// Creates an empty archive whose files have a modification time in seconds since 1970.
+  /// Creates an empty archive.
+  ///
+  /// `time` is the modification time of all files, in seconds since 1970.
   package init(time: Int) { self.time = time }
 
   /// Adds a file that only its owner can read.
   package mutating func add(_ path: String, _ text: String) {
     if path.utf8.count > Self.nameSize {
-      // The length of a record includes its own digits.
+      // A pax record starts with its total length, which includes the digits of the length field.
       let record = " path=\(path)\n"
       let length = record.utf8.count + String(record.utf8.count).utf8.count
       add("pax", type: "x", "\(record.utf8.count + String(length).utf8.count)\(record)")
@@ -37,7 +40,9 @@ package struct TarArchive {
     }
   }
 
-  /// Writes a new file with mode 0600; it never replaces a file, and leaves none if it fails.
+  /// Writes the archive to a new file with mode 0600.
+  ///
+  /// An existing file is never replaced, and a failed write leaves no partial file.
   package func create(at path: String) throws(Diagnostic) {
     do {
       try LocalFile.create(path, gzipped(bytes + Self.zeros(2 * Self.blockSize)))
@@ -55,7 +60,7 @@ package struct TarArchive {
       header.replaceSubrange(offset..<offset + field.count, with: field)
     }
     set(0, path.utf8.prefix(Self.nameSize))
-    // The mode, owner, group, size, time, blanks in place of the checksum, type and format.
+    // The header fields are: mode, owner, group, size, time, checksum (blank for now), type and format.
     let fields = [
       (100, octal(0o600, 8)), (108, octal(0, 8)), (116, octal(0, 8)),
       (124, octal(text.utf8.count, 12)), (136, octal(time, 12)), (148, "        "), (156, type),

@@ -12,10 +12,14 @@ struct Console: Sendable {
   let errors: Style
   private let writeErrors = WriteErrorRecorder()
   private let inventory = InventoryInFixes(arguments: Array(CommandLine.arguments.dropFirst()))
-  /// The names of the only files that diagnostics may quote; nil allows any file without a detected secret.
+  /// The names of the files that diagnostics may quote.
+  ///
+  /// If nil, diagnostics may quote any file in which no secret is detected.
   private let quotableFiles: Set<String>?
 
-  /// The control sequence that erases the live view on stderr; all consoles share one view.
+  /// The control sequence that erases the live progress view on stderr.
+  ///
+  /// All consoles share the same view.
   private static let liveViewEraser: Mutex<String> = Mutex("")
 
   init(_ options: CommonOptions, quotingOnly quotableFiles: Set<String>? = nil) {
@@ -33,22 +37,22 @@ struct Console: Sendable {
   }
 
   func writeOutput(_ data: Data) {
-    // A closed pipe, for example after the user quits a pager, must not abort or fail the command.
+    // Ignore EPIPE, so that the command does not fail when the user quits a pager.
     if let code = write(data, to: STDOUT_FILENO), code != EPIPE { writeErrors.record(code) }
   }
 
-  /// Whether results can no longer be written, because the reader of a pipe has exited or a write has failed.
+  /// Whether stdout is no longer writable because of a closed pipe or a failed write.
   var isOutputClosed: Bool {
     var output = pollfd(fd: STDOUT_FILENO, events: 0, revents: 0)
     return writeErrors.failure != nil || poll(&output, 1, 0) > 0
   }
 
-  /// Writes to stderr, in place of the live view if there is one.
+  /// Erases any live progress view and writes the text to stderr.
   func note(_ text: String) {
     replaceLiveView(with: displayed(text, on: STDERR_FILENO), liveLines: 0)
   }
 
-  /// Replaces the live view; no line may be wider than the terminal.
+  /// Replaces the live progress view with `lines`, which must fit the terminal width.
   func draw(_ lines: [String]) {
     let text = sanitizedKeepingColours(lines.map { $0 + "\n" }.joined())
     replaceLiveView(with: text, liveLines: lines.count)
@@ -56,8 +60,8 @@ struct Console: Sendable {
 
   /// Replaces the live view, and leaves the cursor on an empty line above it.
   ///
-  /// Another process can then print a line without displacing the view, as Task does for each Ctrl-C (go-task,
-  /// signals.go). The caller must handle signals, or the shell's prompt would overwrite the view.
+  /// The empty line lets another process print without displacing the view. For example, Task prints a line for each
+  /// Ctrl-C (go-task, signals.go). The caller must handle signals, or the shell prompt would overwrite the view.
   func drawBelowCursor(_ lines: [String]) {
     guard !lines.isEmpty else { return draw([]) }
     let text = sanitizedKeepingColours(lines.map { "\n" + $0 }.joined())
@@ -97,7 +101,7 @@ struct Console: Sendable {
       return nil
     }
     guard let text = try? String(contentsOfFile: path, encoding: .utf8),
-      // A file with ciphertexts may hold values in plain text that were added by mistake.
+      // Never quote encrypted files or key files. An encrypted file may contain plaintext added by mistake.
       !text.contains("ENC[AES256_GCM,"), !text.contains("AGE-SECRET-KEY-")
     else { return nil }
     return text
@@ -113,7 +117,7 @@ struct Console: Sendable {
         if count > 0 {
           rest = rest.dropFirst(count)
         } else if errno == EAGAIN {
-          // Another process made the descriptor non-blocking, and its buffer is full.
+          // Wait until the descriptor is writable. Another process made it non-blocking, and its buffer is full.
           var ready = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
           _ = poll(&ready, 1, 1000)
         } else if errno != EINTR {
@@ -125,7 +129,7 @@ struct Console: Sendable {
   }
 }
 
-/// The source lines for diagnostics; each file is read once.
+/// A cache of the source lines quoted in diagnostics.
 private final class SourceLines {
   private let text: (String) -> String?
   private var cache: [String: [Substring]] = [:]
@@ -159,7 +163,7 @@ private final class WriteErrorRecorder: Sendable {
 }
 
 extension Console {
-  /// Runs a command's body, and reports what it throws as messages and an exit status.
+  /// Runs `body`, and converts any thrown error to printed diagnostics and an exit status.
   @discardableResult
   func reportingErrors<Value>(_ body: (Console) async throws -> Value) async throws -> Value {
     do {
@@ -218,7 +222,7 @@ extension Console {
   }
 }
 
-/// Reads a line from the terminal, without blocking the shared threads.
+/// Reads a line from the terminal without blocking the cooperative thread pool.
 ///
 /// - Returns: nil at the end of input, or when the task was cancelled meanwhile.
 func readTerminalLine() async -> String? {
@@ -234,7 +238,9 @@ func readTerminalLine() async -> String? {
   }
 }
 
-/// Resumes a continuation once, with the typed line or with nil on cancellation, whichever comes first.
+/// A pending terminal read that resumes its continuation exactly once.
+///
+/// The result is the typed line, or nil if the task is cancelled first.
 private final class PendingLine: Sendable {
   private enum State {
     case idle

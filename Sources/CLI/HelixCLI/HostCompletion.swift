@@ -2,7 +2,7 @@ import ArgumentParser
 import HelixModel
 import HelixSpec
 
-/// Completes the names in the inventory that the command line selects.
+/// Shell completion for the host and group names in the selected inventory.
 enum HostCompletion {
   static var hosts: CompletionKind { completion { $0.hosts.map(\.name.rawValue) } }
 

@@ -1,12 +1,16 @@
 import ArgumentParser
 import HelixModel
 
-/// Adds the `--inventory` of this process to the commands in `fix:` lines, which would otherwise act on another cluster.
+/// Adds the current `--inventory` option to the commands suggested in `fix:` lines.
+///
+/// Without the option, a pasted command would act on a different cluster.
 struct InventoryInFixes: Sendable {
   let path: String
   private let isFailover: Bool
 
-  /// Returns nil if the arguments, without the program's name, select no inventory.
+  /// Finds the inventory option in `arguments`, or returns nil if the option is absent.
+  ///
+  /// `arguments` excludes the program name.
   init?(arguments: [String]) {
     // In the secrets commands, -i can mean --in-place.
     let names = arguments.first == "secrets" ? ["--inventory"] : ["--inventory", "-i"]
@@ -36,7 +40,9 @@ struct InventoryInFixes: Sendable {
     }.joined(separator: "\n")
   }
 
-  /// Inserts the option after the subcommand's name; `text` is what follows "helix-infra ".
+  /// Inserts `--inventory` after the subcommand name.
+  ///
+  /// `text` is the part of the command line after "helix-infra ".
   private func adding(toCommand text: Substring) -> String {
     var command: any ParsableCommand.Type = HelixInfra.self
     var names: [String] = []
@@ -52,7 +58,7 @@ struct InventoryInFixes: Sendable {
     let options = rest.split(separator: " ").prefix { $0 != "--" }
     let hasOwn =
       options.contains("--inventory") || options.contains("-i") && names.first != "secrets"
-    // Failover commands need the primary site, and hosts-SITE.yaml selects another one.
+    // Do not pass hosts-SITE.yaml to a failover command. Failover commands need the primary site's inventory.
     let selectsSite =
       names.first == "failover" && !isFailover
       && path.split(separator: "/").last?.hasPrefix("hosts-") == true

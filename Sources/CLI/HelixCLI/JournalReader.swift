@@ -4,21 +4,23 @@ import HelixStatus
 
 /// Reads the k3s journals of several hosts page by page, and reports their entries in chronological order.
 ///
-/// Following polls with a cursor instead of running `journalctl --follow`. So no process stays on a host, a slow
-/// reader needs no buffer, and a host that reboots resumes where it stopped.
+/// Follow mode polls with a journal cursor instead of running `journalctl --follow`. Polling leaves no process on the
+/// host, needs no buffer for a slow consumer, and resumes at the same position after a reboot.
 struct JournalReader {
   enum Event {
     case entries([(host: HostName, entry: JournalEntry)])
-    /// The first page of a host has no entries.
+    /// The host's first journal page has no entries.
     case empty(HostName, isInstalled: Bool)
-    /// Reading from a host failed; the event is not repeated until the host has recovered.
+    /// Reading a host's journal failed.
+    ///
+    /// This event is reported only once until the host recovers.
     case failed(ParallelExec.Answer)
     case recovered(HostName)
   }
 
   /// The time between two polls.
   private static let interval = Duration.seconds(1)
-  /// The number of intervals between attempts to read a host that has failed.
+  /// The number of poll intervals to wait before retrying a failed host.
   private static let retryIntervals = 5
 
   private let hosts: [HostName]
@@ -29,11 +31,15 @@ struct JournalReader {
   private let report: (Event) throws -> Void
 
   private var merge: JournalMerge
-  /// The next query of each host that has returned a page.
+  /// The query for each host's next page.
+  ///
+  /// A host has no entry until it has returned its first page.
   private var queries: [HostName: JournalQuery] = [:]
   private var failures: [HostName: ParallelExec.Answer] = [:]
 
-  /// `read` runs a query on a host, and returns nil if it was cancelled.
+  /// Creates a reader that calls `read` to run each query on a host.
+  ///
+  /// `read` must return nil if it is cancelled.
   init(
     hosts: [HostName], query: JournalQuery, clock: any RunClock = SystemClock(),
     read: @escaping @Sendable (HostName, JournalQuery) async -> ParallelExec.Answer?,
@@ -55,7 +61,7 @@ struct JournalReader {
     return tally.status
   }
 
-  /// Reports the entries that exist now; it holds at most one page per host.
+  /// Reports the existing journal entries, buffering at most one page per host.
   mutating func readExisting() async throws {
     var incomplete = Set(hosts)
     while !incomplete.isEmpty, !isOutputClosed() {
@@ -69,7 +75,7 @@ struct JournalReader {
 
   /// Reports new entries until the task is cancelled or the output is closed.
   ///
-  /// A host that has never returned a page is not retried, because repeated failed logins can lock an account.
+  /// If a host's first query failed, the host is not retried. Repeated failed logins can lock an account.
   mutating func follow() async throws {
     guard !queries.isEmpty else { return }
     try await withThrowingTaskGroup(of: Wakeup.self) { [clock, read] group in
@@ -84,7 +90,7 @@ struct JournalReader {
           try enqueue(answer)
           if reading.isEmpty { try flush() }
         case .ticked(let count):
-          // A slow host delays the others by at most one interval.
+          // Flush on every tick, so that a slow host delays the output by at most one interval.
           try flush()
           let retries = count.isMultiple(of: Self.retryIntervals)
           for (host, query) in queries where retries || failures[host] == nil {
@@ -119,7 +125,7 @@ struct JournalReader {
     }
   }
 
-  /// Queues the entries of an answer; returns nil if the host has failed.
+  /// Queues the entries in a host's answer and returns the page, or nil if the query failed.
   @discardableResult
   private mutating func enqueue(_ answer: ParallelExec.Answer) throws -> JournalPage? {
     let host = answer.host

@@ -8,7 +8,7 @@ import HelixSSH
 /// Shows the progress of a run on stderr, as a live view on a terminal and as plain lines otherwise.
 actor Progress: RunProgress {
   private let console: Console
-  /// Whether every step gets a line.
+  /// Whether to print a line for every step.
   private let isVerbose: Bool
   private let isLive: Bool
   private var text: RunText
@@ -17,12 +17,16 @@ actor Progress: RunProgress {
   private var state: RunState?
   private var isDrawn = false
   private var lastDrawTime = -1.0
-  /// The minimum seconds between redraws; a run on many hosts emits thousands of events per second.
+  /// The minimum time between redraws, in seconds.
+  ///
+  /// A run on many hosts emits thousands of events per second.
   private static let minimumRedrawInterval = 0.1
-  /// The last estimate, which is reused for a second because it walks the whole graph.
+  /// The latest estimate of the remaining time.
+  ///
+  /// The estimate is cached for one second because computing it traverses the whole graph.
   private var timeLeft = (seconds: 0.0, computedAt: -1.0)
   private var ticker: Task<Void, Never>?
-  /// The lines buffered while a prompt is open; nil without a prompt.
+  /// The output lines buffered during a prompt, or nil if no prompt is open.
   private var bufferedLines: [String]?
   private let start = ContinuousClock.now
 
@@ -51,7 +55,7 @@ actor Progress: RunProgress {
     guard bufferedLines == nil else { return bufferedLines?.append(contentsOf: lines) ?? () }
     if !lines.isEmpty { console.note(lines.map { $0 + "\n" }.joined()) }
     guard isLive else { return }
-    // The view appears and disappears without rate limiting, because other output may follow.
+    // Bypass the rate limit when the view appears or disappears, because other output may follow.
     let isDue = now - lastDrawTime > Self.minimumRedrawInterval
     if isDue || !lines.isEmpty || isDrawn != isActive { draw() }
     if ticker == nil { ticker = Task { await tick() } }
@@ -76,7 +80,7 @@ actor Progress: RunProgress {
     isDrawn = false
   }
 
-  /// Returns the lines that stay in the output.
+  /// Returns the lines to print permanently for an event, outside the live view.
   private func permanentLines(for event: Event) -> [String] {
     if case .hostSilent = event { return [] }
     let lines = text.lines(event)

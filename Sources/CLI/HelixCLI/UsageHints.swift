@@ -1,19 +1,19 @@
 import ArgumentParser
 import HelixModel
 
-/// Explains the mistakes in a command line for which ArgumentParser has no useful message.
+/// Hints for command-line mistakes that ArgumentParser does not explain well.
 struct UsageHints {
   /// The arguments without the program's name.
   let arguments: [String]
 
-  /// The equivalents of commands that similar tools have.
+  /// Hints for subcommands that exist in similar tools but not in helix-infra.
   private static let equivalents: [[String]: String] = [
     ["destroy"]: "To uninstall k3s and delete the cluster's data, see 'helix-infra reset --help'.",
     ["version"]: "Did you mean '--version'?",
     ["node", "add"]: "To add a node, add its host to the inventory and run 'helix-infra apply'.",
   ]
 
-  /// The message for an unknown subcommand that has an equivalent or a similar name.
+  /// The hint for an unknown subcommand, or nil if there is no equivalent or similarly named command.
   var unknownCommand: String? {
     var command: any ParsableCommand.Type = HelixInfra.self
     for (index, word) in arguments.prefix(while: { !$0.hasPrefix("-") }).enumerated() {
@@ -29,7 +29,9 @@ struct UsageHints {
     return nil
   }
 
-  /// The message for `init --version TAG`, which would print the program's version and exit with 0.
+  /// The error message for `init --version TAG`.
+  ///
+  /// Without this check, the command would print the helix-infra version and exit with 0.
   var misusedVersion: String? {
     let hasValue =
       zip(arguments, arguments.dropFirst()).contains { $0 == "--version" && !$1.hasPrefix("-") }

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("the suggested --limit after a refusal")
 struct LimitAdviceTests {
-  @Test("excludes refused hosts, unless a cluster-wide change is refused or no host remains")
+  @Test("suggests excluding the refused hosts only if other hosts can still be changed")
   func limit() {
     func change(_ host: String?, refused: Bool) -> Change {
       let scope = host.map { ResourceAddress.Scope.host(HostName($0)) } ?? .cluster

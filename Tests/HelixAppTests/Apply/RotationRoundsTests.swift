@@ -4,7 +4,7 @@ import Testing
 
 @Suite("rounds of secrets-encrypt rotate-keys")
 struct RotationRoundsTests {
-  @Test("ends with the first round that has nothing to change", arguments: [1, 4, 7])
+  @Test("stops after the first round without changes", arguments: [1, 4, 7])
   func finishes(_ last: Int) async throws {
     var rounds = 0
     try await ApplyRun.repeatUntilFinished {

@@ -37,7 +37,7 @@ struct SavedPlanTests {
       secrets: FolderSecretStore(folder: "secrets"))
   }
 
-  @Test("accepts an identical change whose order relative to other steps differs")
+  @Test("accepts an identical change even if the step order differs")
   func identicalChange() throws {
     let other = Step(
       StepID(ResourceAddress(host: "master-2", kind: "swap"), "off"), title: "off",
@@ -70,7 +70,7 @@ struct SavedPlanTests {
       "\(fact.diagnostic.summary)")
   }
 
-  @Test("a plan from another checkout is refused for its fingerprint key, not for a changed file")
+  @Test("reports a different fingerprint key as a key mismatch, not as a changed file")
   func otherKey() throws {
     var saved = saved(try plan(writing: "hello"))
     #expect(saved.changedSources(now: ["a": "1"]) == [])

@@ -14,7 +14,7 @@ struct AdoptedProjectTests {
     try HostVariablesFile(stem: directory.file("10.0.0.11"), addition: addition)
   }
 
-  @Test("creates a host's variables file, or adds a file to its directory")
+  @Test("creates a new host_vars file, inside the host's directory if that exists")
   func newFile() throws {
     let directory = try ScratchFolder()
     try directory.write("", to: "10.0.0.11.sops.yaml")
@@ -33,7 +33,7 @@ struct AdoptedProjectTests {
   }
 
   @Test(
-    "does not append where that would break or change the variables",
+    "refuses to append to a file if doing so would corrupt or change its variables",
     arguments: [
       "$ANSIBLE_VAULT;1.1;AES256\n3132\n", "{ a: 1 }\n", "a: 1\n...\n", "  a: 1\n", "a: |\n  text",
     ])
@@ -44,7 +44,7 @@ struct AdoptedProjectTests {
     #expect(try file(in: directory) == .unwritable(path: path, reason: reason))
   }
 
-  @Test("does not append to a file that other hosts may share")
+  @Test("refuses to append to a symbolic link, because other hosts may share the file")
   func link() throws {
     let directory = try ScratchFolder()
     let path = directory.file("10.0.0.11.yml")

@@ -96,7 +96,7 @@ struct NewProjectTests {
     try succeed(helixInfra, ["validate", "playbooks/site.yaml", "playbooks/upgrade.yaml"])
   }
 
-  @Test("validate warns about a misspelled secret, without a key")
+  @Test("validate warns about a misspelled secret name without needing an age key")
   func misspelledSecret() throws {
     try initialize()
     try succeed("sed", ["-i", "s/k3s-token/k3s-tokn/", "inventory/cluster.yaml"])
@@ -120,7 +120,7 @@ struct NewProjectTests {
     #expect(words == "agent\nagent-1\n")
   }
 
-  @Test("the schema line resolves to the schema of cluster.yaml")
+  @Test("the $schema comment in cluster.yaml points to the correct schema")
   func schema() throws {
     try initialize()
     let line = scratch.text(of: "project/inventory/cluster.yaml").prefix { $0 != "\n" }
@@ -129,7 +129,7 @@ struct NewProjectTests {
     #expect(scratch.text(of: "project/inventory/\(path)") == schema)
   }
 
-  @Test("generates a private key outside the project, and git stages no plaintext secret")
+  @Test("keeps the generated age key and plaintext secrets out of git")
   func secrets() throws {
     let result = try initialize()
     #expect(result.output.contains(scratch.file(Self.keyFile)))
@@ -166,7 +166,7 @@ struct NewProjectTests {
     #expect(try !staged().contains("AGE-SECRET-KEY-"))
   }
 
-  @Test("refuses a key file that contains no key, and keeps it")
+  @Test("rejects an invalid key file without overwriting it")
   func unusableKey() throws {
     try scratch.write("not a key\n", to: Self.keyFile)
     let result = try execute(helixInfra, ["init", "home"] + Self.hosts)
@@ -176,7 +176,7 @@ struct NewProjectTests {
   }
 
   @Test(
-    "encrypts for the keys of an existing .sops.yaml",
+    "encrypts the token for the recipients in an existing .sops.yaml",
     arguments: ["path_regex: ^secrets/", "path_regex: ^apps/\n    encrypted_regex: ^data$"])
   func existingRules(rule: String) throws {
     let rules = "creation_rules:\n  - age: \(try generateKey(Self.keyFile))\n    \(rule)\n"
@@ -187,7 +187,7 @@ struct NewProjectTests {
     #expect(try !staged().contains(token))
   }
 
-  @Test("stores a private, ignored file if the existing rule would not encrypt the token")
+  @Test("stores the token in a git-ignored file if the existing rule would not encrypt it")
   func unsuitableRules() throws {
     try scratch.write(
       "creation_rules:\n  - age: \(try generateKey(Self.keyFile))\n    encrypted_regex: ^data$\n",
@@ -209,7 +209,7 @@ struct NewProjectTests {
   }
 
   @Test(
-    "writes nothing if a file or the token exists",
+    "writes nothing if a project file or the token already exists",
     arguments: [
       "inventory/cluster.yaml", "inventory/hosts.ini", "playbooks/site.yaml", "Taskfile.yml",
       "Taskfile.yaml", "secrets/k3s-token",
@@ -222,7 +222,7 @@ struct NewProjectTests {
     #expect(scratch.text(of: "project/\(path)") == "mine\n")
   }
 
-  @Test("keeps the encrypted token when the other files are written again")
+  @Test("does not replace the encrypted token when init runs again")
   func keepsToken() throws {
     try initialize()
     let before = try token()
@@ -232,7 +232,7 @@ struct NewProjectTests {
     #expect(try token() == before)
   }
 
-  @Test("Ansible reads IPv4, IPv6 and DNS addresses and the user as strings")
+  @Test("writes addresses and the user name so that Ansible parses them as strings")
   func addresses() throws {
     let servers = ["192.0.2.11", "2001:db8::12", "Node3.example.org"]
     try succeed(
@@ -249,7 +249,7 @@ struct NewProjectTests {
     #expect(listed.contains(#""ansible_user": "0750""#), "\(listed)")
   }
 
-  @Test("warns about an even number of servers, and needs no agent")
+  @Test("warns about an even number of servers")
   func evenServers() throws {
     let result = try succeed(helixInfra, ["init", "home", "--server", "192.0.2.11", "192.0.2.12"])
     #expect(result.errors.contains("use an odd number of servers: 1 or 3"), "\(result.all)")
@@ -285,7 +285,7 @@ struct NewProjectTests {
   }
 
   @Test(
-    "accepts short host names, and warns if the last may be the cluster name",
+    "warns if a trailing short host name may have been meant as the cluster name",
     arguments: [
       ("--server a b c", true), ("k3s --server 192.0.2.11 nas", false),
       ("--server 192.0.2.11 --agent nas", false),
@@ -295,7 +295,7 @@ struct NewProjectTests {
     #expect(result.errors.contains("not as the cluster name") == warns, "\(result.all)")
   }
 
-  @Test("selects other networks if a host is in the default ones")
+  @Test("selects different cluster networks if a host address overlaps the defaults")
   func hostInPodNetwork() throws {
     let result = try succeed(helixInfra, ["init", "home", "--server", "10.42.0.11"])
     #expect(result.errors.contains("uses 10.52.0.0/16 for pods"), "\(result.all)")

@@ -13,7 +13,7 @@ struct DynamicInventoryTests {
 
   init() throws { folder = try ScratchFolder() }
 
-  /// The paths of Terraform from conda-forge and of its Ansible collection.
+  /// The paths of the Terraform binary (from conda-forge) and the cloud.terraform Ansible collection.
   ///
   /// Install the collection manually:
   /// `ansible-galaxy collection install cloud.terraform -p $HELIX_ORACLES/collections`.
@@ -117,7 +117,7 @@ struct DynamicInventoryTests {
     try folder.write("[defaults]\nvault_password_file = password\n", to: "ansible.cfg")
     let listed = try helix("inventory", "--list")
     #expect(listed.status == 0, "\(listed.all)")
-    // Ignore the secret: helix-infra prints a placeholder, and Ansible a nested mapping.
+    // Exclude the secret from the comparison. helix-infra prints a placeholder, while Ansible prints a nested mapping.
     func plain(_ lines: [String]) -> [String] {
       lines.filter { line in
         let isSecret = ["ansible_host\": \"‹", "\"ansible_host\": {", "__ansible_vault"].contains(
@@ -133,7 +133,7 @@ struct DynamicInventoryTests {
     let tried = try helix("exec", "db", "--vault-password-file", "password", "--", "true")
     #expect(tried.all.contains("db"), "\(tried.all)")
     #expect(!tried.all.contains("10.0.0.9"), "\(tried.all)")
-    // A value derived from a secret is secret too, and text that a plugin marks unsafe is not templated.
+    // Check that values derived from a secret stay secret, and that strings marked unsafe are not templated.
     try folder.write(
       """
       plugin: constructed
@@ -279,7 +279,7 @@ struct DynamicInventoryTests {
     #expect(folder.text(of: "calls") == "called\n")
   }
 
-  @Test("exits if a script fails or returns no hosts, instead of treating the hosts as removed")
+  @Test("fails if an inventory script exits with an error or returns no hosts")
   func failing() throws {
     try folder.write("all: { hosts: { plain: } }\n", to: "inventory/hosts.yaml")
     let faults = [
@@ -297,7 +297,7 @@ struct DynamicInventoryTests {
     }
   }
 
-  @Test("an error names the host, the variable and the source")
+  @Test("reports an invalid variable with its host and inventory source")
   func invalidVariable() throws {
     try script(
       Self.hosts.replacing(

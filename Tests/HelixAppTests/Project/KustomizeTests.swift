@@ -39,7 +39,7 @@ struct KustomizeTests {
 
   @Test("builds a directory with the user's kubectl, alongside plain manifests")
   func built() throws {
-    // Flux's CRDs mention its variable syntax in their descriptions, which must be accepted.
+    // Flux's own CRDs contain `${var}` syntax in their descriptions. Validation must accept these CRDs.
     try folder.write(
       configMap("web") + """
         ---

@@ -7,7 +7,7 @@ import Testing
 @testable import HelixApp
 @testable import HelixCLI
 
-@Suite("the secrets that a run redacts")
+@Suite("secret redaction during a run")
 struct RunRedactionTests {
   @Test("redacts secrets that the playbook does not use, because a hook may print them")
   func unusedSecret() throws {

@@ -17,7 +17,7 @@ struct ExecTests {
   private let unreachableAnswer = ParallelExec.Answer(
     host: "web-2", outcome: .unreachable(Diagnostic("cannot connect")), seconds: 1)
 
-  @Test("every line is prefixed with its host, whatever it contains")
+  @Test("prefixes every line with the host name, even lines with control characters")
   func lines() {
     let result = CommandOutput(
       status: 0, output: "one\r\n\n\ttwo \u{1B}[2J\rthree", errors: "alas\n")
@@ -27,7 +27,7 @@ struct ExecTests {
     #expect(text.errors(result, of: "worker-12") == "worker-12 | alas\n")
   }
 
-  @Test("empty output prints nothing; failures are shown")
+  @Test("reports truncation and a nonzero exit status, but prints nothing for empty output")
   func failureNotices() {
     #expect(text.output(CommandOutput(status: 0), of: "web-1").isEmpty)
     #expect(text.errors(CommandOutput(status: 0), of: "web-1").isEmpty)
@@ -50,7 +50,7 @@ struct ExecTests {
   }
 
   @Test(
-    "the exit status is the highest of all hosts, or 255 with an unreachable host",
+    "exits with the highest host exit status, or 255 if a host is unreachable",
     arguments: [
       ([0, 0], false, 0), ([1, 130, 2], false, 130), ([0], true, 255), ([7], true, 255),
     ])
@@ -72,7 +72,7 @@ struct ExecTests {
         == "Exec: 2 done, 1 failed, 1 unreachable, 1 interrupted in 2 s.\n")
   }
 
-  @Test("with --json, each host is one line with all its output")
+  @Test("--json prints one line per host with the full output")
   func json() throws {
     let result = CommandOutput(status: 2, output: "a\n\u{1B}/", errors: "b", isTruncated: true)
     let line = ExecLine(ParallelExec.Answer(host: "web-1", outcome: .ended(result), seconds: 0.25))

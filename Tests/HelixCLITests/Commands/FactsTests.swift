@@ -8,7 +8,7 @@ import Testing
 
 @Suite("facts as text and JSON")
 struct FactsTests {
-  @Test("a host without sha256sum reports its facts, but cannot run k3s")
+  @Test("requires sha256sum for k3s facts but not for general host facts")
   func checksums() {
     #expect(HostFacts.requests.allSatisfy { !$0.comparesFiles })
     #expect(InstalledUnit.fact(.agent).request.comparesFiles)
@@ -127,7 +127,7 @@ struct FactsTests {
     #expect(text.contains("6.1\\u{1b}[2J"))
   }
 
-  @Test("a host with invalid answers is reported like an unreachable one, with the reason")
+  @Test("reports a parse error for a host that returns invalid facts")
   func parseErrors() throws {
     var answers = Self.answers
     answers[FactID("system")] = nil

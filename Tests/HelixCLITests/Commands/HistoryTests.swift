@@ -26,7 +26,7 @@ struct HistoryTests {
     return ran.output
   }
 
-  @Test("history last shows the newest run, and clamps an overflowing duration")
+  @Test("\"history last\" shows the newest run and clamps an overflowing duration")
   func last() throws {
     try store(record)
     try store(record.replacing(/"seconds":\d+/, with: #""seconds":1e300"#), second: 1)
@@ -45,7 +45,7 @@ struct HistoryTests {
         == output(helixInfra, "history").split(whereSeparator: \.isWhitespace))
   }
 
-  @Test("the critical path leads through a step that failed while it waited for quorum")
+  @Test("includes a failed wait for quorum in the critical path")
   func failedWait() throws {
     let (first, second) = (restart(of: "a"), restart(of: "b"))
     let wait = Event.stepWaiting(.init(step: second, title: "", words: "", after: [first]))

@@ -23,7 +23,7 @@ struct HostNameConflictTests {
   }
 
   @Test(
-    "a saved plan for the host passes verification",
+    "accepts a saved plan for a host with a built-in name",
     arguments: ["aws", "linode", "cluster", "ansible-playbook"])
   func savedPlan(name: String) throws {
     let play = "- { hosts: all, tasks: [{ copy: { content: a, dest: /tmp/helix-\(UUID()) } }] }"

@@ -45,7 +45,7 @@ struct LogsTests {
   }
 
   @Test(
-    "redacts a value that spans entries, and keeps the entries of other hosts between them",
+    "redacts a secret spanning several entries, even if another host's entries are interleaved",
     arguments: 1...6)
   func redactionAcrossEntries(batchSize: Int) {
     let messages: [(host: HostName, text: String)] = [
@@ -66,13 +66,13 @@ struct LogsTests {
     #expect(lines == expected)
   }
 
-  @Test("skips an entry that the output limit truncated")
+  @Test("skips an entry truncated by the output limit")
   func truncatedEntry() throws {
     #expect(JournalPage(String(try recording().dropLast(20))).entries.count == 5)
   }
 
   @Test(
-    "converts durations and printed timestamps for journalctl, and keeps other text",
+    "converts --since durations and timestamps to journalctl syntax",
     arguments: [
       ("10m", "-600s"), ("1d2h", "-93600s"), ("2 hours ago", "2 hours ago"),
       ("2026-12-27T11:00:15.737Z", "2026-12-27 11:00:15.737"), ("'; $(id) `id`", "'; $(id) `id`"),
@@ -107,7 +107,7 @@ struct LogsTests {
     #expect(result.status == 0)
   }
 
-  @Test("reports unreachable, empty and uninstalled hosts, and shows the others")
+  @Test("reports unreachable hosts and missing journals while showing the remaining logs")
   func problems() async throws {
     let result = try await ScriptedJournals([
       "a": [unreachable], "b": [page([])], "c": [page([], "absent")], "d": [page([1])],
@@ -118,7 +118,7 @@ struct LogsTests {
       try await ScriptedJournals(["a": [.ended(CommandOutput(status: 1))]]).read().status == 1)
   }
 
-  @Test("follows a host across an outage, and does not retry one that never answered")
+  @Test("--follow resumes after an outage but skips hosts that never responded")
   func following() async throws {
     let hosts = ScriptedJournals([
       "a": [page([1]), page([1, 2]), unreachable, unreachable, page([2, 3])], "b": [unreachable],
@@ -129,7 +129,7 @@ struct LogsTests {
     #expect(hosts.cursors.withLock { $0["b"] } == [nil])
   }
 
-  @Test("a host that hangs does not stop the others from being followed")
+  @Test("--follow keeps reading other hosts when one host hangs")
   func hangingHost() async throws {
     let hosts = ScriptedJournals(["a": [page([1])], "b": [page([2]), page([2]), page([2, 3])]])
     #expect(try await hosts.read(followingUntil: "b 3").events == ["a 1", "b 2", "b 3"])
@@ -152,7 +152,9 @@ private final class ScriptedJournals: Sendable {
 
   init(_ outcomes: [HostName: [ParallelExec.Outcome]]) { self.outcomes = outcomes }
 
-  /// Runs a reader, whose output is closed after the event `last`.
+  /// Runs a `JournalReader` and returns its events and exit status.
+  ///
+  /// If `last` is set, the reader follows the journals until that event is reported.
   func read(_ query: JournalQuery = JournalQuery(), followingUntil last: String? = nil) async throws
     -> (events: [String], status: Int32)
   {

@@ -44,7 +44,7 @@ struct PasswordTests {
       .map { [$0.connection.password, $0.connection.becomeMethod.password] }
   }
 
-  @Test("uses the prompted passwords for hosts that have none")
+  @Test("uses the prompted passwords for hosts without an inventory password")
   func promptedPasswords() async throws {
     let answers = ScriptedPrompter("x", "y")
     #expect(
@@ -104,7 +104,7 @@ struct PasswordTests {
     #expect(!ran.output.contains("mute"), "\(ran.all)")
   }
 
-  @Test("fails to prompt without a terminal")
+  @Test("reports an error if there is no terminal for the prompt")
   func noTerminal() throws {
     let folder = try project()
     defer { try? FileManager.default.removeItem(at: folder) }

@@ -2,7 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// A private sshd, and a project and home directory that use it as their only host.
+/// A test fixture with a private sshd and a project whose only host is that sshd.
+///
+/// The project directory also serves as the home directory.
 final class PersistentConnectionsFixture {
   static let sshd = "/usr/sbin/sshd"
   static let isAvailable =
@@ -73,7 +75,7 @@ final class PersistentConnectionsFixture {
     try #require(pollBlocking { FileManager.default.fileExists(atPath: "\(folder.path)/sshd.pid") })
   }
 
-  /// Starts the program in the project with an inherited open file, as `flock` does.
+  /// Starts helix-infra in the project with an extra open file descriptor, as if it ran under `flock`.
   func start(_ arguments: [String], keepingByDefault time: String = "") throws -> RunningProcess {
     try RunningProcess(
       "/bin/sh", ["-c", #"exec "$@" 9>inherited.lock"#, "sh", helixInfra] + arguments, in: folder,
@@ -84,7 +86,7 @@ final class PersistentConnectionsFixture {
       ])
   }
 
-  /// Runs the program in the project.
+  /// Runs helix-infra in the project and waits for it to exit.
   func helix(_ arguments: String..., keepingByDefault time: String = "") throws -> ProcessResult {
     try start(arguments, keepingByDefault: time).finish()
   }
@@ -153,7 +155,7 @@ struct PersistentConnectionsTests {
     #expect(debug.errors.contains("connecting with the system's ssh"), "\(debug.all)")
   }
 
-  @Test("the next plan reuses a detached control master, which exits on --close")
+  @Test("reuses the SSH control master across runs until --close")
   func reuse() throws {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.tearDown() }
@@ -179,7 +181,7 @@ struct PersistentConnectionsTests {
     #expect(try fixture.helix("connections").output == "No persistent connections.\n")
   }
 
-  @Test("a killed control master is replaced, and --keep-connections 0 closes the new one")
+  @Test("replaces a killed control master, and closes the replacement with --keep-connections 0")
   func killedMaster() throws {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.tearDown() }
@@ -220,7 +222,7 @@ struct PersistentConnectionsTests {
     let links = try files.contentsOfDirectory(atPath: "/proc/\(master)/fd").compactMap { name in
       try? files.destinationOfSymbolicLink(atPath: "/proc/\(master)/fd/\(name)")
     }
-    // The run writes to files. The only pipe is the master's own log.
+    // Expect exactly one pipe, which is the control master's log. The run's own output goes to files.
     let others = links.filter { !$0.hasPrefix("socket:") && $0 != "/dev/null" }
     #expect(others.count == 1 && others.allSatisfy { $0.hasPrefix("pipe:") }, "\(links)")
   }

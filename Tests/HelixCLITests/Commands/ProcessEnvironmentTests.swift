@@ -7,7 +7,7 @@ struct ProcessEnvironmentTests {
   @Test("local programs finish when SIGCHLD is ignored")
   func ignoredSignal() throws {
     let fixture = try SecretsFixture()
-    // The command runs git.
+    // Use `secrets check` because it starts git as a child process.
     let ran = try run(
       "/usr/bin/timeout",
       ["-s", "KILL", "120", "env", "--ignore-signal=CHLD", helixInfra, "secrets", "check"],

@@ -13,7 +13,7 @@ struct Script: CustomTestStringConvertible, Sendable {
   /// The first line, which describes the tested behaviour.
   let summary: String
   var runs: [Run] = []
-  /// The text of the files, from the first `===` on.
+  /// The input files section of the script, starting at the first `===` line.
   var filesText = ""
 
   var testDescription: String { "\(path.lastPathComponent): \(summary)" }
@@ -66,7 +66,7 @@ struct Script: CustomTestStringConvertible, Sendable {
     }
   }
 
-  /// Returns the script's text with the actual output as its expectations.
+  /// Returns the script's text with the expected output replaced by the actual output.
   func recorded(_ actual: [String]) -> String {
     let runs = zip(self.runs, actual).map { run, actual in
       "\n$ helix-infra \(run.arguments.joined(separator: " "))\n\(actual)"
@@ -104,7 +104,7 @@ struct ScriptTests {
       helixInfra, arguments, in: folder,
       environment: [
         "PATH": "/usr/bin:/bin", "HOME": folder.path, "COLUMNS": "80",
-        // Messages name the login user, which defaults to the user who runs the tests.
+        // Pin the login user, because it appears in messages and would otherwise depend on who runs the tests.
         "ANSIBLE_REMOTE_USER": "root",
       ])
     return "exit \(ran.status)\n" + marked(ran.output, "out> ") + marked(ran.errors, "err> ")

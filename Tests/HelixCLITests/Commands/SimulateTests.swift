@@ -46,7 +46,7 @@ struct SimulateTests {
     #expect(try problem("kind=voter-dies,host=master-1,step=master-2/*") == nil)
   }
 
-  @Test("restarts no other server after a failed restart, and shows the reason in the timeline")
+  @Test("does not restart more servers after a restart fails")
   func failedRestart() throws {
     let setup = try setup()
     let faults = try FaultRequest.resolve(
@@ -67,7 +67,7 @@ struct SimulateTests {
         """)
   }
 
-  @Test("rolls back a bad change, after which the etcd member recovers")
+  @Test("recovers the etcd member by rolling back a bad change")
   func badChange() throws {
     let setup = try setup()
     let faults = try FaultRequest.resolve(

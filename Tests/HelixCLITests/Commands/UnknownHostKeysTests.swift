@@ -25,7 +25,9 @@ struct UnknownHostKeysTests {
     """,
   ]
 
-  /// Runs `body` in a project with a server and an agent, which accept no login.
+  /// Runs `body` in a project with one server and one agent.
+  ///
+  /// Both hosts reject all logins.
   private func withCluster(_ body: (PersistentConnectionsFixture) throws -> Void) throws {
     let server = try PersistentConnectionsFixture()
     let agent = try PersistentConnectionsFixture(address: "127.0.0.2")
@@ -62,7 +64,7 @@ struct UnknownHostKeysTests {
     return (result, known.ranges(of: /ssh-ed25519/).count)
   }
 
-  @Test("a failover's query lists only the keys of the hosts that it contacts")
+  @Test("failover lists unknown host keys only for the hosts it contacts")
   func failoverQuery() async throws {
     let fixture = try PersistentConnectionsFixture()
     defer { try? fixture.tearDown() }
@@ -87,7 +89,7 @@ struct UnknownHostKeysTests {
   }
 
   @Test(
-    "apply lists all unknown keys at once, prompts only in interactive runs, and suggests no restore"
+    "apply lists all unknown host keys together and prompts only in interactive runs"
   )
   func listAndPrompt() throws {
     try withCluster { fixture in

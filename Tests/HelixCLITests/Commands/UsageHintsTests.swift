@@ -5,7 +5,7 @@ import Testing
 @Suite("hints for usage errors")
 struct UsageHintsTests {
   @Test(
-    "names the equivalent of another tool's command",
+    "suggests the equivalent command for a subcommand from another tool",
     arguments: [
       (["destroy"], "reset --help"), (["version"], "--version"), (["node", "add", "a"], "apply"),
     ])

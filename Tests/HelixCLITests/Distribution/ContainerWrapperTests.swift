@@ -2,10 +2,12 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Checks the engine's command line; Tests/container runs a real engine.
+/// Checks the arguments that the wrapper passes to the container engine.
+///
+/// Tests/container covers the wrapper with a real engine.
 @Suite("the container wrapper")
 struct ContainerWrapperTests {
-  @Test("runs the image of this version as the user, and passes secrets only by name")
+  @Test("runs the matching image as the current user, without secret values on the command line")
   func commandLine() throws {
     let folder = try ScratchFolder()
     let (home, project) = (try folder.folder("my home"), try folder.folder("project"))

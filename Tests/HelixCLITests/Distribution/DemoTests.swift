@@ -5,7 +5,7 @@ import Testing
 @Suite("the demo")
 struct DemoTests {
   @Test(
-    "plans the example from recorded facts, and labels the plan",
+    "plans the example from recorded facts and labels the facts as recorded",
     .enabled(
       if: FileManager.default.fileExists(atPath: builtProgram("recorded-plan")),
       "recorded-plan is only built with HELIX_DEVELOPMENT=1"))
@@ -19,7 +19,7 @@ struct DemoTests {
     }
   }
 
-  @Test("hides progress, but no warning or failure")
+  @Test("hides progress lines but keeps warnings and failures")
   func outputFilter() throws {
     let kept = """
       warning: master-1 has no snapshot

@@ -6,7 +6,9 @@ import Testing
 
 private let hasTask: Bool = (try? run("task", ["--version"]))?.status == 0
 
-/// The tasks that need hosts or clouds run in `ExampleTaskTests`.
+/// Tests the example's local Taskfile tasks.
+///
+/// `ExampleTaskTests` covers the tasks that need hosts or cloud APIs.
 @Suite("the example project", .enabled(if: hasTask, "go-task is not on PATH"))
 struct ExampleProjectTests {
   private static let secrets: String = "secrets/cluster.sops.yaml"
@@ -15,7 +17,7 @@ struct ExampleProjectTests {
 
   init() throws { project = try ScratchFolder() }
 
-  @Test("is valid without warnings after setup, which never replaces the key or the token")
+  @Test("setup creates a valid project and never replaces the key or token")
   func setup() throws {
     try copyExample()
     try task("setup")
@@ -37,7 +39,7 @@ struct ExampleProjectTests {
     #expect(project.text(of: ".age.key").isEmpty)
   }
 
-  @Test("activates the Linode pool only with a token, and stores the first token unchanged")
+  @Test("setup:linode requires a token and never replaces a stored token")
   func linode() throws {
     try copyExample()
     try task("setup:linode", succeeds: false)
@@ -68,7 +70,7 @@ struct ExampleProjectTests {
     }
   }
 
-  @Test("is still valid in its released form")
+  @Test("the released version of the example is still valid")
   func released() throws {
     try #require(try run("cp", ["-r", releasedExample.path + "/.", project.path]).status == 0)
     try project.write("a-plaintext-token\n", to: "secrets/k3s-token")
@@ -76,7 +78,7 @@ struct ExampleProjectTests {
     #expect(try task("inventory").output.contains("worker-4"))
   }
 
-  /// Copies the files that docs/getting-started/example.md lists, without adapting them to the test lab.
+  /// Copies the files listed in docs/getting-started/example.md, without adapting them to the test lab.
   private func copyExample() throws {
     let parts = ["inventory", "playbooks", "manifests", "Taskfile.yml", ".gitignore"]
     try #require(try run("cp", ["-r"] + parts + [project.path], in: repository).status == 0)

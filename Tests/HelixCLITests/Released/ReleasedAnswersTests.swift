@@ -8,9 +8,11 @@ import Testing
 
 @testable import HelixCLI
 
-@Suite("plans for a cluster that release 5d12ef04 built")
+@Suite("plans for a cluster created by release 5d12ef04")
 struct ReleasedAnswersTests {
-  /// Returns the recorded fingerprint of the token, the only secret, because the key was not recorded.
+  /// A fingerprinter that returns the recorded fingerprint of the cluster token.
+  ///
+  /// The token is the only secret. Its fingerprint is hard-coded because the fingerprint key was not recorded.
   private struct RecordedFingerprints: Fingerprinter {
     let key = SecretValue("")
 

@@ -2,7 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Checks compatibility with the interfaces and stored files of earlier releases, which wrote Fixtures/released.
+/// Checks compatibility with the interfaces and file formats of earlier releases.
+///
+/// Those releases generated the files in Fixtures/released.
 @Suite("released versions")
 struct ReleasedTests {
   private static let released = repository.appending(
@@ -29,7 +31,7 @@ struct ReleasedTests {
     #expect(before.count > 200)
     // Ignore the removed connection daemon: its command was hidden, and only helix-infra itself ran it.
     let removed = before.subtracting(now).filter { !$0.hasPrefix("helix-infra keep-connections ") }
-      // The default of --inventory depends on the project; InventorySelectionTests covers it.
+      // Ignore the default of --inventory, which now depends on the project. InventorySelectionTests covers it.
       .filter { !$0.hasSuffix(": default inventory") }
     #expect(removed.sorted() == [])
   }
@@ -67,7 +69,7 @@ struct ReleasedTests {
     #expect(checked.status == 0, "\(checked.all)")
   }
 
-  @Test("a saved plan can be opened, and shows its steps", arguments: versions)
+  @Test("reads a saved plan from an earlier release", arguments: versions)
   func savedPlan(version: String) throws {
     let path = Self.released.appending(path: "\(version)/saved.plan").path
     let graph = try run(helixInfra, ["graph", path])
@@ -77,7 +79,7 @@ struct ReleasedTests {
     #expect(simulated.status == 0, "\(simulated.all)")
   }
 
-  @Test("a run record can be read", arguments: versions)
+  @Test("reads a run record from an earlier release", arguments: versions)
   func runRecord(version: String) throws {
     let path = Self.released.appending(path: "\(version)/run-record.jsonl").path
     let history = try run(helixInfra, ["history", path])
@@ -99,7 +101,7 @@ private struct Help: Decodable {
     let arguments: [Argument]?
     let subcommands: [Command]?
 
-    /// Returns one line for each property of each argument, including those of subcommands.
+    /// Returns one line per argument property, for this command and all its subcommands.
     func lines(below path: String = "") -> Set<String> {
       let path = "\(path)\(commandName) "
       let own = (arguments ?? []).flatMap { argument in
@@ -133,7 +135,7 @@ private struct Help: Decodable {
   }
 }
 
-/// The keys that a JSON Schema names, by their paths.
+/// The key paths defined by a JSON Schema.
 private struct SchemaKeys {
   private(set) var all: Set<String> = []
   private(set) var required: Set<String> = []

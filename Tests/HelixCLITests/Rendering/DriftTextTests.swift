@@ -31,7 +31,7 @@ struct DriftTextTests {
     #expect(DriftText(plan: plan).lines == ["master-3  could not be checked: cannot connect"])
   }
 
-  @Test("resources that are deferred or refused for one reason share a line")
+  @Test("groups resources deferred or refused for the same reason on one line")
   func uncompared() throws {
     let waiting = ["k3s-token", "k3s-config"].map {
       change("worker-1", $0, .deferred(Diagnostic("no quorum")))
@@ -64,7 +64,7 @@ struct DriftTextTests {
     #expect(CommandContext.otherRunWarning(in: observation)?.summary == expected)
   }
 
-  @Test("omits changes that other changes cause, unless nothing else would be listed")
+  @Test("omits follow-up changes unless they are the only changes")
   func consequences() throws {
     var config = change("worker-1", "k3s-config")
     config.origin = .files

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("fix lines in a plan")
 struct FixLineTests {
-  @Test("a command is neither wrapped nor merged with that of another host")
+  @Test("keeps each host's suggested command on its own unwrapped line")
   func commandsStayWhole() throws {
     let hosts: [HostName] = ["worker-1", "worker-2", "worker-3"]
     let remedies = hosts.map { host in
@@ -40,7 +40,7 @@ struct FixLineTests {
   }
 
   @Test(
-    "a terminal wraps prose between words, and never a command",
+    "wraps prose to the terminal width but never wraps a command",
     arguments: [
       ["fix: check that the host is up", "  and that firewalls allow SSH"],
       ["fix: remove transport: ssh, or", "  log in with a key"],

@@ -44,13 +44,13 @@ struct OutcomeTextTests {
     OutcomeText(outcome: outcome, command: command).text
   }
 
-  @Test("a successful apply without a goal adds no line")
+  @Test("prints no outcome line after a successful apply without a goal")
   func noGoal() throws {
     #expect(text(try run([.done])) == "")
     #expect(try run([.done]).status() == .success)
   }
 
-  @Test("prints a reached goal after the deferred changes, and exits as partly applied")
+  @Test("exits as partly applied if the goal is reached but changes are deferred")
   func reachedGoal() throws {
     let goal = Goal(resources: [Self.service], reached: "Upgraded.", next: "Again.", incomplete: "")
     let outcome = try run([.done], goal: goal, deferring: true)
@@ -59,7 +59,7 @@ struct OutcomeTextTests {
     #expect(outcome.status(skipsUnreachableHosts: true) == .success)
   }
 
-  @Test("a rollback is reported with what to do next")
+  @Test("reports a rollback and suggests the next step")
   func rollback() throws {
     var why = Diagnostic("unhealthy")
     why.evidence = .init(
@@ -71,7 +71,7 @@ struct OutcomeTextTests {
     #expect(outcome.status() == .partlyApplied)
   }
 
-  @Test("an interrupted rotation is resumed by its own command, not by apply")
+  @Test("suggests rerunning the rotation command after an interrupted rotation")
   func interrupted() throws {
     let outcome = try run([.done, .notStarted], goal: rotation)
     #expect(
@@ -80,7 +80,7 @@ struct OutcomeTextTests {
     #expect(outcome.status() == .interrupted)
   }
 
-  @Test("hooks that have not run are named in the last line")
+  @Test("lists pending hooks in the last line")
   func pendingHooks() throws {
     let stopped = try run([.done, .notStarted])
     var summary = try #require(stopped.summary)
@@ -90,7 +90,7 @@ struct OutcomeTextTests {
     #expect(lines.last?.contains("Hooks NOT completed: after-all.") == true, "\(lines)")
   }
 
-  @Test("a drain that stays blocked defers an update, and refuses a removal")
+  @Test("reports a blocked drain as deferred for an update and as refused for a removal")
   func blockedDrain() throws {
     let status = BackgroundScript.deferredStatus
     let why = Diagnostic("blocked", evidence: .init(command: "", status: status, lastLines: []))
@@ -139,7 +139,7 @@ struct OutcomeTextTests {
         "\nIncomplete. Run the same command again when the remaining nodes can be changed.\n"))
   }
 
-  @Test("a command that could not do what was requested does not exit with 0")
+  @Test("exits with a nonzero status if the goal is marked as failed")
   func nothingRotated() throws {
     var goal = Goal.unneeded("Not rotated.")
     #expect(try run([], goal: goal).status() == .success)

@@ -186,7 +186,7 @@ struct RenderingTests {
   }
 
   @Test(
-    "shows a whole generated file only with -v, but always shows a partial change")
+    "shows diffs of generated files by default, and full contents only with -v")
   func generatedFiles() {
     let fields = [
       FieldChange("/etc/unit", diff: unifiedDiff(from: "", to: "[Unit]\n")),
@@ -208,7 +208,7 @@ struct RenderingTests {
       ])
   }
 
-  @Test("newly tracked objects are counted, except with -v")
+  @Test("summarizes newly tracked objects as a count unless -v is set")
   func trackedObjects() {
     let change = Change(
       address: ResourceAddress(host: "a", kind: "k"), action: .update,
@@ -217,7 +217,7 @@ struct RenderingTests {
     #expect(ChangeText(change, generated: .contents).details.count == 2)
   }
 
-  @Test("a note replaces the values of a field, except with -v")
+  @Test("shows a field's note instead of its values unless -v is set")
   func notes() {
     let change = Change(
       address: ResourceAddress(host: "a", kind: "k"), action: .update,
@@ -232,7 +232,7 @@ struct RenderingTests {
       ])
   }
 
-  @Test("a plan refers to an error that is printed next to it, and does not repeat it")
+  @Test("refers to a separately printed error instead of repeating it in the plan")
   func printedErrors() {
     let why = Diagnostic("cannot connect", remedy: "check the cable")
     var change = Change(address: ResourceAddress(host: "a", kind: "k"), action: .none, reason: "")
@@ -258,7 +258,7 @@ struct RenderingTests {
     #expect(text == "cluster\n  + namespace:a  new\n  + namespace:b  new\n\n")
   }
 
-  @Test("errors wrap between words, and a command to paste stays on one line")
+  @Test("wraps error messages but keeps suggested commands on one line")
   func wrapping() {
     let text = DiagnosticText().render(
       Diagnostic(
@@ -278,7 +278,7 @@ struct RenderingTests {
         """)
   }
 
-  @Test("only our own colour codes reach the terminal")
+  @Test("escapes all terminal control sequences except helix-infra's colour codes")
   func onlyColours() {
     let own = Style.coloured.paint("x", .red) + "\n"
     #expect(sanitizedKeepingColours(own) == own)

@@ -50,7 +50,7 @@ struct RunScreenTests {
       screens.joined(), at: Self.fixtures.appending(path: "\(run.name)-\(width).txt"))
   }
 
-  @Test("fits any terminal, also with wide characters and control characters in names")
+  @Test("fits any terminal size, even if names contain wide or control characters")
   func fits() throws {
     let state = state(try ExampleRollout(nodes: 30, suffix: "节点\t\n\u{1B}[2J"), .success, at: 210)
     for (width, height) in [(2, 3), (12, 4), (30, 5), (45, 10), (200, 60)] {
@@ -90,7 +90,7 @@ struct RunScreenTests {
       ])
   }
 
-  @Test("counts the time of parallel steps once, and no idle time")
+  @Test("excludes overlapping and idle time from a node's duration")
   func wallTime() throws {
     let ids = ["a", "b", "c"].map { StepID(ResourceAddress(.cluster, kind: "k"), $0) }
     let steps = ids.map { Step($0, title: "", host: "a", instructions: [.run(script: ":")]) }
@@ -104,7 +104,7 @@ struct RunScreenTests {
     #expect(state.nodes.map(\.seconds) == [25])
   }
 
-  @Test("is redrawn in place in a real terminal, and leaves only the result")
+  @Test("redraws in place in a real terminal and leaves only the final result")
   func terminal() throws {
     let folder = try ScratchFolder()
     try folder.write("all: { hosts: { unused: } }", to: "inventory/hosts.yaml")
@@ -135,7 +135,7 @@ struct RunScreenTests {
       try shows(/localhost  write .*  ([2-9]|\d\d)s\/2m\n\[[-#]{20}\] \d+%  0\/1 node done/),
       "\(screen)")
     #expect(screen.ranges(of: "node done").count == 1, "\(screen)")
-    // Task prints this line to the same terminal after a Ctrl-C.
+    // Simulate the line that go-task prints to the same terminal after Ctrl-C.
     let device = try tmux("display-message", "-p", "#{pane_tty}").trimmingCharacters(in: .newlines)
     _ = try run("sh", ["-c", #"echo 'task: Signal received' >"$0""#, device])
     try folder.write("", to: "go")
@@ -150,12 +150,12 @@ struct RunScreenTests {
     "clears the live view before printing the plan, even if hosts respond immediately",
     arguments: [
       ("plan", "querying 1 host: localhost\r\n\r\u{1B}[1A\u{1B}[Jlocalhost\r\n"),
-      // apply handles Ctrl-C, so it leaves the cursor above the view for Task's signal message.
+      // `apply` handles Ctrl-C, so it leaves an empty line above the view for go-task's signal message.
       ("apply </dev/null", "\r\nquerying 1 host: localhost\r\u{1B}[1A\r\u{1B}[Jlocalhost\r\n"),
     ])
   func cleared(command: String, expected: String) throws {
     let folder = try ScratchFolder()
-    // The implicit localhost is queried without sudo.
+    // Use the implicit localhost, which is queried without sudo.
     try folder.write("all: { hosts: { unused: } }", to: "inventory/hosts.yaml")
     try folder.write(
       """

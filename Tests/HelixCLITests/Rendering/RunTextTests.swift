@@ -14,7 +14,7 @@ struct RunTextTests {
       step: StepID(address, "start"), title: "start it", host: HostName(host), outcome: outcome)
   }
 
-  @Test("prints one line when a cluster step finishes, and none for a step without a host")
+  @Test("prints a line for a finished step only if the step has a host")
   func lines() {
     var text = RunText(style: .plain)
     let object = StepID(ResourceAddress(.cluster, kind: "object", name: "pod/a"), "apply")
@@ -46,7 +46,7 @@ struct RunTextTests {
     #expect(events.flatMap { verbose.lines($0) }.count { $0.contains(" done ") } == 10)
   }
 
-  @Test("a shared line names only the hosts that succeeded, also if the run stops first")
+  @Test("lists only successful hosts on a grouped line, even if the run is interrupted")
   func partlyShared() throws {
     let plan = try ExampleRollout(nodes: 3).plan
     var text = RunText(style: .plain)
@@ -65,7 +65,7 @@ struct RunTextTests {
       ])
   }
 
-  @Test("an interrupted step is named, since its node may still be cordoned")
+  @Test("lists interrupted steps in the summary, because their nodes may still be cordoned")
   func interrupted() {
     let text = RunText(style: .plain).summary(
       RunSummary(stepResults: [end("master-1", "k3s-service", .interrupted)], seconds: 2),

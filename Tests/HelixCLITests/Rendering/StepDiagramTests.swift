@@ -18,7 +18,9 @@ struct StepDiagramTests {
     }
   }
 
-  /// Returns each pair of steps with a path between them, and each pair whose path needs success throughout.
+  /// Returns the transitive dependencies between steps.
+  ///
+  /// `a < b` means that a path leads from a to b. `a ! b` means that every edge on such a path requires success.
   private func order(_ nodes: [(step: Step, edges: [StepDiagram.Edge])]) -> Set<String> {
     var earlier: [Set<StepID>] = []
     var succeeded: [Set<StepID>] = []
@@ -36,7 +38,7 @@ struct StepDiagramTests {
   }
 
   @Test(
-    "preserves the order of random graphs without redundant edges",
+    "removes all redundant edges from random graphs while preserving the step order",
     arguments: 0..<UInt64(tries(80)))
   func random(seed: UInt64) throws {
     var random = SeededGenerator(seed: seed)

@@ -62,7 +62,7 @@ struct UpgradeStatusTextTests {
     #expect(shown == [failures[0], .answered(stuck), failures[0], .answered(done)])
   }
 
-  @Test("an upgrade that has not started is not in progress")
+  @Test("reports an upgrade as not started if no node is upgraded yet")
   func notStarted() throws {
     var status = try status()
     status.nodes.removeFirst()

@@ -9,12 +9,16 @@ private let hasChromium =
 @Suite(
   "reports in a browser", .enabled(if: hasChromium, "chromium-headless-shell is not installed"))
 struct ReportTests {
-  /// An HTML injection without slashes, which host names cannot contain.
+  /// An HTML injection payload for host names.
+  ///
+  /// It has no slashes, because host names cannot contain them.
   private static let hostile = #""'><img src=x onerror=alert(1)><script>alert(2)&amp;<!--"#
   private static let hostileContent =
     #"</span></pre></details></script><img src=//example.invalid/x onerror=alert(1)>&lt;<!--"#
 
-  /// The lowest contrast ratio of any visible text; WCAG 2 asks for 4.5.
+  /// The browser action that returns the lowest text contrast ratio on the page.
+  ///
+  /// WCAG 2 requires at least 4.5.
   private static let contrast = """
     eval:(() => {
       const channels = (colour) => colour.match(/[\\d.]+/g).map(Number);
@@ -41,7 +45,9 @@ struct ReportTests {
     try run(helixInfra, arguments, in: URL(filePath: folder.path))
   }
 
-  /// Runs browser actions on a report and returns their values; the page must make no requests and log nothing.
+  /// Runs browser actions on a report and returns their results.
+  ///
+  /// Also checks that the page makes no network requests and logs nothing.
   private func browse(_ source: String, _ actions: String...) throws -> [String] {
     struct Result: Decodable { let values, requests, problems: [String] }
     let written = try helix("report", source, "--out", "page.html")
@@ -54,7 +60,7 @@ struct ReportTests {
     return result.values
   }
 
-  /// The action that returns the visible text of the elements that match a selector.
+  /// Returns a browser action that reads the visible text of the elements matching `selector`.
   private func texts(_ selector: String) -> String {
     "eval:[...document.querySelectorAll('\(selector)')].filter((e) => e.checkVisibility()).map((e) => e.textContent).join('|')"
   }
@@ -63,7 +69,7 @@ struct ReportTests {
     "eval:document.querySelectorAll('\(selector)').length"
   }
 
-  @Test("a plan has its summary, its interruptions and coloured diffs")
+  @Test("a plan report shows the summary, interruptions and coloured diffs")
   func plan() throws {
     try folder.write(ExampleRollout(nodes: 3).saved(), to: "next.plan")
     let values = try browse(
@@ -81,7 +87,7 @@ struct ReportTests {
   }
 
   @Test(
-    "one of 200 hosts can be found and opened with the keyboard",
+    "finds and expands one of 200 hosts using only the keyboard",
     arguments: ["next.plan", "run.jsonl"])
   func keyboard(source: String) throws {
     let rollout = try ExampleRollout(nodes: 200)
@@ -97,7 +103,7 @@ struct ReportTests {
       values == ["200", "0", "worker-157", "1 of 200 match", "1", "0", "worker-157", "false"])
   }
 
-  @Test("a run has a lane for each node, its critical path and etcd's members")
+  @Test("a run report shows node lanes, the critical path and etcd membership")
   func timeline() throws {
     try folder.write(ExampleRollout.record(ExampleRollout(nodes: 5).events()), to: "run.jsonl")
     let bar = """
@@ -120,7 +126,7 @@ struct ReportTests {
       ])
   }
 
-  @Test("escapes names, file contents and output, and has enough contrast in both colour schemes")
+  @Test("escapes untrusted text and has sufficient contrast in both colour schemes")
   func hostile() throws {
     let rollout = try ExampleRollout(
       nodes: 4, content: "+\(Self.hostileContent)\u{202E}", suffix: Self.hostile)
@@ -145,7 +151,7 @@ struct ReportTests {
       ])
   }
 
-  @Test("the record of a killed run shows the step that was running")
+  @Test("shows the unfinished step of a killed run")
   func killed() throws {
     let record = try ExampleRollout.record(
       ExampleRollout(nodes: 3).events().filter { $0.time < 90 })
@@ -157,7 +163,7 @@ struct ReportTests {
   }
 
   @Test(
-    "the plan and the run record of each released version are shown",
+    "renders saved plans and run records from earlier releases",
     arguments: [("0.1-06683f4", 2), ("0.1-df6397a0", 7), ("0.1-4621a412", 7)])
   func released(version: String, hosts: Int) throws {
     let directory = repository.appending(path: "Tests/HelixCLITests/Fixtures/released/\(version)")

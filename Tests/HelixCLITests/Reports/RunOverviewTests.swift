@@ -10,7 +10,7 @@ import Testing
 
 @Suite("the summary of a run")
 struct RunOverviewTests {
-  /// The events of a rollback on the first of three servers, before any step on the others.
+  /// Returns the events of a run that rolls back the first of three servers and never reaches the other two.
   private func rollback() throws -> [(time: Double, event: Event)] {
     let plan = try ExampleRollout(nodes: 3).plan
     let overview = RunOverview(
@@ -56,7 +56,7 @@ struct RunOverviewTests {
     #expect(HistoryText.list([run], width: nil).split(separator: "\n").count == 1)
   }
 
-  @Test("shows the whole error of one run")
+  @Test("history shows the full error details for a single run")
   func oneRun() throws {
     let folder = try ScratchFolder()
     try folder.write(ExampleRollout.record(rollback()), to: "run.jsonl")
@@ -65,7 +65,7 @@ struct RunOverviewTests {
     #expect(ran.output.hasSuffix(" exited\nwhy: bad flag\nfix: correct it\n"), "\(ran.all)")
   }
 
-  @Test("a report shows the result, the untouched nodes, the cause and the rollback in this order")
+  @Test("the HTML report shows the result first, followed by the cause and the rollback")
   func report() throws {
     let lines = try rollback().map { time, event in
       RunRecord.Line(version: 1, time: UTCTime(milliseconds: Int64(time * 1000)).text, event: event)

@@ -8,7 +8,7 @@ import Testing
 @Suite("declared secrets")
 struct DeclaredSecretsTests {
   @Test(
-    "no output or local file leaks a secret that is created, changed or removed",
+    "creating, changing or removing a secret never leaks it to output or local files",
     .enabled(if: geteuid() == 0, "needs root"))
   func canaries() throws {
     let directory = try ScratchFolder()
@@ -23,7 +23,7 @@ struct DeclaredSecretsTests {
       "grep", ["-rao", ".\\{0,60\\}kanarie.\\{0,20\\}", directory.file("workstation")])
     #expect(found.output == "" && found.status == 1)
 
-    // The search proves something only if the commands ran, and the canaries were on the host.
+    // Verify that the commands ran and the canaries reached the host. Otherwise the search above proves nothing.
     #expect(!ran.output.contains(" 64\n"), "\(ran.output)")
     let output = { (name: String) in directory.text(of: "workstation/\(name)") }
     for project in projects {
@@ -109,7 +109,7 @@ private struct CanaryProject {
       """, to: "playbooks/site.yaml")
   }
 
-  /// Declares a secret that repeats the canary word in each part, so that a partial leak is found too.
+  /// Declares a secret whose value repeats the canary word, so that partial leaks are also detected.
   private mutating func secret(_ name: String, prefix: String = "", isRequired: Bool = false)
     -> Any?
   {
@@ -130,7 +130,9 @@ private struct CanaryProject {
     return settings
   }
 
-  /// Returns `base` with a secret wherever the schema accepts one; in registries, that is every string.
+  /// Returns `base` with a secret in every field that accepts secrets.
+  ///
+  /// Under `registries`, every string field accepts secrets.
   private mutating func filled(
     _ schema: Schema, _ path: String, over base: Any? = nil, isRequired: Bool = false
   ) -> Any? {

@@ -20,7 +20,7 @@ struct PlainSecretsTests {
   }
 
   @Test(
-    "check fails on a file that git would add, has staged or tracks",
+    "check fails for an untracked, staged or committed plaintext secret",
     arguments: ["secrets/k3s-token", ".helix-infra/fingerprint-key"])
   func found(path: String) throws {
     try fixture.write("c4n4ry\n", to: path)
@@ -45,7 +45,7 @@ struct PlainSecretsTests {
     #expect(ran.status == 1 && ran.errors.contains("fingerprint key"), "\(ran.all)")
   }
 
-  @Test("check accepts files in the secrets directory that are not plaintext secrets")
+  @Test("check accepts non-secret files in the secrets directory")
   func accepted() throws {
     try fixture.write("One line.\n", to: "secrets/README.md")
     try fixture.write("", to: "secrets/.gitkeep")
@@ -57,7 +57,7 @@ struct PlainSecretsTests {
   }
 
   @Test(
-    "the state directory is ignored, also if an earlier version created it",
+    "git ignores the state directory, even if an earlier version created it",
     arguments: [false, true])
   func stateDirectory(exists: Bool) throws {
     if exists {

@@ -6,7 +6,7 @@ import Testing
 struct SecretsCanaryTests {
   private static let canary = "canary-5ecre7-of-the-commands"
 
-  @Test("plaintext and keys are in no argument, environment, message, file or core dump")
+  @Test("never leaks plaintext or keys to arguments, the environment, output, files or core dumps")
   func everyCommand() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
@@ -29,7 +29,7 @@ struct SecretsCanaryTests {
   }
 
   @Test(
-    "a plan redacts a secret that it removes from a file that helix-infra has not written before",
+    "plan redacts a secret being removed from a previously unmanaged file",
     arguments: [
       ("id=canary-value", "plain", "sha256: ‹redacted›"), ("id=other", "plain", "-id=other"),
       ("id=canary-value", "id=canary-value", "No changes"),
@@ -49,7 +49,9 @@ struct SecretsCanaryTests {
     #expect(plan.all.contains(expected) && !plan.all.contains("canary-value"), "\(plan.all)")
   }
 
-  /// Runs the secrets commands on the canary, and returns all results except that of the successful `decrypt`.
+  /// Runs the secrets commands on the canary and returns their results.
+  ///
+  /// The result of the successful `decrypt` is omitted, because it contains the canary.
   private func runAll(_ fixture: SecretsFixture, _ first: String) throws -> [ProcessResult] {
     let file = "secrets/a.yaml"
     try fixture.write("db: { password: \(Self.canary) }\n# \(Self.canary)\n", to: file)

@@ -37,7 +37,7 @@ struct SecretsCommandTests {
     #expect(try fixture.text("pq.key").contains("\nAGE-SECRET-KEY-PQ-1"))
   }
 
-  @Test("encrypted files decrypt to the same bytes, and nothing else is printed")
+  @Test("decrypt prints exactly the original plaintext")
   func roundTrip() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
@@ -53,7 +53,7 @@ struct SecretsCommandTests {
     #expect(try fixture.text("secrets/a.yaml") == Self.plain)
   }
 
-  @Test("every failure has the exit status of sops")
+  @Test("uses the same exit codes as sops")
   func exitStatuses() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
@@ -110,7 +110,7 @@ struct SecretsCommandTests {
     #expect(noted.output == "note: \"NEW\" # why\npw: x\n", "\(noted.all)")
   }
 
-  @Test("set creates a missing file, after an error that shows the rule to add")
+  @Test("set creates a missing file once the suggested creation rule is added")
   func setInNewFile() throws {
     let fixture = try SecretsFixture()
     try #require(try fixture.secrets("keygen", "-o", "age.key").status == 0)
@@ -165,7 +165,7 @@ struct SecretsCommandTests {
     #expect(try fixture.text("secrets/a.yaml").split(separator: "\n") == after)
   }
 
-  @Test("a removed recipient can no longer decrypt, and the values to replace are listed")
+  @Test("rotate revokes a removed recipient and lists the values to replace")
   func rotate() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
@@ -209,7 +209,7 @@ struct SecretsCommandTests {
       "\(lastRecipient.all)")
   }
 
-  @Test("updatekeys sets the recipients of the rule, and changes nothing else")
+  @Test("updatekeys changes only the recipients to match the creation rule")
   func updateKeys() throws {
     let fixture = try SecretsFixture()
     let first = try fixture.prepare()
@@ -262,7 +262,7 @@ struct SecretsCommandTests {
     #expect(same.output == value.output)
   }
 
-  @Test("check skips Helm templates that are not YAML, and no other file")
+  @Test("check skips invalid YAML only in Helm chart templates")
   func helmTemplates() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
@@ -322,7 +322,7 @@ struct SecretsCommandTests {
     #expect(refused.errors.contains(".sops.yaml has no creation_rules"), "\(refused.all)")
   }
 
-  @Test("with the rule from Flux's guide, check reports Secrets but not playbooks or ConfigMaps")
+  @Test("check reports only Secrets when using the creation rule from Flux's guide")
   func checkByKeys() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
@@ -349,7 +349,7 @@ struct SecretsCommandTests {
     #expect(found.status == 1 && found.errors.hasPrefix("manifests/motd.yaml:7:19"), "\(found.all)")
   }
 
-  @Test("check reports unreadable files, and checks staged ones")
+  @Test("check reports unreadable files and inspects staged content")
   func checkStrictly() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
@@ -420,7 +420,7 @@ struct SecretsCommandTests {
     #expect(try fixture.secrets("check").errors.contains("is not valid UTF-8"))
   }
 
-  @Test("a file that would not decrypt to the same bytes is refused")
+  @Test("refuses to encrypt content that would not decrypt to the same bytes")
   func refusals() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()
@@ -458,7 +458,7 @@ struct SecretsCommandTests {
     for (source, name) in [("rsa-pem-locked", "id_rsa"), ("rsa.pub", "id_rsa.pub")] {
       let file: URL = repository.appending(path: "Tests/HelixAgeTests/Fixtures/\(source)")
       try fixture.write(String(contentsOf: file, encoding: .utf8), to: "home/.ssh/\(name)")
-      // The file has another recipient, so the error lists the key without a passphrase prompt.
+      // The file is encrypted for a different recipient, so decryption fails without prompting for the passphrase.
       let result = try fixture.secrets("decrypt", "secrets/a.yaml", with: ["SOPS_AGE_KEY_FILE": ""])
       #expect(result.status == 128, "\(result.all)")
       #expect(result.errors.contains("cannot determine the public key") == (name == "id_rsa"))
@@ -480,7 +480,7 @@ struct SecretsCommandTests {
     #expect(others.output.contains("its recipients match its rule"), "\(others.all)")
   }
 
-  @Test("doctor explains why a file cannot be decrypted, and which rule it has")
+  @Test("doctor shows a file's matching rule and explains decryption problems")
   func doctor() throws {
     let fixture = try SecretsFixture()
     try fixture.prepare()

@@ -75,7 +75,7 @@ final class SecretsFixture {
     try String(contentsOf: folder.appendingPathComponent(path), encoding: .utf8)
   }
 
-  /// Returns the environment that makes a shell script the editor.
+  /// Returns environment variables that set `script` as the editor.
   func editor(_ script: String) throws -> [String: String] {
     try write("\(script)\n", to: "home/editor")
     // Run the script through sh, because executing a newly written file can fail.

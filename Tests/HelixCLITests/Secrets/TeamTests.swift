@@ -2,7 +2,9 @@ import Foundation
 import TestSupport
 import Testing
 
-/// Follows the printed commands in a project from `init`; each operator has a home and a clone.
+/// Runs the commands that helix-infra suggests in a project created by `init`.
+///
+/// Each operator has a separate home directory and clone.
 @Suite("secrets for applications and teams")
 struct TeamTests {
   private static let secret: String =
@@ -28,7 +30,7 @@ struct TeamTests {
     return result.all
   }
 
-  /// Returns the printed command that starts with these words.
+  /// Returns the command in `output` that begins with `start`.
   private func command(_ start: String, in output: String) throws -> String {
     let range = try #require(output.range(of: start), "\(output)")
     return String(output[range.lowerBound...]).components(separatedBy: "\n")[0]
@@ -62,7 +64,7 @@ struct TeamTests {
     try shell("git clone -q ../../alice/project .", as: "bob")
     let decrypt = "helix-infra secrets decrypt manifests/s.yaml"
     let refusal = try shell(decrypt, as: "bob", succeeds: false)
-    // The message must name the file, because a plan shows it without its location.
+    // The message text must name the file, because plans show errors without their source location.
     #expect(refusal.contains("cannot decrypt manifests/s.yaml"), "\(refusal)")
     let keygen = try command("helix-infra secrets keygen", in: refusal)
     #expect(try shell("helix-infra secrets doctor", as: "bob", succeeds: false).contains(keygen))
@@ -77,7 +79,7 @@ struct TeamTests {
   }
 
   @Test(
-    "check rejects a plaintext Secret, and the printed commands encrypt it",
+    "check rejects a plaintext Secret and suggests commands that encrypt it",
     arguments: ["", "sed -i '4,$d' .sops.yaml", "rm .sops.yaml"])
   func application(removingRule: String) throws {
     try addApplication()
@@ -92,7 +94,7 @@ struct TeamTests {
     #expect(text.contains("kind: Secret") && !text.contains("canary"))
   }
 
-  @Test("check accepts the data keys of other objects, but not a nested Secret")
+  @Test("check accepts data fields in non-Secret objects but rejects a nested Secret")
   func ordinaryManifests() throws {
     let objects = [
       "kind: ExternalSecret\nspec: { data: [{ secretKey: a }] }\n",
@@ -106,7 +108,7 @@ struct TeamTests {
       "sed -i s/ConfigMap/Secret/ manifests/a.yaml; helix-infra secrets check", succeeds: false)
   }
 
-  @Test("check accepts the template of a Secret in a manifest that no rule covers")
+  @Test("check accepts a Secret template in a manifest without a creation rule")
   func secretTemplate() throws {
     try addApplication()
     try scratch.write(
@@ -116,7 +118,7 @@ struct TeamTests {
   }
 
   @Test(
-    "check rejects only literal values of a Secret that a policy generates",
+    "check rejects a policy-generated Secret only if it contains literal values",
     arguments: [
       ("data: { a: '{{ request.object.data.a }}' }", true), ("stringData: { a: '{{ b }}' }", true),
       ("data: { a: aHVudGVyMg== }", false), ("password: aHVudGVyMg==", false),
@@ -138,7 +140,7 @@ struct TeamTests {
     #expect(!output.contains("--add-age") && output.contains("keys.txt"), "\(output)")
   }
 
-  @Test("doctor fails if the project's key file is missing and no rule has a key of this machine")
+  @Test("doctor fails if the project key is missing and the user's key matches no rule")
   func unrelatedKey() throws {
     try shell("echo '  identity: .age.key' >>inventory/cluster.yaml")
     try shell(
@@ -153,7 +155,7 @@ struct TeamTests {
     try shell("git -C ~ check-ignore .config/sops/age/keys.txt", as: "bob")
   }
 
-  @Test("git adds only the encrypted files in a subdirectory of secrets")
+  @Test("git ignores plaintext files but not encrypted files in subdirectories of secrets/")
   func nestedFiles() throws {
     for name in ["a.sops.yaml", "b.sops.yaml", "plain.yaml"] {
       try scratch.write("kind: b\n", to: "alice/project/secrets/apps/\(name)")

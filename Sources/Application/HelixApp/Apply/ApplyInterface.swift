@@ -2,9 +2,13 @@ package import HelixModel
 package import HelixPlan
 package import HelixRun
 
-/// Shows a run to the user and asks for approval; the CLI implements it.
+/// The user interface that displays a run and asks for approval.
+///
+/// The CLI implements this protocol.
 package protocol ApplyInterface: Sendable {
-  /// Receives the events of steps instead of the progress display; nil unless the output is JSON.
+  /// The sink for step events in JSON mode, or nil in text mode.
+  ///
+  /// If set, this sink replaces the progress display.
   var eventStream: (any EventSink)? { get }
   func makeProgress() -> any RunProgress
   func show(_ plan: Plan, hostCount: Int)
@@ -13,9 +17,9 @@ package protocol ApplyInterface: Sendable {
   func show(_ outcome: RunOutcome, of command: String)
   func note(_ text: String)
   func report(_ diagnostics: [Diagnostic])
-  /// Returns after the user has typed `word`.
+  /// Asks for approval and waits until the user types `word`.
   ///
-  /// - Throws: a `Failure` if the answer differs or there is no terminal; `otherwise` is the remedy for the latter.
+  /// - Throws: a `Failure` for any other answer. Without a terminal, throws a `Failure` whose remedy is `otherwise`.
   func awaitApproval(of question: String, typing word: String, otherwise: String) async throws
 }
 
@@ -24,6 +28,8 @@ package protocol RunProgress: EventSink {
   /// Receives the plan before its first step starts.
   func expect(_ plan: Plan, parallelism: Int) async
   func ask(_ question: Question) async -> SecretValue?
-  /// Clears the display; call it before printing anything else.
+  /// Clears the progress display.
+  ///
+  /// Call this method before printing anything else.
   func finish() async
 }

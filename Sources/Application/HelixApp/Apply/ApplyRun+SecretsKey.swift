@@ -2,7 +2,7 @@ import HelixK3sOps
 import HelixModel
 
 extension ApplyRun {
-  /// Rotates the key that encrypts Secrets, in one round for each stage of the rotation.
+  /// Rotates the Secrets encryption key, with one plan-and-apply round per rotation stage.
   package func rotateSecretsKey() async throws {
     var round = self
     var rotation = RotateSecretsKey(isNew: true)
@@ -10,14 +10,16 @@ extension ApplyRun {
       round.operation = rotation
       let (plan, digest) = try await round.run()
       rotation = rotation.next(after: plan)
-      // Approving the first round approves them all.
+      // Approval of the first round also covers the later rounds.
       round.approvedDigest = digest
       round.settings.autoApprove = true
       return plan.pending.isEmpty
     }
   }
 
-  /// Runs rounds until one returns true: at most three stages, a repair before each, and a final check.
+  /// Calls `round` until it returns true, up to seven times.
+  ///
+  /// The limit allows for three stages, a repair before each stage, and a final check.
   static func repeatUntilFinished(_ round: () async throws -> Bool) async throws {
     for _ in 1...7 {
       if try await round() { return }

@@ -5,7 +5,7 @@ package import HelixRun
 import HelixSSH
 import HelixSpec
 
-/// One run that takes the lock, plans, asks for approval and applies.
+/// A run that acquires the lock, creates a plan, asks for approval and applies the plan.
 package struct ApplyRun: Sendable {
   /// The name of the command, for the lock and the run record.
   private let command: String
@@ -13,11 +13,13 @@ package struct ApplyRun: Sendable {
   package var operation: (any ClusterOperation)?
   package var settings: RunSettings
   private let ui: any ApplyInterface
-  /// The saved plan to apply, whose request overrides the one in `settings`.
+  /// The saved plan to apply, if any.
+  ///
+  /// The saved plan's request overrides `settings.request`.
   package var saved: SavedPlan?
-  /// Whether the cluster's name has to be typed to approve.
+  /// Whether the user must type the cluster name to approve the plan.
   package var asksForClusterName = false
-  /// The operation that this run is a phase of; nil if it is the whole command.
+  /// The enclosing multi-phase operation, or nil for a standalone run.
   package var parent: Parent?
   /// The digest of the source files at the time an earlier round was approved.
   var approvedDigest: String?
@@ -27,7 +29,9 @@ package struct ApplyRun: Sendable {
     package var record: RunRecord
     /// A check that runs before each step and throws to stop the run.
     package var permit: @Sendable () async throws -> Void
-    /// Whether the run skips unreachable hosts, and continues without the lock if they prevent acquiring it.
+    /// Whether the run skips unreachable hosts.
+    ///
+    /// If unreachable hosts prevent locking the cluster, the run also continues without the lock.
     package var skipsUnreachableHosts = false
 
     package init(record: RunRecord, permit: @escaping @Sendable () async throws -> Void) {
@@ -46,7 +50,7 @@ package struct ApplyRun: Sendable {
     self.ui = ui
   }
 
-  /// - Returns: The plan that was applied, and a digest of the files that it was made from.
+  /// - Returns: The applied plan and a digest of its source files.
   @discardableResult
   package func run() async throws -> (plan: Plan, digest: String) {
     let project = try Project.load(
@@ -109,7 +113,9 @@ package struct ApplyRun: Sendable {
     }
   }
 
-  /// Warns about an endpoint that does not answer; a failed or interrupted check does not change the exit code.
+  /// Warns if the cluster's endpoint does not respond.
+  ///
+  /// A failed or interrupted check does not change the exit code.
   private func checkEndpoint(
     after plan: Plan, _ session: CommandContext, _ signals: StopSignals
   ) async {
@@ -123,7 +129,8 @@ package struct ApplyRun: Sendable {
 
   /// Acquires the cluster lock, if the project involves a cluster.
   ///
-  /// The lock needs root on the servers. If the project may not need root, access errors are returned, not thrown.
+  /// Locking requires root access on the servers. If the project might not otherwise need root, this method returns
+  /// access errors instead of throwing them.
   private func acquire(
     _ lock: ClusterLock?, for project: Project
   ) async throws -> (held: HeldLock?, errors: [Diagnostic]) {
@@ -146,7 +153,9 @@ package struct ApplyRun: Sendable {
     }
   }
 
-  /// Computes and shows the plan, and returns it after approval; the applied state is nil if locking failed.
+  /// Computes the plan, shows it and waits for approval.
+  ///
+  /// The returned `AppliedState` is nil if the cluster lock could not be acquired.
   private func planAndApprove(
     _ session: CommandContext, lockErrors: [Diagnostic]
   ) async throws -> (Plan, RunOverview?, AppliedState?) {
@@ -161,7 +170,7 @@ package struct ApplyRun: Sendable {
     plan.notes = currentPlan.notes
     if !lockErrors.isEmpty, plan.requiresLock { throw Failure(.refused, lockErrors) }
     ui.report(plan.warnings)
-    // In a later round of an operation, printing "No changes" would contradict the earlier rounds.
+    // Do not show an empty plan after the first round. "No changes" would contradict the earlier rounds.
     if approvedDigest == nil || plan.changes.contains(where: \.isDifference) {
       ui.show(plan, hostCount: session.project.hosts.count)
     }
@@ -189,7 +198,7 @@ package struct ApplyRun: Sendable {
           ? "Apply this plan?" : "Apply this plan? \(lost) must never be started again.",
         typing: name ?? (lost.isEmpty ? "yes" : lost),
         otherwise: "apply a saved plan with --auto-approve")
-      // A failover may have started while approval was pending.
+      // Repeat the preflight checks, because a failover may have started while approval was pending.
       try await session.runPreflights()
     }
     return (plan, overview, lockErrors.isEmpty ? applied : nil)
@@ -199,12 +208,13 @@ package struct ApplyRun: Sendable {
     _ plan: Plan, isSaved: Bool
   ) throws {
     guard !plan.refusals.isEmpty else { return }
-    // Other commands operate on the whole cluster, and a saved plan does not accept `--limit`.
+    // Suggest `--limit` only for `apply`. Other commands operate on the whole cluster, and a saved plan does not accept
+    // the option.
     let canLimit = command == "apply" && !isSaved
     let limit = canLimit ? plan.limitWithoutRefusals(settings.request.limit) : nil
     let advice = limit.map { " To apply the changes on the other hosts, add: --limit '\($0)'" }
     ui.note("Nothing was applied.\(advice ?? "")\n\n")
-    // Connection errors were printed while the facts were read.
+    // Omit connection errors, which were already printed during fact gathering.
     throw Failure(.refused, plan.refusals.filter { !plan.notes.unreachable.values.contains($0) })
   }
 
@@ -233,14 +243,15 @@ package struct ApplyRun: Sendable {
       events: MultiplexEventSink(sinks), permit: parent?.permit, ask: progress.ask)
     await progress.finish()
     if let applied { await session.storeAppliedState(plan, applied, summary, fence: held?.fence) }
-    // Without the lock, the run has no root access to the servers, or does not connect to them.
+    // Store the summary only if the run holds the lock. Otherwise the run lacks root access to the servers or never
+    // connects to them.
     if held != nil { await session.storeSummary(of: record) }
     await held?.recheck(after: summary.failures.map(\.diagnostic))
     // Release the lock before the summary is printed.
     await held?.release()
     if let failure = await record.failure { ui.report([failure]) }
     ui.show(summary, recordPath: record.path)
-    // The causes are printed near the end, where users look first.
+    // Print the failures near the end of the output, where users look first.
     if !summary.failures.isEmpty { ui.note("\n") }
     ui.report(summary.failures.map(\.diagnostic))
     return summary
@@ -258,7 +269,7 @@ package struct ApplyRun: Sendable {
       events: MultiplexEventSink(sinks), permit: nil, ask: { _ in nil })
   }
 
-  /// Prints the last lines, and throws the exit status unless the run did all that was requested.
+  /// Prints the outcome of the run, and throws a `Failure` if the run did not fully succeed.
   private func conclude(_ outcome: RunOutcome, lost: Diagnostic?) throws {
     let isLockLost = lost != nil && (outcome.summary?.verdict ?? .done) != .done
     if let lost, isLockLost { ui.report([lost]) }
@@ -276,7 +287,7 @@ extension Plan {
     graph.steps.contains { !$0.instructions.isEmpty && $0.user?.isFenced != false }
   }
 
-  /// Returns a `--limit` pattern that excludes the hosts with refused changes; nil if that would not help.
+  /// Returns a `--limit` pattern that excludes the hosts with refused changes, or nil if no such pattern is useful.
   func limitWithoutRefusals(_ limit: String?) -> String? {
     var refused: Set<HostName> = []
     for change in changes {

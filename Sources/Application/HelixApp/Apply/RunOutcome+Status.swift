@@ -2,7 +2,9 @@ import HelixPlan
 import HelixRun
 
 extension RunOutcome {
-  /// Returns the exit status; deferred changes do not count in a run that skips unreachable hosts.
+  /// Returns the exit status of the run.
+  ///
+  /// If `skipsUnreachableHosts` is true, deferred changes do not affect the status.
   func status(skipsUnreachableHosts: Bool = false) -> ExitStatus {
     if summary?.verdict == .interrupted { return .interrupted }
     if summary?.verdict == .failed { return .failed }
@@ -16,7 +18,7 @@ extension RunOutcome {
     return summary == nil ? .failed : .partlyApplied
   }
 
-  /// Whether a budget blocked the removal of a node before anything was removed.
+  /// Whether a PodDisruptionBudget blocked a node removal before any removal step completed.
   private var isRemovalBlocked: Bool {
     guard let summary, summary.hasOnlyDeferrals else { return false }
     let removals = Set(plan.pending.filter { $0.action == .delete }.flatMap(\.steps))

@@ -3,14 +3,15 @@ import HelixModel
 import HelixRun
 
 extension RunOverview.Revision {
-  /// Returns the revision of the inventory's repository; nil if git is missing or times out, or there is no commit.
+  /// Returns the Git revision of the inventory's repository.
   ///
-  /// Untracked files outside `sources`, such as a saved plan or a report, do not make the revision dirty.
+  /// Returns nil if git is missing, git times out, or the repository has no commit. Untracked files outside `sources`,
+  /// such as a saved plan or a report, do not make the revision dirty.
   static func read(inventory: String, sources: [String], shell: any Shell) async -> Self? {
     let path = URL(filePath: inventory, directoryHint: .checkFileSystem).absoluteURL
     let directory = (path.hasDirectoryPath ? path : path.deletingLastPathComponent()).path
     func git(_ arguments: String) async -> [String]? {
-      // A Git hook sets these variables for its own repository.
+      // Unset the GIT_* variables. Inside a Git hook, they point to the hook's repository.
       let line =
         "unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE; "
         + "git --no-optional-locks -C \(shellQuoted(directory)) \(arguments)"

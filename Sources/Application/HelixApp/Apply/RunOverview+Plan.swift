@@ -4,7 +4,7 @@ import HelixRun
 import HelixSpec
 
 extension RunOverview {
-  /// Summarizes a plan, with deletions and replacements first, and then versions and settings.
+  /// Summarizes a plan, listing deletions and replacements first, followed by version and setting changes.
   init(_ plan: Plan, arguments: [String], git: Revision?) {
     struct Key: Hashable {
       let action: Action
@@ -48,7 +48,7 @@ extension FieldChange {
           let text = line.dropFirst().drop { $0 == " " }
           return "\(verb) \(text.dropFirst(text.hasPrefix("- ") ? 2 : 0))"
         }
-        // A key without a value only starts a list.
+        // Omit lines such as `key:`, which only introduce a list.
         .filter { !$0.hasSuffix(":") }
       }
     }
@@ -58,7 +58,9 @@ extension FieldChange {
 }
 
 extension Project {
-  /// The playbooks and options for the run history, without the values of extra variables, which may be secret.
+  /// The playbooks and options to record in the run history.
+  ///
+  /// The values of extra variables are omitted because they may be secret.
   var recordedArguments: [String] {
     let options: [(name: String, values: [String])] = [
       ("--lost", request.lost ?? []), ("--limit", request.limit.map { [$0] } ?? []),

@@ -2,9 +2,11 @@ import HelixModel
 import HelixPlan
 import HelixSecrets
 
-/// The checks that refuse a saved plan unless it can be applied exactly as planned.
+/// Checks that a saved plan can still be applied exactly as planned.
 extension SavedPlan {
-  /// Detects differences that fact summaries do not show, such as a changed secret or a cloned host.
+  /// Refuses the saved plan if its changes differ from the current plan's changes.
+  ///
+  /// This check catches differences that fact summaries miss, such as a changed secret or a cloned host.
   func refuseDifferingChanges(
     now plan: Plan, key: KeyedFingerprinter
   ) throws {

@@ -6,7 +6,9 @@ package import HelixSecrets
 /// The plan document that `--json` prints and `--out` writes.
 package struct SavedPlan: Codable, Sendable {
   static let formatName = "helix-infra/plan"
-  /// The entry in `sources` that identifies the fingerprint key; no file has this name.
+  /// The name of the `sources` entry that stores the identifier of the fingerprint key.
+  ///
+  /// No source file has this name.
   private static let fingerprintKey = "fingerprint key"
 
   var format = SavedPlan.formatName
@@ -96,7 +98,9 @@ extension SavedPlan {
       .filter { $0 != Self.fingerprintKey && sources[$0] != now[$0] }.sorted()
   }
 
-  /// Returns an error if the plan was made with another fingerprint key; nil if it matches or was not recorded.
+  /// Returns an error if the plan was created with a different fingerprint key.
+  ///
+  /// Returns nil if the keys match or the plan does not record its key.
   func keyMismatch(now key: KeyedFingerprinter) -> Diagnostic? {
     guard let then = sources[Self.fingerprintKey], then != Self.identifier(of: key) else {
       return nil
@@ -109,12 +113,12 @@ extension SavedPlan {
         + " or plan and apply in the same checkout")
   }
 
-  /// Returns an identifier of the key that reveals nothing about its value.
+  /// Returns an identifier for the key without revealing the key's value.
   private static func identifier(of key: KeyedFingerprinter) -> String {
     key.fingerprint(ofValue: Array(fingerprintKey.utf8))
   }
 
-  /// Returns the facts that pending changes relied on and that have changed since.
+  /// Returns the facts that have changed since planning, considering only facts used by pending changes.
   func changedFacts(now: Plan) -> [ChangedFact] {
     let present = Dictionary(
       now.changes.flatMap(\.relied).map { (FactKey($0), $0.summary) },
@@ -131,10 +135,10 @@ extension SavedPlan {
     }
   }
 
-  /// Returns the pending changes that a new plan would make differently, or not at all.
+  /// Returns the addresses of pending changes that are different or missing in the current plan.
   ///
-  /// Facts are compared by summary. This check covers what summaries omit, and inputs that are not facts, such as the
-  /// values of secrets.
+  /// `changedFacts` compares only fact summaries. This check also covers details missing from the summaries, and other
+  /// inputs such as secret values.
   func differingChanges(now: Plan) -> [ResourceAddress] {
     let present = Dictionary(
       now.changes.map { ($0.address, $0) }, uniquingKeysWith: { first, _ in first })
@@ -192,7 +196,7 @@ struct ChangedFact: Equatable {
       at: .host(host, address: nil))
   }
 
-  /// The two values, or their first differing line if they have several lines.
+  /// The old and new values of the fact, reduced to the first differing line for multiline values.
   private var difference: (position: String, then: String, now: String) {
     let quoted = { (line: Substring?) -> String? in line.map { "\"\($0)\"" } }
     guard let now else { return ("", "\"\(before)\"", "unknown") }

@@ -10,14 +10,16 @@ package final class StopSignals {
   private let sources: [any DispatchSourceSignal]
   private let target: Target
 
-  /// The handlers that an earlier instance has removed.
+  /// The signal handlers removed by `end()`, saved so that the next instance can reinstall them.
   ///
-  /// On Linux, libdispatch installs its handler only for a signal's first source in the process
-  /// (src/event/event_epoll.c, `_dispatch_muxnote_create`), and a failover has one instance for each phase.
+  /// A failover creates one instance per phase. On Linux, libdispatch installs its handler only the first time the
+  /// process creates a source for a signal (src/event/event_epoll.c, `_dispatch_muxnote_create`).
   private static let removedHandlers = Mutex<[Int32: sigaction]>([:])
   private static let isInstalled: Mutex<Bool> = Mutex(false)
 
-  /// Whether the handlers are installed, so that these signals do not terminate the process.
+  /// Whether the signal handlers are installed.
+  ///
+  /// While the handlers are installed, SIGINT, SIGHUP and SIGTERM do not terminate the process.
   package static var areHandled: Bool { isInstalled.withLock { $0 } }
 
   /// The stop request that currently receives signals.
@@ -30,9 +32,9 @@ package final class StopSignals {
   }
 
   package init(_ stop: StopRequest) {
-    // Never restored: the run must complete even if the reader of its output exits.
+    // Ignore SIGPIPE permanently, so that the run completes even if its output pipe is closed.
     signal(SIGPIPE, SIG_IGN)
-    // Under nohup, the run must outlive its terminal.
+    // Keep ignoring SIGHUP under nohup, so that the run survives when the terminal closes.
     let ignoresHangUp =
       unsafeBitCast(signal(SIGHUP, SIG_IGN), to: Int.self) == unsafeBitCast(SIG_IGN, to: Int.self)
     numbers = [SIGINT, SIGTERM] + (ignoresHangUp ? [] : [SIGHUP])
@@ -52,7 +54,7 @@ package final class StopSignals {
     Self.isInstalled.withLock { $0 = true }
   }
 
-  /// Sends later signals to another request.
+  /// Forwards all later signals to `stop`.
   func forward(to stop: StopRequest) { target.forward(to: stop) }
 
   /// Restores the default signal handlers.
@@ -68,7 +70,9 @@ package final class StopSignals {
   }
 }
 
-/// Runs `work` and cancels it on a stop request; `work` may still return a result, which the caller must handle.
+/// Runs `work`, and cancels it if a stop is requested.
+///
+/// `work` may still return a result after cancellation. The caller must handle that result.
 package func unlessStopped<Value: Sendable>(
   _ stop: StopRequest, _ work: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {

@@ -23,9 +23,11 @@ extension CommandContext {
 }
 
 extension HostConnections {
-  /// Stores the summary of a run on the servers that have k3s, and deletes the history on the others.
+  /// Stores the run summary on each server.
+  ///
+  /// If k3s is not installed on a server, that server's history is deleted instead.
   package func storeSummary(of record: RunRecord, on servers: [HostName], timeout: Duration) async {
-    // The executor has removed the declared secrets already.
+    // The redactor needs no secret values, because the executor has already redacted the declared secrets.
     let redactor = TextRedactor(values: [])
     await ClusterHistory(servers: servers, shells: shells).store(
       record.excerpt, id: record.id, marker: K3sPaths.binary, timeout: timeout

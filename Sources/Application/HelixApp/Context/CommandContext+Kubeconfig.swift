@@ -3,9 +3,9 @@ package import HelixModel
 package import HelixPlan
 package import HelixRun
 
-// These functions take the plan of `AdminKubeconfig`. It changes no host, so it needs no lock.
+// These functions expect an `AdminKubeconfig` plan. That plan does not change any host, so no lock is needed.
 extension CommandContext {
-  /// Returns the kubeconfig that the plan would merge, and writes no file.
+  /// Reads the admin kubeconfig from a server without writing any file.
   package func readKubeconfig(_ plan: Plan) async throws -> SecretValue {
     for step in plan.graph.steps {
       guard case .fetch(let fetch)? = step.instructions.first, let host = step.host else {
@@ -45,7 +45,8 @@ package enum KubectlConfig {
 
   /// The file to which kubectl adds entries.
   ///
-  /// That is the first existing file in `KUBECONFIG`, or else its last one (`kubectl config --help`).
+  /// This is the first existing file in `KUBECONFIG`. If none exists, it is the last file listed (`kubectl config
+  /// --help`).
   package static var path: String {
     let paths = (ProcessInfo.processInfo.environment["KUBECONFIG"] ?? "").split(separator: ":")
       .map(String.init)

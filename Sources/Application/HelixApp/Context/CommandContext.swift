@@ -19,7 +19,7 @@ package struct CommandContext {
   let connections: HostConnections
   private let secretsContext: SecretsContext
   private let secrets: CombinedSecretStore
-  /// The age identities for the cluster, selected once so that the plan and the apply use the same identities.
+  /// The cluster's age identities, selected once so that planning and applying use the same set.
   private let identities: ClusterAgeIdentities?
   private let artifacts: ReleaseArtifactStore
   /// The Linode API client; nil if the project does not use Linode.
@@ -65,7 +65,7 @@ package struct CommandContext {
     let observer = Observer(shells: connections.shells, key: fingerprints.key, events: events)
     var requests = project.desired.requiredFacts
     for query in RootOnlyTasks(project.tasks).facts { requests[query.host]?.append(query.request) }
-    // Without a client, `linode` is an ordinary inventory host.
+    // If the project does not use the Linode API, treat a host named `linode` as an ordinary inventory host.
     let fromLinode: [FactRequest]? =
       self.linode == nil ? nil : requests.removeValue(forKey: .linode)
     async let linode = linode?.observe(fromLinode ?? [])
@@ -92,7 +92,9 @@ package struct CommandContext {
     return observation
   }
 
-  /// Removes the content of files with secrets from the facts; secrets are decrypted only if a task removes a line.
+  /// Removes the contents of secret-bearing files from the observation.
+  ///
+  /// To detect such files, secrets are decrypted only if a task removes a line.
   private func withholdSecretFiles(from observation: inout Observation) {
     var records = AppliedState(observation).known
     var cached: Redactor?
@@ -106,7 +108,8 @@ package struct CommandContext {
 
   /// Returns a redactor for the project's secrets.
   ///
-  /// Unlike `KnownSecrets`, it ignores environment variables, because a saved plan must not depend on them.
+  /// Unlike `KnownSecrets`, this redactor ignores environment variables. A saved plan must not depend on the
+  /// environment.
   private func declaredSecretsRedactor() -> Redactor {
     var values: [(name: String, value: SecretValue)] = []
     for name in project.declaredSecrets {
@@ -130,7 +133,9 @@ package struct CommandContext {
     return warnings
   }
 
-  /// Returns the current plan and the applied state stored on the hosts; `path` receives the facts.
+  /// Returns the current plan and the applied state stored on the hosts.
+  ///
+  /// If `path` is set, the gathered facts are also saved to that file.
   package func plan(
     savingFactsTo path: String? = nil, isUnattended: Bool = false
   ) async throws -> (plan: Plan, applied: AppliedState) {
@@ -154,12 +159,14 @@ package struct CommandContext {
     return (plan, applied)
   }
 
-  /// Writes the facts for a bug report; they include files and objects that the hosts have not redacted.
+  /// Redacts the facts and writes them to a file for a bug report.
+  ///
+  /// Redaction is needed because hosts return some files and objects unredacted.
   private func save(_ observation: Observation, to path: String) throws {
     var known = KnownSecrets(project.inventory, in: secrets)
     known.add(passwordsOf: connections.shells)
     let json = String(decoding: try JSONEncoder().encode(observation), as: UTF8.self)
-    // Exempt fact IDs such as `secret:default/db` from redaction, because they look like credentials.
+    // Exempt fact IDs such as `secret:default/db`, which the redactor would mistake for credentials.
     var ids: Set<String> = []
     for case .answered(let answers) in observation.hosts.values {
       ids.formUnion(answers.keys.map(\.rawValue).filter { $0.hasPrefix("secret:") })
@@ -188,9 +195,10 @@ package struct CommandContext {
     await applied.store(records, connections.shells, fence: fence)
   }
 
-  /// Returns a warning if the run applied the k3s role and nothing answers on the cluster's endpoint.
+  /// Returns a warning if the cluster's endpoint does not respond after the k3s role was applied.
   ///
-  /// After changes it retries for 30 seconds, because a program such as kube-vip may only just have started.
+  /// If `afterChanges` is true, the check is retried for 30 seconds, because a program such as kube-vip may still be
+  /// starting.
   func endpointWarning(afterChanges: Bool) async throws -> Diagnostic? {
     guard project.plays.contains(where: { $0.roles.contains(RoleSpec.k3s.name) }),
       let check = EndpointCheck(project.inventory)
@@ -214,7 +222,7 @@ package struct CommandContext {
       warn: warn)
   }
 
-  /// Executes a plan, guarded by the fence of the cluster lock.
+  /// Executes a plan, using `fence` to check that the run still holds the cluster lock.
   func apply(
     _ plan: Plan, _ overview: RunOverview?, as run: RunIdentity, fence: Fence?, parallelism: Int,
     stop: StopRequest, events: any EventSink, permit: (@Sendable () async throws -> Void)? = nil,
@@ -225,7 +233,7 @@ package struct CommandContext {
       providers: [.linode(linode)], kubeconfigs: KubeconfigMerger(),
       diagnoses: project.catalogue.diagnosesByName, home: HomeDirectory.path,
       run: run, fence: fence, permit: permit, ask: ask)
-    // A host's error output may contain a secret even if the step, such as a restart, writes none.
+    // Redact all declared secrets. Even a step that writes no secret, such as a restart, may print one in an error.
     let confidential = project.declaredSecrets
     return await Executor(
       context: context, parallelism: parallelism, confidential: confidential, events: events

@@ -18,7 +18,7 @@ struct ConnectionLog: Sendable {
     self.logger = logger
   }
 
-  /// Logs routine events at level `debug`, and reports those that the user must know about as warnings.
+  /// Logs routine SSH events at debug level, and reports important events as warnings.
   func record(_ event: SSHEvent) {
     switch event {
     case .connected(let host, let address):

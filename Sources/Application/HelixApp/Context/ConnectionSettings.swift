@@ -8,13 +8,19 @@ package struct ConnectionSettings: Sendable {
   package var askPass = false
   package var askBecomePass = false
   package var logLevel = LogLevel.warning
-  /// The time for which connections stay open after the run; zero also closes the connections of earlier runs.
+  /// The duration to keep connections open after the run.
+  ///
+  /// Zero also closes connections left open by earlier runs.
   package var keepConnections: Duration?
   /// Shows a warning or an error about a connection, such as a new host key.
   package var warn: @Sendable (Diagnostic) -> Void = { _ in }
-  /// Shows a notice and returns whether the user answers the question with yes; nil if prompts are not allowed.
+  /// Shows a notice, asks a yes/no question and returns the answer.
+  ///
+  /// The closure is nil if prompts are not allowed.
   package var confirm: (@Sendable (_ notice: Diagnostic, _ question: String) async -> Bool)?
-  /// The sudo password state, shared by all copies because a command such as a failover connects several times.
+  /// The sudo password state, shared by all copies of these settings.
+  ///
+  /// Commands such as failover connect to the hosts several times.
   let sudoPasswords = SudoPasswords()
   fileprivate let typedPasswords: TypedPasswords = TypedPasswords()
 
@@ -22,7 +28,7 @@ package struct ConnectionSettings: Sendable {
 }
 
 extension ConnectionSettings {
-  /// Prompts for passwords, and returns the hosts with those passwords set where the inventory has none.
+  /// Prompts for login and sudo passwords, and assigns them to hosts that have no password in the inventory.
   ///
   /// - Throws: a `Diagnostic` when there is no terminal.
   func addingPasswords(

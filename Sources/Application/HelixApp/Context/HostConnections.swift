@@ -9,13 +9,15 @@ import HelixSystem
 package struct HostConnections {
   package let shells: HostShells
   private let remote: any ShellProvider
-  /// The background task that closes the persistent connections of earlier runs for `--keep-connections 0`.
+  /// The background task that closes existing persistent connections when `--keep-connections` is 0.
   private let closing: Task<Void, Never>?
 
   /// Resolves the secrets in the hosts' connection settings, and prompts for passwords if the options require it.
   ///
-  /// A missing secret of a host that is not in `reached` is an error only when that host is contacted.
-  /// Before any login, it lists the unknown host keys of the hosts in `contacted`, which defaults to `reached`.
+  /// For hosts outside `reached`, a missing secret causes an error only when the host is contacted.
+  ///
+  /// Unknown host keys are listed before the first login. The list covers the hosts in `contacted`, which defaults to
+  /// `reached`.
   ///
   /// - Throws: a `Diagnostic` when a secret is missing, or a prompt has no terminal.
   package init(
@@ -69,7 +71,9 @@ package struct HostConnections {
       })
   }
 
-  /// Creates connections to the named hosts, or to all, for commands that have no option for the secrets directory.
+  /// Creates connections to the named hosts, using the default secrets directory.
+  ///
+  /// If `names` is nil, all hosts are included. This initializer is for commands without a `--secrets` option.
   package init(
     _ inventory: Inventory, only names: Set<HostName>? = nil, _ options: ConnectionSettings
   ) async throws {
@@ -78,7 +82,9 @@ package struct HostConnections {
       secrets: SecretsContext(inventory).store(directory: "secrets"))
   }
 
-  /// Reads facts for a read-only command as `read` does, then closes all sessions.
+  /// Gathers facts for a read-only command, then closes all sessions.
+  ///
+  /// See `read` for the meaning of `followUp`.
   package func observe(
     _ requests: [HostName: [FactRequest]], _ progress: (any RunProgress)? = nil,
     events: (any EventSink)? = nil,
@@ -96,7 +102,7 @@ package struct HostConnections {
     }
   }
 
-  /// Reads facts; `followUp` returns further requests that depend on the answers so far, until there are none.
+  /// Gathers facts in rounds until `followUp` returns no more requests.
   ///
   /// The fingerprint key is random, because no fingerprint is shown or stored.
   package func read(
@@ -120,7 +126,9 @@ package struct HostConnections {
 }
 
 extension Observation {
-  /// Adds later answers; a host that has become unreachable loses its earlier ones.
+  /// Merges a later observation into this observation.
+  ///
+  /// If a host has become unreachable, its earlier answers are discarded.
   mutating func merge(_ later: Observation) {
     hosts.merge(later.hosts) { old, new in
       guard case .answered(let first) = old, case .answered(let second) = new else { return new }

@@ -8,7 +8,7 @@ import HelixSecrets
 package import HelixSpec
 
 extension LinodeClient {
-  /// Creates a client with the token that linode.yaml names.
+  /// Creates a client with the API token referenced in linode.yaml.
   package init(_ spec: LinodeSpec, secrets: any SecretStore) throws {
     do {
       try self.init(
@@ -20,7 +20,7 @@ extension LinodeClient {
     }
   }
 
-  /// Answers fact requests in the same format as a host.
+  /// Answers fact requests through the Linode API, in the same format as answers from a host.
   package func observe(_ requests: [FactRequest]) async -> Observation.HostAnswers {
     do {
       var answers: [FactID: FactAnswer] = [:]

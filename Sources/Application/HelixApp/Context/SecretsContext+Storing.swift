@@ -14,7 +14,7 @@ extension SecretsContext {
     return try encrypting(yaml: lines.sorted().joined(), as: path, options: options)
   }
 
-  /// Creates a SOPS file from YAML text, with the recipients of its creation rule.
+  /// Creates a SOPS file from YAML text, encrypted for the recipients in the matching creation rule.
   package func create(_ path: String, yaml: String) throws {
     guard SOPSFormat(path: path) == .yaml else {
       throw Diagnostic(
@@ -38,7 +38,9 @@ extension SecretsContext {
       Array(yaml.utf8), format: .yaml, file: path, options: options, tools: tools, random: &random)
   }
 
-  /// Returns a SOPS file with one more top-level key; nil if the file's settings would not encrypt it.
+  /// Returns the SOPS file with the secret added as a top-level key.
+  ///
+  /// Returns nil if the file's settings would leave the secret unencrypted.
   package func adding(
     _ name: SecretName, _ value: SecretValue, to document: SOPSDocument
   ) throws(SOPSProblem) -> [UInt8]? {

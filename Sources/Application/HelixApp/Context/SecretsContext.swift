@@ -8,7 +8,7 @@ package import HelixSecrets
 package import HelixSpec
 import HelixSystem
 
-/// The local keys, SOPS rules and files that commands need to work with secrets.
+/// The local keys, SOPS rules and files needed to work with secrets.
 package struct SecretsContext {
   /// The `secrets` section of cluster.yaml, if any.
   package let spec: SecretsSpec?
@@ -18,7 +18,7 @@ package struct SecretsContext {
   package let tools: EncryptionTools
   private let environment: [String: String]
   private let vaultedValues: (any SecretStore)?
-  /// The paths in which a scan looks for plaintext Secrets.
+  /// The manifest paths to scan for plaintext Secrets.
   private var manifests: [String] = []
 
   /// - Throws: a `Diagnostic` when cluster.yaml exists but cannot be read.
@@ -27,7 +27,9 @@ package struct SecretsContext {
     manifests = try InventoryReader.manifestPaths(folder: inventory, reader: DiskSourceReader())
   }
 
-  /// Creates the context; unless `isInteractive`, it skips sources that may prompt: locked keys, key commands, GnuPG.
+  /// Creates the secrets context for an inventory.
+  ///
+  /// If `isInteractive` is false, key sources that may prompt are skipped: locked keys, key commands and GnuPG.
   package init(_ inventory: Inventory, isInteractive: Bool = true) {
     self.init(
       inventory.cluster?.secrets, vaultedValues: inventory.vaultedValues,
@@ -56,7 +58,9 @@ package struct SecretsContext {
       age: Self.keys, pgp: pgp, now: Timestamp(secondsSince1970: Int(Date().timeIntervalSince1970)))
   }
 
-  /// The support for age keys and, through libcrypto, SSH keys; it prompts for passphrases on the terminal.
+  /// The parser for age keys and SSH keys.
+  ///
+  /// SSH keys are handled by libcrypto. Passphrases are read from the terminal.
   private static var keys: AgeKeys {
     let prompter = TerminalPrompter()
     return AgeKeys(ssh: EncryptionKeys(), passphrase: { prompter.askAndWait("\($0): ") })
@@ -121,7 +125,7 @@ extension SecretsContext {
       .check(fingerprints)
   }
 
-  /// The identity file that cluster.yaml names, and whether git would commit it.
+  /// The path of the identity file configured in cluster.yaml, and whether git would commit that file.
   package var configuredIdentity: (path: String, isTaken: Bool)? {
     (spec?.identity?.value).map { ($0, GitWorkingTree().wouldCommit($0)) }
   }
@@ -140,7 +144,7 @@ extension SecretsContext {
 
   /// Returns the encryption options for a new file, from its creation rule or from explicit recipients.
   ///
-  /// - Throws: a `Diagnostic` when neither provides a recipient.
+  /// - Throws: a `Diagnostic` if no recipient is configured or specified.
   package func options(for path: String, recipients: [String]) throws -> EncryptionOptions {
     let named = recipients.isEmpty ? environmentRecipients : recipients
     let own = named.isEmpty ? nil : [KeyGroup(try named.map(ageKey))]
@@ -159,7 +163,7 @@ extension SecretsContext {
 
   /// Returns the creation rule for a file that is already encrypted.
   ///
-  /// - Throws: a `Diagnostic` when there is none.
+  /// - Throws: a `Diagnostic` if no rule matches the file.
   package func rule(for path: String) throws -> CreationRule {
     let found = try config().config
     guard let config = found,
@@ -211,7 +215,9 @@ extension SecretsContext {
         ?? "add a rule whose path_regex matches the path, or move the file")
   }
 
-  /// Returns the manifests directory that contains a file; nil if its name is not safe in a regular expression.
+  /// Returns the manifests directory that contains the file.
+  ///
+  /// Returns nil if the directory name is unsafe to use in a regular expression.
   private func manifestDirectory(of path: String) -> String? {
     let file = URL(fileURLWithPath: path).standardizedFileURL.path
     return ([ProjectRules.manifests] + manifests).lazy.compactMap { listed -> String? in
@@ -224,7 +230,9 @@ extension SecretsContext {
     }.first { isPlain($0, and: "/_-") }
   }
 
-  /// Returns a command that adds the rule for a manifest, with the recipients of this operator's first rule.
+  /// Returns a suggested command that adds a creation rule for the manifest.
+  ///
+  /// The recipients are copied from the first existing rule that includes one of the user's keys.
   private func manifestRuleRemedy(_ path: String, _ config: SOPSConfig) -> String? {
     let own = Set(findings.flatMap(\.recipients))
     let keys = (config.rules ?? []).filter { $0.keyGroups.count == 1 }.map { $0.keyGroups[0].keys }

@@ -5,7 +5,7 @@ import HelixSecrets
 import HelixSystem
 
 extension SnapshotBucket {
-  /// Lists the snapshots with the local aws CLI, which works when no server is reachable.
+  /// Lists the snapshots with the local aws CLI, so no server needs to be reachable.
   package func list(_ secrets: any SecretStore) throws -> [EtcdSnapshot] {
     let text = try checkedOutput(["list-objects-v2", "--prefix", folder], secrets)
     // Older versions of the CLI print nothing for an empty prefix.
@@ -14,13 +14,13 @@ extension SnapshotBucket {
     return contents.compactMap(\.mapping).compactMap(snapshot)
   }
 
-  /// Returns the newest snapshot that is not known to need a different token.
+  /// Returns the newest snapshot, skipping snapshots known to require a different token.
   ///
   /// A snapshot without a token hash in its metadata can only be verified after it is downloaded.
   package func newest(
     openedBy token: SecretName, _ secrets: any SecretStore
   ) throws -> EtcdSnapshot? {
-    // A missing token is an error even if there is no snapshot.
+    // Read the token first, so that a missing token is reported even if there are no snapshots.
     _ = try secrets.value(of: token)
     for var snapshot in try list(secrets).sorted(by: { $0.savedAt > $1.savedAt }) {
       snapshot.token = try match(of: token, with: snapshot.name, secrets)
@@ -40,7 +40,7 @@ extension SnapshotBucket {
         "cannot read the snapshot s3://\(name)/\(key)", reason: head.errors,
         remedy: "check access to the bucket, or select another snapshot with --snapshot")
     }
-    // These are HTTP headers, whose case depends on the store.
+    // Ignore case in metadata keys. They are HTTP headers, and S3 implementations capitalize them differently.
     let metadata = try JSONReader.read(head.output).mapping?["Metadata"]?.mapping?.entries ?? []
     guard let hash = metadata.first(where: { $0.key.lowercased() == "k3s-token-hash" }) else {
       return .unknown
@@ -69,11 +69,11 @@ extension SnapshotBucket {
   private func snapshot(_ object: Mapping) -> EtcdSnapshot? {
     let time = ISO8601DateFormatter()
     let prefix = folder.isEmpty ? "" : "\(folder)/"
-    // Skip objects in subdirectories, and in other directories whose names have the same prefix.
+    // Skip objects in subdirectories and in sibling directories with the same name prefix.
     guard let key = object["Key"]?.text, key.hasPrefix(prefix),
       !key.dropFirst(prefix.count).contains("/"),
       let size = object["Size"]?.scalarText.flatMap({ Int($0) }), size > 0,
-      // AWS writes +00:00; other stores write Z and fractional seconds.
+      // Drop everything after the seconds. AWS appends +00:00, while other stores append a fraction and Z.
       let changed = object["LastModified"]?.text?.prefix(19),
       let saved = time.date(from: "\(changed)Z")
     else { return nil }
@@ -98,7 +98,8 @@ extension SnapshotBucket {
     let keys = try credentials(secrets)
     defer { withExtendedLifetime(keys) {} }
     do throws(Program.Failure) {
-      // Ctrl-C must not reach the CLI: an interrupted run still has to release the cluster record.
+      // Run the aws CLI in its own session to shield it from Ctrl-C. An interrupted run still has to release the
+      // cluster record.
       result = try Program(
         ["aws", "s3api"] + arguments + options, environment: environment(keys), hasOwnSession: true
       ).run(until: .now + .seconds(60))
@@ -120,14 +121,14 @@ extension SnapshotBucket {
 
   private static let profile = "helix-infra"
 
-  /// Returns a credentials file with the S3 keys of k3s; nil if cluster.yaml names none.
+  /// Returns an AWS credentials file with the S3 keys from cluster.yaml, or nil if no keys are configured.
   private func credentials(_ secrets: any SecretStore) throws -> SecretFile? {
     guard hasKeys else { return nil }
     var text = "[\(Self.profile)]\n"
     for (name, key) in [("aws_access_key_id", accessKey), ("aws_secret_access_key", secretKey)] {
       let value = String(decoding: try secrets.fill(key).value.reveal(), as: UTF8.self)
         .trimmingCharacters(in: .whitespacesAndNewlines)
-      // A second line would be parsed as a separate setting.
+      // Reject multiline values, because the second line would be parsed as a separate setting.
       guard !value.contains(where: \.isNewline) else {
         throw listingFailure("\(key.displayText) must be a single line")
       }
@@ -140,7 +141,9 @@ extension SnapshotBucket {
     }
   }
 
-  /// Returns the CLI's environment, which selects the credentials file if there is one, or else the user's settings.
+  /// Returns the environment for the aws CLI.
+  ///
+  /// If `keys` is set, the CLI uses that credentials file. Otherwise the user's own AWS settings apply.
   private func environment(_ keys: SecretFile?) -> [String] {
     var environment = ProcessInfo.processInfo.environment
     if let keys {

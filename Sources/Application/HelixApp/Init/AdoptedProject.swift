@@ -11,7 +11,7 @@ package struct AdoptedProject {
   package private(set) var notes: [Diagnostic]
   private(set) var files: [(path: String, text: String)] = []
   private(set) var additions: [(path: String, text: String)] = []
-  /// The key for the new `.sops.yaml`; nil if none is written.
+  /// The age key for the new `.sops.yaml`, or nil if that file is not created.
   package let key: UserAgeKey?
   private let secrets: NewSecrets
   private let inventory: Inventory
@@ -25,7 +25,7 @@ package struct AdoptedProject {
     inventory.directory == "." ? name : "\(inventory.directory)/\(name)"
   }
 
-  /// Adds the errors in each host's SSH settings to its `connectionProblems`, so that only that host is skipped.
+  /// Records SSH setting errors in each host's `connectionProblems`, so that only the affected hosts are skipped.
   package static func withConnectionProblems(_ inventory: Inventory) -> Inventory {
     var checked = inventory
     for (index, host) in inventory.hosts.enumerated() where host.connectionProblems.isEmpty {
@@ -43,7 +43,8 @@ package struct AdoptedProject {
     if let secrets = try? NewSecrets(description.secrets, recipient: key?.recipient) {
       self.secrets = secrets
     } else {
-      // Retry with a prefix, because another cluster in the repository may use the names. Other errors throw again.
+      // Retry with prefixed secret names, because another cluster in the repository may use the default names. Any
+      // unrelated error is thrown by the retry.
       description = ClusterDescription(cluster, secretPrefix: "\(name)-")
       secrets = try NewSecrets(description.secrets, recipient: key?.recipient)
     }
@@ -64,7 +65,9 @@ package struct AdoptedProject {
     if let key { files.append((ProjectRules.file, ProjectRules.text(for: key.recipient))) }
   }
 
-  /// Returns the key for a new `.sops.yaml`; nil if the repository already uses SOPS, or with a warning on a key error.
+  /// Returns the age key for a new `.sops.yaml`, or nil if the repository already uses SOPS.
+  ///
+  /// If the key cannot be read or created, the result is nil and a warning.
   private static func keyForNewRules() throws -> (UserAgeKey?, [Diagnostic]) {
     guard try !AtomicFile.exists(NewSecrets.sopsFile),
       try SecretsContext(SecretsSpec(), isInteractive: false).config().config == nil
@@ -79,7 +82,7 @@ package struct AdoptedProject {
     }
   }
 
-  /// Loads the project as it will be once it is written.
+  /// Validates the project by loading it as if its files were already written.
   package func validate(extraVariables: [String], catalogue: Catalogue, vault: AnsibleVault) throws
   {
     var unsaved = Dictionary(files.map { ($0.path, $0.text) }) { $1 }
@@ -102,7 +105,9 @@ package struct AdoptedProject {
     }
   }
 
-  /// Writes everything or nothing, and returns the paths.
+  /// Writes the project files and returns their paths.
+  ///
+  /// If any write fails, the new files are removed.
   package func write() throws -> [String] {
     try ProjectWriter.write(
       files, appending: additions, secrets: secrets,
@@ -111,8 +116,8 @@ package struct AdoptedProject {
 
   /// Returns the path of the new playbook.
   ///
-  /// If the working directory has group_vars or host_vars, the playbook must be there too, so that its play gets the
-  /// variables with which `init` connected.
+  /// If the working directory contains group_vars or host_vars, the playbook is placed in the working directory. The
+  /// play then gets the same connection variables that `init` used.
   private func playbookPath(_ name: String) throws(Diagnostic) -> String {
     let file = "helix-\(name).yaml"
     for variables in ["group_vars", "host_vars"] where inventory.directory != "." {
@@ -121,7 +126,9 @@ package struct AdoptedProject {
     return "playbooks/\(file)"
   }
 
-  /// Returns the working directory relative to the inventory's parent, which is the base of paths in cluster.yaml.
+  /// Returns the relative path from the inventory's parent directory to the working directory.
+  ///
+  /// Paths in cluster.yaml are relative to the inventory's parent directory.
   static func pathPrefix(from directory: String) -> String {
     guard directory != "." else { return "" }
     let working = URL(
@@ -135,7 +142,7 @@ package struct AdoptedProject {
   }
 
   private mutating func add(_ variable: ClusterDescription.HostVariable) throws(Diagnostic) {
-    // A host variable would replace the user's value, which their own playbooks may use.
+    // Do not override an existing `k3s_config` variable, because the user's own playbooks may depend on it.
     if let entry = inventory.host(variable.host)?.variables.entry("k3s_config") {
       guard variable.keys.contains(where: { entry.value.mapping?[$0] == nil }) else { return }
       return skip(variable, reason: "\(entry.keyLocation) already sets k3s_config for it")

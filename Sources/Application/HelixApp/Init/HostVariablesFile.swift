@@ -3,7 +3,7 @@ import HelixModel
 import HelixSpec
 import HelixYAML
 
-/// The file in host_vars/ to which a variable can be added without hiding or changing another one.
+/// The host_vars/ file that can take a new variable without shadowing or changing existing variables.
 enum HostVariablesFile: Equatable {
   case new(path: String)
   case existing(path: String)
@@ -33,7 +33,7 @@ enum HostVariablesFile: Equatable {
     self = .new(path: "\(stem).yaml")
   }
 
-  /// Returns whether the extended text has the same variables as before, and one more.
+  /// Returns whether appending `addition` adds exactly one variable and leaves the existing variables unchanged.
   private static func canAppend(_ addition: String, to text: String) -> Bool {
     let separator = text.utf8.last == 0x0A ? "" : "\n"
     do {

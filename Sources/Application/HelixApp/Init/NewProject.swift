@@ -26,7 +26,7 @@ package struct NewProject {
     (self.inventory, self.version, self.virtualIP) = (
       inventory, try Self.version(version), virtualIP
     )
-    // A new Taskfile.yml would hide an existing Taskfile.yaml.
+    // Also refuse an existing Taskfile.yaml, because the new Taskfile.yml would shadow it.
     try ProjectWriter.refuseExisting(files(secretsSection: "").map(\.path) + ["Taskfile.yaml"])
     if let other = LocalFile.names(in: Self.inventoryDirectory).filter({ !$0.hasPrefix(".") }).min()
     {
@@ -77,7 +77,7 @@ package struct NewProject {
   }
 
   private var ignoredPatterns: [String] {
-    // Git does not search an excluded directory, so the second pattern includes the directories again.
+    // The second pattern re-includes subdirectories, because Git does not look inside excluded directories.
     ["/secrets/**", "!/secrets/**/", "!/secrets/**/*.sops.yaml", "*.kubeconfig"]
       + [key?.file, HomeDirectory.path + "/.kube/"].compactMap(ProjectWriter.pattern)
   }

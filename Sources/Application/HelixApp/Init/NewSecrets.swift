@@ -8,9 +8,9 @@ package struct NewSecrets {
   static let directory = "secrets"
   static let sopsFile = "\(directory)/cluster.sops.yaml"
 
-  /// The reasons why secrets are stored in plaintext although the repository uses SOPS.
+  /// Warnings that explain why secrets are stored in plaintext in a repository that uses SOPS.
   package private(set) var warnings: [Diagnostic] = []
-  /// The new content of the SOPS file, and the file that it replaces, if any.
+  /// The new contents of the SOPS file, and the existing file to replace, if any.
   private(set) var encrypted: (bytes: [UInt8], replaced: AtomicFile?)?
   /// The plaintext files to create, sorted by path.
   private(set) var plaintext: [(path: String, value: SecretValue)] = []
@@ -18,7 +18,7 @@ package struct NewSecrets {
   private(set) var existingPlaintext: [String] = []
   private var usesSOPS = false
 
-  /// Returns the `secrets:` section of cluster.yaml with a leading blank line; empty without SOPS.
+  /// Returns the `secrets:` section of cluster.yaml with a leading blank line, or an empty string if SOPS is unused.
   ///
   /// `pathPrefix` is the working directory, relative to the base directory of the paths in cluster.yaml.
   package func clusterSection(pathPrefix: String = "") -> String {
@@ -98,7 +98,7 @@ package struct NewSecrets {
       return
     }
     guard let config = try context.config().config else { return }
-    // Without a rule for the file, use the keys of the first rule that this machine can decrypt.
+    // If no rule matches the file, use the first rule for which this machine has a decryption key.
     let candidates =
       (try? context.options(for: Self.sopsFile, recipients: [])).map { [$0] }
       ?? (config.rules ?? []).map {

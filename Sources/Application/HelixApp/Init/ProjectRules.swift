@@ -1,6 +1,6 @@
 import HelixModel
 
-/// The SOPS creation rules of a project from `init`.
+/// The SOPS creation rules that `init` generates.
 enum ProjectRules {
   static let file: String = ".sops.yaml"
   static let manifests: String = "manifests"
@@ -25,7 +25,7 @@ enum ProjectRules {
     ].map { "\(indent)\($0)\n" }.joined()
   }
 
-  /// Returns the advice for a project that lacks these lines, with a command that appends them.
+  /// Returns a remedy containing a shell command that appends `text` to the file at `path`.
   static func remedy(appending text: String, to path: String) -> String {
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
     let words = lines.map { shellQuoted(String($0)) }.joined(separator: " ")

@@ -7,7 +7,7 @@ import HelixSystem
 package enum ProjectWriter {
   private static let gitignore = ".gitignore"
 
-  /// - Throws: a `Failure` that names every path that exists.
+  /// - Throws: a `Failure` listing the paths that already exist.
   package static func refuseExisting(_ paths: [String]) throws {
     let problems = try paths.filter { try AtomicFile.exists($0) }.map { path in
       Diagnostic(
@@ -19,7 +19,7 @@ package enum ProjectWriter {
 
   /// Creates `files`, appends lines to the existing files in `additions`, and stores the secrets.
   ///
-  /// First it adds the state directory, plaintext secrets and `patterns` to `.gitignore`.
+  /// The state directory, the plaintext secrets and `patterns` are added to `.gitignore` first.
   ///
   /// - Returns: The paths that were created or extended.
   /// - Throws: if a file exists or cannot be written. The files created so far are removed.
@@ -61,7 +61,7 @@ package enum ProjectWriter {
 
   /// Returns the `.gitignore` pattern for a path; nil if the path is outside the project.
   ///
-  /// The project may be the home directory.
+  /// Paths such as ~/.kube can be inside the project, because the project may be the home directory.
   static func pattern(for path: String?) -> String? {
     guard let path else { return nil }
     let root = LocalFile.workingFolder + "/"
@@ -69,7 +69,7 @@ package enum ProjectWriter {
     return absolute.hasPrefix(root) ? "/" + absolute.dropFirst(root.count) : nil
   }
 
-  /// Appends the patterns that `.gitignore` lacks, and returns its path if it changed.
+  /// Appends any missing patterns to `.gitignore`, and returns the file's path if the file changed.
   private static func ignore(_ patterns: [String]) throws -> [String] {
     let file = try AtomicFile.exists(gitignore) ? try AtomicFile(reading: gitignore) : nil
     let old = file?.bytes ?? []
@@ -106,7 +106,7 @@ package enum ProjectWriter {
 }
 
 extension AtomicFile {
-  /// Returns the file with its content after text is appended on a new line.
+  /// Returns this file and its new contents, with `text` appended on a new line.
   func appending(_ text: String) -> (file: AtomicFile, bytes: [UInt8]) {
     let separator: [UInt8] = bytes.isEmpty || bytes.last == 0x0A ? [] : [0x0A]
     return (self, bytes + separator + Array(text.utf8))

@@ -5,7 +5,7 @@ import HelixSecrets
 import HelixSpec
 import HelixSystem
 
-/// The user's age key, for which a new project encrypts its secrets.
+/// The user's age key, used to encrypt the secrets of a new project.
 package struct UserAgeKey {
   package let recipient: String
   /// The file or environment variable that has the private key.
@@ -20,7 +20,7 @@ package struct UserAgeKey {
       ? ProcessInfo.processInfo.environment["SOPS_AGE_KEY_FILE"] : nil
   }
 
-  /// Returns the first age key that sops would find, or generates one in the default file of sops.
+  /// Returns the first age key that sops would find, or generates a key in the default sops key file.
   ///
   /// SSH keys are skipped: replacing a login key must not make the secrets unreadable.
   static func findOrCreate() throws -> UserAgeKey {
@@ -48,7 +48,7 @@ package struct UserAgeKey {
   private static func create(at path: String) throws -> UserAgeKey {
     let directory = (path as NSString).deletingLastPathComponent
     do {
-      // The home directory may be a git repository.
+      // Make git ignore the new directory, because the home directory may be a git repository.
       if try LocalFile.createFolder(directory) { try LocalFile.ignoreInGit(directory) }
     } catch {
       throw Diagnostic(

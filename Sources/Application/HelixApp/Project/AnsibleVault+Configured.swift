@@ -5,10 +5,10 @@ package import HelixSecrets
 import Synchronization
 
 extension AnsibleVault {
-  /// Vaults are shared within the process, so that each password is prompted for once.
+  /// The process-wide cache of vaults, which avoids repeated password prompts.
   private static let known = Mutex<[VaultSettings: AnsibleVault]>([:])
 
-  /// Returns the vault for the passwords in Ansible's configuration, plus those that `add` sets.
+  /// Returns a vault that uses the passwords from Ansible's configuration and any passwords set by `add`.
   ///
   /// - Throws: the errors in ansible.cfg.
   package static func configured(

@@ -9,14 +9,14 @@ extension DiskSourceReader {
 
   /// The environment for the user's `ansible-inventory`.
   ///
-  /// Vars plugins are disabled: helix-infra reads the same files itself and keeps their secrets hidden, and without the
-  /// plugins Ansible needs no vault password.
+  /// Vars plugins are disabled because helix-infra reads the variable files itself and keeps their secrets hidden. As a
+  /// result, Ansible does not need a vault password.
   private static let settings = [
     "ANSIBLE_FORCE_COLOR": "false", "ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED": "true",
     "ANSIBLE_NOCOLOR": "true", "ANSIBLE_VARS_ENABLED": "", "LC_ALL": "C.UTF-8",
   ]
 
-  /// The cached results by command line, so that each runs once however often the inventory is read.
+  /// The output of `ansible-inventory`, cached by command line so that each command runs only once.
   private static let outputCache = Mutex<[String: InventoryOutput]>([:])
 
   static func answer(from commandLine: String) -> InventoryOutput? {
@@ -57,12 +57,14 @@ extension DiskSourceReader {
       warnings: warnings.filter { !$0.hasPrefix("Deprecation warnings can be disabled") })
   }
 
-  /// Returns the error of the first plugin that failed; Ansible then tries others, and ends with a generic error.
+  /// Returns the error from the first inventory plugin that failed.
+  ///
+  /// Ansible tries the remaining plugins afterwards, and its final error is generic.
   private static func cause(in lines: [String]) -> String? {
     guard let first = lines.firstIndex(where: { $0.contains("Failed to parse") }) else {
       return lines.first { $0.contains("ERROR") } ?? lines.last
     }
-    // Older Ansible versions wrap long lines.
+    // Include continuation lines, because older Ansible versions wrap long messages.
     let rest = lines[(first + 1)...].prefix { !$0.isEmpty && !$0.hasPrefix("[") }
     return ([lines[first]] + rest).joined(separator: " ").replacing("[WARNING]: ", with: "")
   }

@@ -34,7 +34,9 @@ package final class DiskSourceReader: SourceReader {
   /// Every file read so far, with its SHA-256.
   var sources: [String: String] { checksums.withLock { $0 } }
 
-  /// The search order, as in https://docs.ansible.com/ansible/latest/reference_appendices/config.html.
+  /// The candidate paths of ansible.cfg, in search order.
+  ///
+  /// See https://docs.ansible.com/ansible/latest/reference_appendices/config.html.
   package var ansibleConfigurations: [String] {
     let environment = ProcessInfo.processInfo.environment
     let named = environment["ANSIBLE_CONFIG"].map { written in
@@ -50,7 +52,7 @@ package final class DiskSourceReader: SourceReader {
     getenv(variable).map { String(cString: $0) }
   }
 
-  /// Records the output of `ansible-inventory` as a source, so that a saved plan detects when it changes.
+  /// Records the checksum of the `ansible-inventory` output, so that a saved plan can detect inventory changes.
   func recordChecksum(_ answer: InventoryOutput) {
     let sum = sha256(of: Array(answer.text.utf8))
     checksums.withLock { $0[answer.source] = sum }
@@ -62,7 +64,7 @@ package final class DiskSourceReader: SourceReader {
 
   package func isExecutable(_ path: String) -> Bool { access(path, X_OK) == 0 }
 
-  /// Uses `stat`, which also succeeds for an unreadable directory.
+  /// Returns whether the path is a directory, even if the directory is unreadable.
   package func isDirectory(at path: String) throws(Diagnostic) -> Bool {
     if let onDisk: Bool = try isDirectory(path) { return onDisk }
     return try names(in: path) != nil
@@ -91,7 +93,7 @@ package final class DiskSourceReader: SourceReader {
         reason: "kubectl kustomize does not run external generator plugins",
         remedy: "save the generated manifests to a file, and list that file instead")
     }
-    // Record the output's checksum, because a remote base can change although no local file does.
+    // Record the output's checksum, because a remote kustomize base can change without any local file changing.
     let sum = sha256(of: result.output)
     checksums.withLock { $0[call] = sum }
     return text
@@ -121,7 +123,7 @@ package final class DiskSourceReader: SourceReader {
       throw Self.unreadable(path, code: access(path, R_OK) == 0 ? EIO : errno)
     }
     let bytes = Array(data)
-    // Machine-specific settings are not recorded, because another machine may apply the plan.
+    // Skip the checksum of a machine-specific ansible.cfg, because another machine may apply the plan.
     guard path == "ansible.cfg" || !ansibleConfigurations.contains(path) else { return bytes }
     let sum = sha256(of: bytes)
     checksums.withLock { $0[path] = sum }

@@ -5,7 +5,9 @@ import HelixPlan
 import HelixSpec
 
 extension Project {
-  /// Refuses a run that would send the commands of the local aws CLI or Ansible to an inventory host.
+  /// Refuses the run if an inventory host has the name of a pseudo-host that the run uses.
+  ///
+  /// Otherwise, commands meant for the local aws CLI or Ansible would be sent to that host.
   func refuseHostNameConflicts() throws(Diagnostics) {
     for name in catalogue.localHosts.sorted() {
       guard let conflict: Diagnostic = inventory.nameConflict(with: name) else { continue }
@@ -23,9 +25,9 @@ extension Project {
 }
 
 extension SavedPlan {
-  /// Returns the saved plan with its ambiguous addresses resolved as in the current plan.
+  /// Returns the saved plan, using the current plan to resolve ambiguous resource addresses.
   ///
-  /// A stored address does not distinguish a host named `aws`, `linode` or `cluster` from the scope of that name.
+  /// In a stored address, `aws`, `linode` and `cluster` can each mean either a host or a built-in scope.
   func resolvingAddresses(as current: Plan) throws -> SavedPlan {
     func isAmbiguous(_ address: ResourceAddress) -> Bool {
       ResourceAddress(address.description)?.scope != address.scope

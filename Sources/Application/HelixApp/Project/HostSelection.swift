@@ -8,7 +8,9 @@ package struct HostSelection {
   /// The selected hosts in Ansible's order; never empty.
   package let names: [HostName]
 
-  /// Selects the hosts that match a pattern; with `onlyToNodes`, only cluster nodes have their settings checked.
+  /// Selects the hosts that match a pattern and checks their connection settings.
+  ///
+  /// If `onlyToNodes` is true, the settings of the cluster's nodes are checked instead.
   ///
   /// - Throws: the errors in the pattern or in the hosts' connection settings.
   package static func read(

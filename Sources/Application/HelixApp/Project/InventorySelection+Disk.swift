@@ -5,7 +5,7 @@ package import HelixSpec
 extension InventorySelection {
   /// Selects the inventory for the working directory; `path` is the value of `--inventory`.
   package init(_ path: String?) {
-    // A separate reader, so that a saved plan does not depend on inventories that were not selected.
+    // Use a separate reader, so that unselected inventories are not recorded as sources of a saved plan.
     self.init(
       path, workingDirectory: FileManager.default.currentDirectoryPath, reader: DiskSourceReader())
   }

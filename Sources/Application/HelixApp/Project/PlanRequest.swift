@@ -1,13 +1,17 @@
 package import HelixModel
 import HelixPlaybooks
 
-/// The inputs of a plan, stored in a saved plan so that it can be computed again.
+/// The inputs of a plan.
+///
+/// A saved plan stores these inputs so that the plan can be recomputed.
 package struct PlanRequest: Codable, Sendable, Equatable {
   package var inventory: String
   /// The playbook paths; if empty, `Project` uses the default playbook.
   package var playbooks: [String]
   package var limit: String?
-  /// Address globs; empty means all.
+  /// The resource address globs from `--target`.
+  ///
+  /// An empty list selects all resources.
   var targets: [String]
   var tags: [String]
   var skipTags: [String]
@@ -15,7 +19,9 @@ package struct PlanRequest: Codable, Sendable, Equatable {
   var extraVariables: [String]
   /// The nodes that are permanently lost; nil if there are none.
   var lost: [String]?
-  /// The warnings from selecting the inventory; not stored, because a saved plan names its inventory.
+  /// The warnings produced while selecting the inventory.
+  ///
+  /// Saved plans omit these warnings because they specify the inventory explicitly.
   var inventoryWarnings: [Diagnostic] = []
 
   private enum CodingKeys: CodingKey {

@@ -22,7 +22,9 @@ struct PlayCompiler {
       builtInRoles: catalogue.specs.roles)
   }
 
-  /// Returns the desired state, which starts with the removal of the nodes that `--lost` names.
+  /// Compiles the plays into the desired state.
+  ///
+  /// If `--lost` is set, the first stage removes the lost nodes.
   func compile(
     _ plays: [PlayCall]
   ) throws(Diagnostics) -> (plays: [PlayCall], desired: DesiredState) {
@@ -35,7 +37,9 @@ struct PlayCompiler {
     return result
   }
 
-  /// Returns the desired state and the final plays; a play with unsupported or conflicting tasks is delegated.
+  /// Returns the desired state and the updated plays.
+  ///
+  /// Plays with unsupported or conflicting tasks are delegated to Ansible.
   private func desiredState(
     of plays: [PlayCall]
   ) throws(Diagnostics) -> (plays: [PlayCall], desired: DesiredState) {
@@ -82,7 +86,7 @@ struct PlayCompiler {
         let delegated = plays[number].delegated(because: reason)
       else { continue }
       plays[number] = delegated
-      // Conflicts involve all plays, so delegating this one may resolve others.
+      // Compile all plays again, because delegating this play may also resolve other conflicts.
       return try desiredState(of: plays)
     }
     problems += conflicts
@@ -91,7 +95,9 @@ struct PlayCompiler {
     return (plays, DesiredState(stages: try declared.joining(stages)))
   }
 
-  /// Returns the stages; consecutive delegated plays share one Ansible process to keep registered variables.
+  /// Converts the plays to plan stages.
+  ///
+  /// Consecutive delegated plays share one Ansible process, so that registered variables carry over.
   private func stages(
     of plays: [PlayCall], _ items: [[Stage.Item]]
   ) throws(Diagnostics) -> [Stage] {
@@ -111,7 +117,9 @@ struct PlayCompiler {
     return stages
   }
 
-  /// Splits a loop into items that run sequentially on each host, because they may modify the same file.
+  /// Splits a looped task into one item per iteration.
+  ///
+  /// The iterations run sequentially on each host because they may modify the same file.
   private func splitLoop(_ item: PlayItem) -> [PlayItem] {
     guard case .tasks(let calls) = item else { return [item] }
     var lines: [[TaskCall]] = []

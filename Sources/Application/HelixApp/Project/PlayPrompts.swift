@@ -18,8 +18,9 @@ extension Project {
     return environment
   }
 
-  /// Prompts once, before planning, for each `vars_prompt` variable that `-e` does not set; Ansible reads the
-  /// answers from the file that `HELIX_ANSWERS` names.
+  /// Prompts for each `vars_prompt` variable that was not set with `-e`.
+  ///
+  /// Prompting happens once, before planning. Ansible reads the answers from the file at `HELIX_ANSWERS`.
   ///
   /// - Throws: a `Diagnostic` when a variable has no default and there is no terminal.
   private func answers() async throws(Diagnostic) -> [String: SecretValue] {

@@ -3,12 +3,13 @@ import HelixModel
 import HelixSpec
 
 extension Project {
-  /// The files that the playbooks write; nil if options select or alter their tasks.
+  /// The files written by the playbooks, or nil if command-line options filter or alter the tasks.
   var managedFiles: ManagedFiles? {
     guard operation == nil, request.isUnfiltered, request.lost == nil,
       request.extraVariables.isEmpty
     else { return nil }
-    // A delegated play may write any file, and with `delegate_to` on any host.
+    // The file list is complete only if no play is delegated to Ansible. A delegated play may write any file, and
+    // `delegate_to` lets it write to any host.
     let isNative = plays.allSatisfy { $0.ansible == nil }
     let included = isNative ? request.playbooks + plays.map(\.location.file) : []
     return ManagedFiles(
@@ -16,9 +17,10 @@ extension Project {
     )
   }
 
-  /// Returns an identifier of a playbook that is the same in every checkout.
+  /// Returns a playbook identifier that is stable across checkouts.
   ///
-  /// It includes the inventory, because with another inventory the playbook may write other files to the same host.
+  /// The identifier includes the inventory path, because a different inventory may make the playbook write different
+  /// files to the same host.
   private func identifier(ofPlaybook path: String) -> String {
     let paths = [request.inventory, path].map { path in
       path.split(separator: "/").filter { $0 != "." }.joined(separator: "/")

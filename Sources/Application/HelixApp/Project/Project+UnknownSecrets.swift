@@ -5,18 +5,21 @@ import HelixSecrets
 import HelixSpec
 
 extension Project {
-  /// Returns a warning for each secret that the k3s settings name and no file defines; it needs no key.
+  /// Returns a warning for each undefined secret referenced by the k3s settings.
+  ///
+  /// This check does not need a decryption key.
   package func unknownSecrets() -> [Diagnostic] {
     guard let cluster = inventory.cluster else { return [] }
     let files = cluster.secrets?.files.map(\.value) ?? []
     // Ignore unreadable files here, because `plan` reports them.
     guard let known = try? Self.secretNames(in: files) else { return [] }
-    // Skip encrypted variables, whose names are paths that contain brackets.
+    // Skip references to encrypted variables. Their names are paths containing brackets.
     let names = cluster.k3s.secrets.map(\.withoutCodings).filter { !$0.isVaulted }.map(\.rawValue)
       .filter { !$0.contains("[") && !known.contains($0) }
     return names.uniqued().sorted().compactMap { name in
       let guess = correction(of: name, among: known)
-      // Plaintext secrets are not committed, so without SOPS, warn only if a similar name suggests a typo.
+      // Without SOPS files, warn only if the name looks like a typo. Plaintext secrets are not committed, so they may
+      // be missing from this checkout.
       let remedy =
         guess ?? files.first.map { "store its value: helix-infra secrets edit \(shellQuoted($0))" }
       guard let remedy else { return nil }
@@ -35,7 +38,9 @@ extension Project {
       }
   }
 
-  /// Searches a file's text for a reference to a secret, because the parsed settings do not keep every location.
+  /// Returns the location of a secret reference by searching the file's text.
+  ///
+  /// The parsed settings do not keep every source location.
   private static func location(of name: String, in file: String) -> SourceLocation {
     let text = (try? DiskSourceReader().text(of: file)) ?? ""
     for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated()

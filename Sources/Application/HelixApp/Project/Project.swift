@@ -13,7 +13,7 @@ package import HelixSpec
 /// The validated inventory and playbooks, and the desired state that they describe.
 package struct Project {
   package let request: PlanRequest
-  /// The operation of the command; nil for playbooks.
+  /// The cluster operation to run, or nil if the command runs playbooks.
   let operation: (any ClusterOperation)?
   let catalogue: Catalogue
   package let inventory: Inventory
@@ -51,7 +51,7 @@ package struct Project {
     return try applyingAdHocVariables(inventory, reader: reader, extraVariables: extraVariables)
   }
 
-  /// Applies the connection variables in the working directory, as the ad hoc `ansible` command does.
+  /// Applies connection variables defined in the working directory, like the ad hoc `ansible` command.
   private static func applyingAdHocVariables(
     _ inventory: Inventory, reader: any SourceReader, extraVariables: Mapping
   ) throws(Diagnostics) -> Inventory {
@@ -60,7 +60,7 @@ package struct Project {
     return try inventory.withConnections(as: [(seen, [])])
   }
 
-  /// Reads the inventory and, unless there is an operation, the playbooks.
+  /// Loads the inventory, and also loads the playbooks if `operation` is nil.
   ///
   /// - Throws: all errors in those files.
   package static func load(
@@ -71,7 +71,7 @@ package struct Project {
     var project = try load(request, operation: operation, catalogue: catalogue, reader: reader)
     project.vault = vault
     project.sources = reader.sources
-    // Uses its own reader, so that a saved plan does not depend on other playbooks.
+    // Use a separate reader, so that unrelated playbooks are not recorded as sources of a saved plan.
     project.warnings += try project.unappliedSections(DiskSourceReader(vault: vault))
     return project
   }
@@ -125,7 +125,7 @@ package struct Project {
     return project
   }
 
-  /// Returns the play of a playbook that applies one built-in role to every host.
+  /// Returns a play that applies one built-in role to every host.
   private static func play(applying role: String, to inventory: Inventory) -> PlayCall {
     let hosts = inventory.hosts.map(\.name)
     let here = SourceLocation(file: role, line: 1, column: 1)
@@ -134,7 +134,9 @@ package struct Project {
       location: here)
   }
 
-  /// Rejects a limit or tags that match nothing, which would otherwise look like a plan without changes.
+  /// Throws an error if `--limit` or `--tags` matches nothing.
+  ///
+  /// Otherwise the mistake would look like a plan with no changes.
   private static func refuseEmptySelection(
     _ plays: [PlayCall], _ request: PlanRequest
   ) throws(Diagnostics) {
@@ -155,7 +157,7 @@ package struct Project {
   /// The hosts that a run may change.
   var affectedHosts: Set<HostName> { Set(hosts + contactedHosts) }
 
-  /// The hosts that a run connects to directly; Ansible connects to the others.
+  /// The hosts that helix-infra connects to directly, rather than through Ansible.
   var contactedHosts: [HostName] {
     let cluster = involvesCluster ? inventory.clusterMembers : []
     return desired.requiredFacts.keys + cluster
@@ -163,7 +165,7 @@ package struct Project {
 
   /// Whether a run reads or changes a host of the cluster.
   ///
-  /// A role that calls the cluster's API runs on servers, whichever hosts its play selects.
+  /// Roles that call the Kubernetes API always run on the servers, regardless of the hosts selected by the play.
   var involvesCluster: Bool {
     guard inventory.cluster?.k3s.servers.isEmpty == false else { return false }
     let members = Set(inventory.clusterMembers)
@@ -180,15 +182,15 @@ package struct Project {
 
   /// Every secret in inventory and playbooks, whether or not a plan writes it.
   var declaredSecrets: [SecretName] {
-    // Variables and tasks may use a secret in an encoded form.
+    // Include the secrets in variables and task arguments, because they may appear there in an encoded form.
     let arguments = tasks.flatMap { $0.arguments.entries.flatMap(\.value.value.secrets) }
     return (KnownSecrets.names(usedBy: inventory) + inventory.variableSecrets + arguments).uniqued()
   }
 
   /// Checks connection settings before any host is contacted.
   ///
-  /// It reports unsupported options and unresolved settings of the hosts in `names`, and two hosts in `affectedHosts` that
-  /// are the same machine. Both lists default to the cluster's hosts.
+  /// Unsupported options and unresolved settings are reported for the hosts in `names`. Hosts in `changed` are reported
+  /// if they refer to the same machine. Both lists default to the cluster's hosts.
   ///
   /// - Returns: Warnings.
   @discardableResult package static func checkConnections(
@@ -216,7 +218,7 @@ extension Inventory {
 }
 
 extension Project {
-  /// Returns a warning for each section of cluster.yaml whose role is in no playbook.
+  /// Returns a warning for each cluster.yaml section that has no effect because no playbook includes its role.
   func unappliedSections(_ reader: some SourceReader) throws(Diagnostics) -> [Diagnostic] {
     var warnings: [Diagnostic] = []
     let (manifests, age) = (ManifestsRole.role.name, SOPSAgeRole.role.name)
@@ -238,7 +240,9 @@ extension Project {
     return warnings
   }
 
-  /// Returns whether the run installs k3s, and no playbook in the playbooks' directories has the role.
+  /// Returns whether `role` is missing from the run's playbooks and from all playbooks in the same directories.
+  ///
+  /// Returns false if the run does not install k3s.
   private func isMissing(role: String, _ reader: some SourceReader) throws(Diagnostics) -> Bool {
     let roles = plays.flatMap(\.roles)
     guard request.tags.isEmpty, request.skipTags.isEmpty, roles.contains(RoleSpec.k3s.name),

@@ -1,10 +1,10 @@
 import HelixCluster
 package import HelixModel
 
-/// Redacts the journals of several hosts batch by batch, although a value may span batches.
+/// Redacts the journals of several hosts in batches, including secrets that span two batches.
 package struct JournalRedactor: Sendable {
   package let text: TextRedactor
-  /// The messages of each host's last log record, which the next batch may continue.
+  /// The messages of each host's last log record, kept because the record may continue in the next batch.
   private var lastRecords: [HostName: [String]] = [:]
 
   package init(_ text: TextRedactor) { self.text = text }

@@ -5,9 +5,9 @@ package import HelixRun
 package import HelixSecrets
 package import HelixSpec
 
-/// The secrets to remove from text that hosts and the cluster have written, such as logs.
+/// The secrets to redact from logs and other output of the hosts and the cluster.
 package struct KnownSecrets {
-  /// The errors for secrets that the inventory uses or the store has, but that cannot be read on this machine.
+  /// The errors for referenced or stored secrets that could not be read on this machine.
   package private(set) var unreadable: [Diagnostic] = []
   private var values: [(name: String, value: SecretValue)] = []
   private var seen: Set<SecretValue> = []
@@ -32,7 +32,7 @@ package struct KnownSecrets {
     add(variables.values, named: "in the environment")
   }
 
-  /// Adds values; `name` replaces them in redacted text.
+  /// Adds secret values, which are replaced by `name` in redacted text.
   package mutating func add(_ secrets: [SecretValue], named name: String) {
     for value in secrets where seen.insert(value).inserted {
       // Encrypted files also contain Boolean settings; do not treat "false" as a secret.
@@ -43,7 +43,7 @@ package struct KnownSecrets {
     }
   }
 
-  /// Adds the login and sudo passwords, which the user may have typed.
+  /// Adds the login and sudo passwords, including passwords entered at a prompt.
   package mutating func add(passwordsOf shells: HostShells) {
     add(shells.passwords, named: "password")
   }
@@ -55,7 +55,7 @@ package struct KnownSecrets {
     if let token = inventory.linode?.token { names.append(token.value) }
     var manifests = inventory.cluster?.secrets?.bootstrap?.manifests ?? []
     manifests += inventory.cluster?.manifests?.objects.compactMap(\.secret) ?? []
-    // An application prints the decoded form of a value in `data`.
+    // Include the decoded form of each Secret's `data` values, because applications log the decoded form.
     let values = manifests.flatMap(\.data).flatMap(\.value.parts).compactMap {
       part -> SecretName? in
       if case .secret(let name) = part { name } else { nil }

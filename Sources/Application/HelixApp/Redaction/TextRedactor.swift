@@ -3,9 +3,11 @@ import HelixCluster
 package import HelixModel
 import HelixRun
 
-/// Removes known secrets, and text that has the form of a credential, from the output of other programs.
+/// Redacts known secrets and credential-like text from the output of other programs.
 package struct TextRedactor: Sendable {
-  /// The minimum length at which a truncated secret is redacted; a shorter prefix would match ordinary text.
+  /// The minimum length at which a truncated secret is redacted.
+  ///
+  /// A shorter prefix would match ordinary text.
   private static let prefixLength = 12
 
   private let redactor: Redactor
@@ -19,7 +21,7 @@ package struct TextRedactor: Sendable {
     return redactor.redacted(bytes, and: CredentialPatterns.ranges(in: bytes))
   }
 
-  /// Redacts the text of a journal, which may begin or end within a value.
+  /// Redacts a journal excerpt, which may begin or end in the middle of a secret.
   package func redacted(journal: String) -> String {
     let bytes = Array(journal.utf8)
     return redactor.redacted(bytes, and: Self.ranges(inJournal: bytes))
@@ -29,7 +31,9 @@ package struct TextRedactor: Sendable {
     CredentialPatterns.ranges(in: bytes) + LoggedObjects.truncatedValues(in: bytes)
   }
 
-  /// Redacts consecutive messages of a journal, which stores each line of a value as its own message.
+  /// Redacts consecutive journal messages.
+  ///
+  /// A multiline secret spans several messages, because the journal stores each line separately.
   func redacted(messages: [String]) -> [String] {
     let joined = Array(messages.joined(separator: "\n").utf8)
     let ranges = Self.ranges(inJournal: joined).sorted { $0.lowerBound < $1.lowerBound }
@@ -53,9 +57,9 @@ package struct TextRedactor: Sendable {
     return clean
   }
 
-  /// Redacts each string of JSON or JSON Lines on its own, so that the document stays valid.
+  /// Redacts each string in a JSON or JSON Lines document separately, so that the document stays valid.
   ///
-  /// An invalid string is removed. A process that was killed may have left one at the end of a file.
+  /// Malformed strings are redacted entirely. A killed process may leave a truncated string at the end of a file.
   package func redacted(json: String, except names: Set<String> = []) -> String {
     let quote = UInt8(ascii: "\"")
     let decoder = JSONDecoder()

@@ -106,7 +106,9 @@ extension FaultRequest {
     return HostName(name)
   }
 
-  /// Returns the steps on the host that match the glob; for faults that take a host down, the glob matches on any host.
+  /// Returns the steps on `host` that match the step glob.
+  ///
+  /// If the fault takes a host down, matching steps on all hosts are returned.
   private func steps(
     on host: HostName?, in setup: SimulationSetup
   ) throws(Diagnostic) -> [Step] {

@@ -23,7 +23,8 @@ package struct SimulationBatch {
 
   /// The report of all runs.
   ///
-  /// It includes the trace of the first run with a violation, or else of the run with the most voting members down.
+  /// The report includes the trace of the first run with a violation. If there are no violations, it includes the trace
+  /// of the run with the most voting members down.
   package var report: SimulationReport {
     var report = SimulationReport(runs: runs, seed: seed, steps: setup.graph.steps.count)
     var traceSeed = seed

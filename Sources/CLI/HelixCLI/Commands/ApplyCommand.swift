@@ -41,7 +41,7 @@ struct ApplyCommand: AsyncParsableCommand {
     }
   }
 
-  /// Rejects options that have no effect, because a saved plan stores its own.
+  /// Rejects planning options, because a saved plan always uses the options it was created with.
   private func rejectPlanningOptions() throws {
     guard options.project.request(playbooks: []) == ProjectOptions.standardRequest else {
       throw Failure(

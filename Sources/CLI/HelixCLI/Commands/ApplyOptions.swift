@@ -29,7 +29,7 @@ extension ApplyOptions {
       autoApprove: autoApprove)
   }
 
-  /// Runs the body of a command with the terminal as its interface, and reports its errors.
+  /// Runs `body` with the terminal interface, and reports any errors.
   func withInterface(_ body: (TerminalInterface) async throws -> Void) async throws {
     try await Console(common).reportingErrors { console in
       try await body(TerminalInterface(console: console, options: self))

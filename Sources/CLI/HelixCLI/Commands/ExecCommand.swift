@@ -216,6 +216,6 @@ struct ExecTally: Equatable {
       ? ExitStatus.interrupted.rawValue : Int32(min(highestStatus, Self.unreachableStatus))
   }
 
-  /// The exit status that ssh also uses for a connection failure.
+  /// The exit status for an unreachable host, which matches the status used by ssh.
   private static let unreachableStatus = 255
 }

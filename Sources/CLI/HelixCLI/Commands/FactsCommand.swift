@@ -4,7 +4,7 @@ import HelixModel
 import HelixPlan
 import HelixStatus
 
-/// Shows facts about any hosts of the inventory.
+/// Shows facts about the selected inventory hosts.
 struct FactsCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "facts", abstract: "Show facts about hosts: OS, hardware, network and k3s.",

@@ -21,7 +21,7 @@ struct FailoverCommand: AsyncParsableCommand {
     ])
 }
 
-/// Shows whether the targets are ready.
+/// Shows whether the failover targets are ready.
 struct FailoverStatusCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status",
@@ -49,7 +49,7 @@ struct FailoverStatusCommand: AsyncParsableCommand {
   }
 }
 
-/// The options of a move other than its target.
+/// The options shared by the failover, failback and drill commands.
 struct FailoverOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
@@ -115,7 +115,7 @@ struct FailoverPlanCommand: AsyncParsableCommand {
   }
 }
 
-/// Moves the cluster to a target.
+/// Fails over the cluster to a target.
 struct FailoverApplyCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "apply", abstract: "Fail over the cluster to a target.",
@@ -235,7 +235,7 @@ struct FailoverBackCommand: AsyncParsableCommand {
   }
 }
 
-/// Sets up this machine for the active site.
+/// Writes the local hosts file and kubeconfig for the active site.
 struct FailoverConnectCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "connect", abstract: "Write the hosts file and kubeconfig of the active site.",

@@ -5,7 +5,9 @@ import HelixModel
 import HelixSSH
 import HelixSystem
 
-/// The root of the command tree; `helix-infra` itself only calls `runProcess()`.
+/// The root command.
+///
+/// The `helix-infra` executable only calls `runProcess()`.
 package struct HelixInfra: AsyncParsableCommand {
   package static let version = "0.1.0"
 
@@ -57,7 +59,7 @@ package struct HelixInfra: AsyncParsableCommand {
 
   /// Runs the command line and exits the process.
   ///
-  /// Skips the `atexit` handlers: that of OpenSSL frees memory that an open libssh2 connection may still use.
+  /// Skips the `atexit` handlers, because OpenSSL's handler frees memory that an open libssh2 connection may still use.
   package static func runProcess() async -> Never {
     HomeDirectory.export()
     var status = ExitCode.success

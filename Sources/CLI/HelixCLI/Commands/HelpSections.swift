@@ -2,11 +2,11 @@ import Foundation
 
 /// The help sections for options that many commands share.
 enum HelpSections {
-  // A title on an enclosing `@OptionGroup` overrides these, so enclosing groups have none.
+  // Do not give an enclosing `@OptionGroup` a title, because it would override these titles.
   static let ssh = "SSH options"
   static let vault = "Vault options"
 
-  /// Moves the shared sections to the end of a help text; returns any other text unchanged.
+  /// Moves the SSH and vault sections, if present, to the end of a help text.
   ///
   /// ArgumentParser always prints titled sections before a command's own options.
   static func movingSharedLast(in help: String) -> String {

@@ -4,7 +4,7 @@ import HelixApp
 import HelixModel
 import HelixRun
 
-/// Lists earlier runs, or shows one.
+/// Lists previous runs, or shows the details of one run.
 struct HistoryCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "history", abstract: "List previous runs, or show the events of one run.",
@@ -98,7 +98,8 @@ struct HistoryCommand: AsyncParsableCommand {
 
   private func show(_ record: String, on console: Console) throws {
     let entry = try RunHistory.find(record)
-    // Check before reading the record, so that a run that finishes in between is not shown as aborted.
+    // Check whether the run is active before reading its record. In the opposite order, a run that has just finished
+    // could appear aborted.
     let isRunning = RunHistory.running().contains(entry)
     let reading = try RunHistory.read(entry.path)
     let lines = reading.lines

@@ -5,7 +5,7 @@ import HelixInventory
 import HelixModel
 import HelixSpec
 
-/// Writes the project for a new cluster or a running one.
+/// Writes the project files to create a new cluster or adopt a running cluster.
 struct InitCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "init",

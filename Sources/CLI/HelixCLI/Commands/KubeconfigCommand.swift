@@ -5,7 +5,7 @@ import HelixK3s
 import HelixModel
 import HelixPlan
 
-/// Prints the admin kubeconfig, or merges it into kubectl's.
+/// Prints the admin kubeconfig, or merges it into the local kubeconfig file.
 struct KubeconfigCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "kubeconfig", abstract: "Print the admin kubeconfig, or merge it into kubectl's.",
@@ -34,7 +34,7 @@ struct KubeconfigCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await Console(common).reportingErrors { console in
-      // Printing must not depend on any local kubeconfig.
+      // Without `--merge`, use /dev/null so that the output does not depend on any local kubeconfig.
       let path = merge ? KubectlConfig.path : "/dev/null"
       let selection = inventory.selection
       let project = try Project.load(

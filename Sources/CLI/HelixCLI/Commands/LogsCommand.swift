@@ -63,7 +63,7 @@ struct LogsCommand: AsyncParsableCommand {
         selection.inventory.hosts.filter { selection.names.contains($0.name) },
         connection.settings(),
         secrets: SecretsContext(selection.inventory).store(directory: secrets.secrets))
-      // Reading a log must not wait for a key that only the redaction needs.
+      // Load the secrets non-interactively, so that `logs` never prompts for a key just to redact its output.
       let store = SecretsContext(selection.inventory, isInteractive: false).store(
         directory: secrets.secrets)
       var known = KnownSecrets(selection.inventory, in: store)

@@ -4,7 +4,7 @@ import HelixInventory
 import HelixModel
 import HelixSpec
 
-/// The options with which `init` writes the project of a new cluster instead of adopting one.
+/// The `init` options for creating a new cluster.
 struct NewClusterOptions: ParsableArguments {
   @Option(
     parsing: .upToNextOption,
@@ -65,9 +65,10 @@ struct NewClusterOptions: ParsableArguments {
     console.writeOutput(Self.nextSteps(name))
   }
 
-  /// Reports trailing addresses that were probably meant as the cluster name, unless a name was given.
+  /// Reports trailing addresses that were probably meant as the cluster name.
   ///
-  /// The diagnostic is an error if the address is the only unqualified host name, and otherwise a warning.
+  /// Nothing is reported if the user gave a cluster name. The diagnostic is an error if the address is the only
+  /// unqualified host name. Otherwise it is a warning.
   private func misplacedNames(in arguments: [String], name: String) -> [Diagnostic] {
     let values = server + agent + [user ?? ""]
     guard arguments.count(where: { $0 == name }) <= values.count(where: { $0 == name }) else {

@@ -61,7 +61,9 @@ struct InventoryOptions: ParsableArguments {
 
   var selection: InventorySelection { InventorySelection(path) }
 
-  /// Reads the inventory; `isLocked` skips decryption, for commands that connect to no host.
+  /// Reads the inventory.
+  ///
+  /// Commands that do not connect to hosts set `isLocked` to skip decryption.
   func read(isLocked: Bool = false) throws(Diagnostics) -> Inventory {
     let selection = selection
     var inventory = try Project.inventory(
@@ -182,7 +184,9 @@ struct PlanDetailOptions: ParsableArguments {
     }
   }
 
-  /// Renders a plan; it repeats `errors` only if stderr, where they are printed, is separate from stdout.
+  /// Renders a plan as text or Markdown.
+  ///
+  /// `errors` are already printed to stderr, so the text repeats them only if stdout has a different destination.
   func text(
     of plan: Plan, hostCount: Int, style: Style, parallelism: Int = ParallelismOptions.standard,
     errors: [Diagnostic] = []
@@ -246,7 +250,9 @@ struct ConnectionOptions: ParsableArguments {
     return settings
   }
 
-  /// Returns false for the command line of an unattended run; each command declares these flags itself.
+  /// Returns false if the command line contains `--auto-approve` or `--json`.
+  ///
+  /// The raw arguments are inspected because each command declares these flags separately.
   static func allowsPrompts(_ arguments: [String]) -> Bool {
     Set(arguments.prefix { $0 != "--" }).isDisjoint(with: ["--auto-approve", "--json"])
   }
@@ -279,7 +285,9 @@ struct SecretsOptions: ParsableArguments {
   var secrets = "secrets"
 }
 
-/// The limit on parallel steps, which does not apply to fact gathering.
+/// The option that limits the number of parallel steps.
+///
+/// The limit does not apply to fact gathering.
 struct ParallelismOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
@@ -298,7 +306,7 @@ struct ParallelismOptions: ParsableArguments {
 
 /// The time for which connections stay open after a run, such as `10m`, `90s`, `1h` or `0`.
 struct PersistDuration: ExpressibleByArgument, Hashable {
-  /// The environment variable that is the option's default.
+  /// The environment variable that sets the default for `--keep-connections`.
   static let variable = "HELIX_KEEP_CONNECTIONS"
   static let formatHint =
     "use a duration such as 90s, 10m or 1h, up to 24h, or 0 to close connections"
@@ -308,7 +316,7 @@ struct PersistDuration: ExpressibleByArgument, Hashable {
   let duration: Duration
 
   init?(argument: String) {
-    // One number and one unit; zero needs no unit.
+    // Accept one number followed by one unit. The unit is optional for zero.
     let unit = argument.drop { ("0"..."9").contains($0) }
     guard unit.count <= 1,
       let seconds = DurationSyntax.standard.seconds(unit.isEmpty ? argument + "s" : argument),

@@ -5,7 +5,7 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// Shows what apply would change; changes nothing.
+/// Shows what `apply` would change, without changing anything.
 struct PlanCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "plan", abstract: "Show the changes that apply would make.",

@@ -46,7 +46,9 @@ struct ReportCommand: AsyncParsableCommand {
     }
   }
 
-  /// Whether the source is an existing file that is not a run record; run records start with an event.
+  /// Whether `source` is a saved plan.
+  ///
+  /// Any existing file counts as a saved plan unless it is a run record. Run records start with an event.
   private var isSavedPlan: Bool {
     struct Line: Decodable { let event: String }
     guard !source.hasSuffix(".jsonl"), let data = FileManager.default.contents(atPath: source)
@@ -65,7 +67,8 @@ struct ReportCommand: AsyncParsableCommand {
 
   private func runPage() throws -> (ReportPage, input: String) {
     let entry = try RunHistory.find(source)
-    // Check before reading the record, so that a run that finishes in between is not shown as aborted.
+    // Check whether the run is active before reading its record. In the opposite order, a run that has just finished
+    // could appear aborted.
     let isRunning = RunHistory.running().contains(entry)
     let timeline = RunTimeline(try RunHistory.read(entry.path).lines)
     return (RunReport(timeline: timeline, isRunning: isRunning).page, entry.path)

@@ -2,7 +2,7 @@ import ArgumentParser
 import HelixApp
 import HelixK3sOps
 
-/// The subcommands for the token with which nodes join the cluster.
+/// The subcommands for the cluster's join token.
 struct TokenCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "token", abstract: "Rotate the cluster token.",
@@ -15,7 +15,7 @@ struct TokenCommand: AsyncParsableCommand {
     subcommands: [TokenRotateCommand.self])
 }
 
-/// Rotates the cluster token to the current value of its secret.
+/// Rotates the cluster token to the value currently stored in the token secret.
 struct TokenRotateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "rotate", abstract: "Rotate the cluster token to the current value of its secret.",

@@ -76,7 +76,7 @@ struct SupportBundleCommand: AsyncParsableCommand {
     _ collector: SupportCollector, _ inventory: Inventory, _ store: any SecretStore,
     _ known: inout KnownSecrets, _ console: Console
   ) async throws -> SupportBundle {
-    // With `reaching: []`, a missing login secret makes only its own host unreachable.
+    // Pass `reaching: []`, so that a missing login secret marks the host as unreachable instead of failing the command.
     let connections = try await HostConnections(
       inventory.hosts.filter { collector.hosts.contains($0.name) }, connection.settings(),
       reaching: [], contacting: Set(collector.hosts), secrets: store)

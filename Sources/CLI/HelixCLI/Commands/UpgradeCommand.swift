@@ -113,7 +113,8 @@ struct UpgradeStatusCommand: AsyncParsableCommand {
     do {
       return try UpgradeStatus.read(observation, inventory: clusterInventory)
     } catch {
-      // The inventory is already validated, so these errors come from the cluster and are not invalid input.
+      // Exit with `.failed` rather than `.invalidInput`. The inventory is already validated, so these errors come from
+      // the cluster.
       throw Failure(.failed, error.all)
     }
   }
@@ -150,11 +151,11 @@ struct UpgradeCommand: AsyncParsableCommand {
 
 /// Polls the status of an upgrade until it completes.
 ///
-/// Polling continues while no server responds, because a single server is down during its upgrade.
+/// Polling continues if no server responds, because a single-server cluster is down during its upgrade.
 /// It also continues while the upgrade is stuck, because an operator may be fixing the cause.
 struct UpgradeWatch {
   let fetchStatus: () async throws -> UpgradeStatus.Answer
-  /// Displays a status that has changed.
+  /// Displays the status whenever it changes.
   let show: (UpgradeStatus.Answer) -> Void
   let pause: () async throws -> Void
 
@@ -169,7 +170,9 @@ struct UpgradeWatch {
     }
   }
 
-  /// Returns whether the status has changed; consecutive failures count as equal, even if their reasons differ.
+  /// Returns whether the status has changed.
+  ///
+  /// Consecutive query failures do not count as a change, even if their reasons differ.
   private func hasChanged(_ answer: UpgradeStatus.Answer, after last: UpgradeStatus.Answer?) -> Bool
   {
     if case .unavailable = answer, case .unavailable? = last { return false }

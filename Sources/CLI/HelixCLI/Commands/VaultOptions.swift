@@ -2,7 +2,7 @@ import ArgumentParser
 import HelixModel
 import HelixSecrets
 
-/// The sources of Ansible Vault passwords, in addition to those in Ansible's configuration.
+/// The options that add Ansible Vault password sources to Ansible's own configuration.
 struct VaultOptions: ParsableArguments {
   @Option(
     name: .customLong("vault-id"),
@@ -26,7 +26,9 @@ struct VaultOptions: ParsableArguments {
 
   var isGiven: Bool { !identities.isEmpty || !passwordFiles.isEmpty || asks }
 
-  /// Returns the configured vault; a locked vault only passes its passwords on to Ansible's programs.
+  /// Returns the configured vault.
+  ///
+  /// If `isLocked` is true, values are decrypted only for redaction. Passwords are still forwarded to Ansible.
   ///
   /// - Throws: `Diagnostics` if ansible.cfg is invalid.
   func vault(isLocked: Bool = false) throws(Diagnostics) -> AnsibleVault {

@@ -7,13 +7,15 @@ struct PlanLine: Hashable {
   enum Role {
     /// An explanation or a step.
     case plain
-    /// A short value; several may share a line.
+    /// A short value that may share a line with other fields.
     case field
     /// The heading of the content that follows.
     case label
     /// A line of a file or an object.
     case content
-    /// A remedy with a command, which must stay on one line and name one host to work when pasted.
+    /// A remedy that contains a command.
+    ///
+    /// To keep the command pasteable, the line is never wrapped or merged across hosts.
     case command
   }
 
@@ -98,7 +100,7 @@ extension ChangeText {
   private static func explanation(_ why: Diagnostic) -> [PlanLine] {
     let texts = [why.summary == "deferred" ? nil : why.summary, why.reason.map { "why: \($0)" }]
     let fix = why.remedy.map { remedy in
-      // Commands and settings to paste follow a colon.
+      // Treat a remedy with a colon as a command, because the text after the colon is meant to be pasted.
       PlanLine(printable("fix: \(remedy)"), role: remedy.contains(": ") ? .command : .plain)
     }
     return texts.compactMap { $0.map { PlanLine(printable($0)) } } + [fix].compactMap(\.self)
@@ -131,14 +133,14 @@ extension ChangeText {
     return values + texts
   }
 
-  /// Replaces the newly tracked objects with their number, because the plan already lists their changes.
+  /// Replaces the list of newly tracked objects with a count, because the plan already lists each object's change.
   private static func countingTrackedObjects(in fields: [FieldChange]) -> [FieldChange] {
     let others = fields.filter { $0.name != FieldChange.trackedObject || $0.before != nil }
     let added = fields.count - others.count
     return added == 0 ? fields : others + [FieldChange("tracked objects", note: "\(added) added")]
   }
 
-  /// The fields that need no label, because the resource's name already identifies their file or object.
+  /// The fields shown without a label, because the resource name already identifies the file or object.
   private static let contentFields: Set<String> = ["content", "manifest"]
 
   /// Returns the lines of a diff that only adds content, without their `+` prefixes.
@@ -171,10 +173,12 @@ private func isNewText(_ diff: String) -> Bool {
 }
 
 extension FieldChange {
-  /// Whether the field is a generated file that is written in full, so that a plan can omit its lines.
+  /// Whether the field is a fully rewritten generated file.
+  ///
+  /// A plan may omit the contents of such files.
   var isWholeGeneratedFile: Bool { isGenerated == true && diff.map(isNewText) != false }
 
-  /// The diff of values that have several lines; nil for other values.
+  /// The diff between the old and new values, or nil if neither value is multiline.
   fileprivate var multilineDiff: String? {
     guard [before, after].contains(where: { $0?.contains("\n") == true }) else { return nil }
     return unifiedDiff(from: before ?? "", to: after ?? "")

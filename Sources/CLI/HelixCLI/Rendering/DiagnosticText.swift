@@ -4,7 +4,9 @@ import HelixModel
 /// Renders diagnostics in a format that editors can also parse.
 struct DiagnosticText {
   var style = Style.plain
-  /// The maximum length of a quoted source line; a whole file may be on one line.
+  /// The maximum length of a quoted source line.
+  ///
+  /// The limit matters when an entire file is on one line.
   private static let maxLineLength = 160
 
   /// Returns the lines of a source file, or no lines if the file is unavailable.
@@ -70,7 +72,7 @@ struct DiagnosticText {
   /// Strips a trailing CR and truncates a long line around `column`; also returns the adjusted column.
   private func excerpt(of line: Substring, around column: Int) -> (line: String, column: Int) {
     let line = line.hasSuffix("\r") ? line.dropLast() : line
-    // Unlike `count`, this does not scan a very long line to its end.
+    // Use `dropFirst` instead of `count` to avoid scanning the whole of a very long line.
     guard line.dropFirst(Self.maxLineLength).isEmpty == false else { return (String(line), column) }
     let skipped = max(0, column - Self.maxLineLength / 2)
     let rest = line.dropFirst(skipped)
@@ -79,7 +81,7 @@ struct DiagnosticText {
     return (start + shown + end, column - skipped + start.count)
   }
 
-  /// Returns whether a scalar advances the cursor; combining marks and joiners do not.
+  /// Returns whether a scalar takes up space on the terminal, unlike combining marks and joiners.
   private func advancesCursor(_ scalar: Unicode.Scalar) -> Bool {
     switch scalar.properties.generalCategory {
     case .nonspacingMark, .enclosingMark, .format: false

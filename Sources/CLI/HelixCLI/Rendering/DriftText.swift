@@ -2,11 +2,11 @@ import HelixK3s
 import HelixModel
 import HelixPlan
 
-/// The output of `drift`: the differences with their origins, then what could not be compared.
+/// The output of `drift`, which lists the differences and then the resources that could not be compared.
 struct DriftText {
   private var plan: Plan
 
-  /// Omits the kubeconfig, which belongs to one operator's machine and not to the cluster.
+  /// Creates the output for a plan, omitting the kubeconfig because that file is local to the operator's machine.
   init(plan: Plan) {
     self.plan = plan
     self.plan.changes.removeAll { $0.address == .kubeconfig }
@@ -14,13 +14,13 @@ struct DriftText {
 
   var diagnostics: [Diagnostic] { plan.warnings + plan.refusals }
 
-  /// The lines; empty if every resource was compared and none differs.
+  /// The output lines, which are empty if all resources were compared and no drift was found.
   var lines: [String] { differences + uncompared + unreachable }
 
   private var differences: [String] {
     let all = plan.changes.filter { $0.action != .none }
     let causes = all.filter { !plan.notes.consequences.contains($0.address) }
-    // List the consequences if there is nothing else, so that a plan with changes never prints "No drift".
+    // If only follow-up changes such as restarts remain, list them. A plan with changes must never print "No drift".
     let shown = causes.isEmpty && uncompared.isEmpty && unreachable.isEmpty ? all : causes
     return shown.map { change in
       let label: String? =

@@ -4,7 +4,9 @@ import HelixRun
 
 /// The estimated duration of a plan as text.
 enum EstimateText {
-  /// Returns `Estimate: 5 restarts, 2 canary watches of 60 s, about 6 min (from earlier runs).`; nil without steps.
+  /// Returns the estimate line, or nil if the plan has no steps.
+  ///
+  /// Example: `Estimate: 5 restarts, 2 canary watches of 60 s, about 6 min (from earlier runs).`
   static func line(_ estimate: RunEstimate, of plan: Plan) -> String? {
     let steps = plan.graph.steps
     guard !steps.isEmpty else { return nil }

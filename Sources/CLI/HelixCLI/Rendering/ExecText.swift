@@ -1,7 +1,7 @@
 import HelixModel
 import HelixRun
 
-/// The output of a command on hosts, each line prefixed with its host.
+/// Renders the output of a remote command, prefixing each line with the host name.
 struct ExecText {
   let output: Style
   let errors: Style
@@ -32,7 +32,7 @@ struct ExecText {
     lines.map { prefix(host, output) + printable($0) + "\n" }.joined()
   }
 
-  /// Prefixes a message about a host for standard error.
+  /// Formats a message for stderr, prefixed with the host name.
   func note(_ message: String, of host: HostName) -> String {
     prefix(host, errors) + message + "\n"
   }
@@ -51,7 +51,9 @@ struct ExecText {
     return style.paint("\(host)\(gap) |", .cyan) + " "
   }
 
-  /// Splits text into escaped lines; it works on bytes, because Swift treats CR LF as one `Character`.
+  /// Splits text into lines and escapes control characters.
+  ///
+  /// The split works on bytes, because Swift treats CR LF as one `Character`.
   private func lines(_ text: String) -> [String] {
     var lines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
     if lines.last?.isEmpty == true { lines.removeLast() }

@@ -43,7 +43,7 @@ struct FactsText {
 
   private func network(_ network: HostFacts.Network) -> [Line] {
     var rows = network.interfaces.sorted { $0.key < $1.key }.compactMap { name, addresses in
-      // Skip link-local addresses: every bridge and pod has one, and they are not used to reach the host.
+      // Skip link-local addresses. They exist on every bridge and pod interface, and are not used to reach the host.
       let routable = addresses.filter { !$0.hasPrefix("fe80:") }
       return routable.isEmpty ? nil : "\(name) \(routable.joined(separator: " "))"
     }
@@ -111,7 +111,7 @@ extension FactsText {
   private func clock(_ clock: HostFacts.Clock) -> String {
     let time = "\(UTCTime(milliseconds: Int64(clock.time) * 1000).text.prefix(19))Z"
     guard let offset = clock.offset else { return time }
-    // Network latency can account for a small offset.
+    // Treat offsets of up to 2 seconds as in sync, because network latency can cause them.
     guard abs(offset) > 2 else { return "\(time), in sync with this machine" }
     return "\(time), \(abs(offset)) s \(offset > 0 ? "ahead of" : "behind") this machine"
   }

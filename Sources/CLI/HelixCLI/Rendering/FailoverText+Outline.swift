@@ -4,7 +4,7 @@ import HelixFailover
 import HelixPlan
 import HelixSpec
 
-/// The steps of a move, as the operator approves them.
+/// Renders the steps of a failover or failback for the operator to approve.
 extension FailoverText {
   func outline(_ move: MoveOutline) -> String {
     let situation = move.situation
@@ -21,7 +21,7 @@ extension FailoverText {
     return steps + (situation.record.isRestorePending ? "" : volumes(move.coverage))
   }
 
-  /// Returns the steps up to a running cluster with its data.
+  /// Returns the steps that start the cluster and restore its data at the destination.
   private func dataSteps(_ move: MoveOutline) -> [String?] {
     let (spec, destination, situation) = (move.target.target, move.destination, move.situation)
     let siteName = situation.record.place
@@ -54,7 +54,7 @@ extension FailoverText {
     return steps + [volumeStep(move), exclusions(move)]
   }
 
-  /// Returns the steps to or from an EKS target, up to running workloads with their data.
+  /// Returns the steps that move workloads and their data to or from an EKS target.
   private func eksSteps(_ move: MoveOutline) -> [String?] {
     let (spec, situation) = (move.target.target, move.situation)
     let (name, isHome) = (spec.name.value, move.destination == .home)

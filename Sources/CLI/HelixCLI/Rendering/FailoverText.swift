@@ -4,7 +4,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Renders the output of failover commands, other than the plans that they apply.
+/// Renders the output of the failover commands, except for plans.
 struct FailoverText {
   let style: Style
   /// The current time, in seconds since 1970.
@@ -14,7 +14,7 @@ struct FailoverText {
     steps.compactMap(\.self).enumerated().map { "  \($0 + 1). \($1)\n" }.joined()
   }
 
-  /// Returns the steps of a record repair, for approval.
+  /// Returns the steps for repairing the cluster record, to show before approval.
   func outline(of repair: RecordRepair) -> String {
     let site = repair.replacement.record.place
     let stops = repair.sitesToStop.map {
@@ -82,7 +82,9 @@ struct FailoverText {
     return lines.map { "\($0)\n" }.joined()
   }
 
-  /// The checks that `failover status` cannot perform, because it starts no machine and writes nothing.
+  /// The checks that require a drill.
+  ///
+  /// `failover status` cannot perform them, because it does not start machines or write data.
   private static let drillOnlyChecks = [
     ("untested", "run a drill to verify that:"),
     ("", "- AWS can launch the instances (permissions, quota, capacity)"),
@@ -126,7 +128,7 @@ struct FailoverText {
     return "\(style.paint(spec.name.value, .bold)): \(word)\n" + labelled(lines)
   }
 
-  /// Returns lines of which only the first has a label.
+  /// Pairs the first line with `label`, and the remaining lines with an empty label.
   func section(_ label: String, _ lines: [String]) -> [(String, String)] {
     lines.enumerated().map { ($0 == 0 ? label : "", $1) }
   }

@@ -1,13 +1,15 @@
 import HelixModel
 
-/// Wraps the prose of `fix:` lines for a terminal, and puts the command to paste on a line of its own.
+/// Wraps `fix:` lines to the terminal width, and moves the suggested command to a separate line.
 enum FixLayout {
   private static let labels: [String] = ["fix: ", Style.coloured.paint("fix:", .bold) + " "]
-  /// The programs that are recognized without a colon before them.
+  /// The program names that mark the start of a command even without a preceding colon.
   private static let programs: Set<Substring> = [
     "helix-infra", "chmod", "chown", "echo", "git", "kubectl", "mv", "rm", "systemctl",
   ]
-  /// The indentation of a fix in a plan; lines with deeper indentation are file content.
+  /// The maximum indentation of a `fix:` line in a plan.
+  ///
+  /// Lines with deeper indentation are file content.
   private static let maximumIndent: Int = 6
 
   /// Returns the text with every fix wrapped.
@@ -33,7 +35,9 @@ enum FixLayout {
     return indent + lines.joined(separator: "\n  \(indent)")
   }
 
-  /// Returns the index of the command's first word: the word after a colon, or else a known program name.
+  /// Returns the index of the command's first word.
+  ///
+  /// A command starts after a colon. If there is no such colon, it starts at a known program name.
   private static func commandStart(in words: [Substring]) -> Int? {
     let program = words.firstIndex { programs.contains($0) }
     if program == 0 || words.first == "sudo" { return 0 }
@@ -44,7 +48,7 @@ enum FixLayout {
     return afterColon ?? program
   }
 
-  /// Returns whether the sentence continues after a colon, as in "remove transport: ssh, or …".
+  /// Returns whether the words after a colon are prose rather than a command, as in "remove transport: ssh, or …".
   private static func isProse(_ words: ArraySlice<Substring>) -> Bool {
     let unquoted = words.joined(separator: " ").prefix { $0 != "'" && $0 != "\"" }
     return [", or ", ", and ", ", then "].contains { unquoted.contains($0) }

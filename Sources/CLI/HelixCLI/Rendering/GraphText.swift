@@ -33,7 +33,7 @@ struct GraphText {
     }
   }
 
-  /// The indices of each host's steps; empty for the complete graph.
+  /// The step indices grouped by host, or an empty array if `isComplete` is true.
   private var groups: [(key: String, elements: [Int])] {
     isComplete ? [] : diagram.nodes.indices.groups { diagram.nodes[$0].step.id.subject }
   }
@@ -43,7 +43,7 @@ struct GraphText {
     var lines = [
       "digraph plan {", "  rankdir = \(isComplete ? "LR" : "TB");", "  node [shape = box];",
     ]
-    // Arrows enter a group at the top, and would cross a centred label.
+    // Left-align group labels, because arrows entering from the top would cross a centred label.
     if !isComplete { lines.append("  labeljust = l;") }
     for (index, node) in diagram.nodes.enumerated() {
       let fill =

@@ -2,13 +2,17 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// The summary of a run as text; it may come from a server, so no part of it is trusted.
+/// Renders the summary of a run.
+///
+/// The summary may come from a server, so all of its text is treated as untrusted.
 struct HistoryText {
   let run: RunExcerpt
-  /// Whether the run is still active; nil for a summary from the servers, where this is unknown.
+  /// Whether the run is still active, or nil if unknown because the summary came from the servers.
   var isRunning: Bool?
 
-  /// Returns a table of runs: wrapped to the width of a terminal, and otherwise with one line for each run.
+  /// Returns a table of runs, wrapped to `width`.
+  ///
+  /// If `width` is nil, each run takes one line.
   static func list(_ runs: [HistoryText], width: Int?) -> String {
     zip(tableLines(runs.map(\.cells)), runs).map { row, run in
       guard let width else { return ([row] + run.notes).joined(separator: "  ") + "\n" }
@@ -19,7 +23,7 @@ struct HistoryText {
     }.joined()
   }
 
-  /// The row of the run, its inputs and all recorded changes.
+  /// The run's table row, followed by the run's inputs and all recorded changes.
   var heading: String {
     let row = cells.filter { !$0.isEmpty }.joined(separator: "  ")
     return row + "\n" + indented(inputs + changes(most: .max))
@@ -83,7 +87,7 @@ struct HistoryText {
 }
 
 extension RunOverview {
-  /// Returns lines for the first `most` changes, followed by a count of the rest.
+  /// Returns one line per change, up to the limit `most`, followed by the number of omitted changes.
   func changeLines(most: Int) -> [String] {
     let lines = changes.prefix(most).map { $0.text + $0.hostsSuffix }
     guard changeCount > lines.count else { return lines }

@@ -7,7 +7,9 @@ extension JournalEntry {
   /// Returns the message's lines, prefixed with the UTC time and the source; control characters are not escaped.
   func lines() -> [String] { lines(source: source, message: message) }
 
-  /// Returns the lines of each entry; a host's entries are redacted together, because a secret may span several.
+  /// Returns the redacted lines of each entry.
+  ///
+  /// All entries from a host are redacted together, because a secret may span several entries.
   static func redactedLines(
     of entries: [(host: HostName, entry: JournalEntry)], _ redactor: inout JournalRedactor
   ) -> [[String]] {

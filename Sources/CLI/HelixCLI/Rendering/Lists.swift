@@ -9,7 +9,7 @@ func counted(_ number: Int, _ noun: String) -> String {
 
 /// Joins names and collapses consecutive numbers into ranges: `worker-1 … worker-4, worker-7`.
 ///
-/// Lists up to `most` names or ranges, followed by a count of the remaining names.
+/// `most` limits the number of names and ranges shown. Any remaining names are only counted.
 func nameRanges(_ names: [String], most: Int = .max) -> String {
   var runs: [[NumberedName]] = []
   for name in names.map(NumberedName.init) {
@@ -53,7 +53,9 @@ private func text(_ scalars: ArraySlice<Unicode.Scalar>) -> String {
   String(String.UnicodeScalarView(scalars))
 }
 
-/// A name that is split at its last number, such as `rack2-node07` into `rack2-node` and `07`.
+/// A name split at its last number.
+///
+/// For example, `rack2-node07` is split into `rack2-node` and `07`.
 private struct NumberedName {
   let fullName: String
   private var before: Substring = ""

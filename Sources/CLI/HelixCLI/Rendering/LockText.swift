@@ -7,7 +7,9 @@ struct LockText {
   let cluster: String
   let style: Style
 
-  /// Returns one line per server, and a summary if the lock is free or its holder is unknown.
+  /// Returns one line per server.
+  ///
+  /// A summary line is added if the lock is free or the lock holder is unknown.
   func render(_ report: LockReport) -> String {
     let width = report.servers.map(\.host.rawValue.count).max() ?? 0
     var lines = report.servers.map { host, answer in

@@ -8,7 +8,7 @@ struct OutcomeText {
   /// The name of the command, such as `apply` or `token rotate`.
   let command: String
 
-  /// The lines; empty after a successful run without a goal.
+  /// The rendered text, which is empty if the run succeeded and the plan has no goals to report.
   var text: String {
     let hooks = outcome.summary?.pendingHooksMessage
     let sentences = [interruption] + goals.map(outcome.sentence) + [rollback, hooks, advice]
@@ -29,9 +29,11 @@ struct OutcomeText {
     return "The change was rolled back on \(hosts.map(\.rawValue).joined(separator: ", "))."
   }
 
-  /// The next step; it is last, because it may end with a command.
+  /// The suggested next step.
+  ///
+  /// The advice is printed last because it may end with a command.
   private var advice: String? {
-    // apply refuses to continue the work of some other commands, such as a rotation.
+    // Suggest the original command, because `apply` refuses to resume operations such as a rotation.
     let again = command == "apply" ? "apply again" : "the same command again"
     let rest = command == "apply" ? ": it makes only the remaining changes." : "."
     if let summary = outcome.summary {

@@ -4,9 +4,10 @@ import HelixRun
 
 /// Renders a plan as a pull request comment: a summary, then all changes in a collapsed section.
 struct PlanMarkdown {
-  /// The size limit, which leaves room for added text below GitHub's limit of 65,536 characters.
+  /// The maximum length of the rendered comment.
   ///
-  /// Source: https://github.com/mshick/add-pr-comment/issues/93
+  /// GitHub allows 65,536 characters, so this value leaves room for additional text. Source:
+  /// https://github.com/mshick/add-pr-comment/issues/93
   static let maxCharacters = 60_000
   private static let maxRows = 40
   private static let maxCellWidth = 200
@@ -30,7 +31,9 @@ struct PlanMarkdown {
     return text.body(plan)
   }
 
-  /// Returns the table of nodes in the order of their interruptions; consecutive equal nodes share a row.
+  /// Returns a table of nodes, sorted in the order in which they are interrupted.
+  ///
+  /// Consecutive nodes with identical cells share a row.
   private func table(_ plan: Plan) -> String {
     let interruptions = plan.interruptions.groups(by: \.host)
     let order = Dictionary(interruptions.enumerated().map { ($1.key, $0) }) { first, _ in first }
@@ -70,12 +73,14 @@ struct PlanMarkdown {
       + (escaped.count > Self.maxCellWidth ? "…" : "")
   }
 
-  /// Returns a fenced code block of up to `most` UTF-16 units, with a count of any omitted lines.
+  /// Returns a fenced code block, truncated to the limit `most` in UTF-16 code units.
+  ///
+  /// A truncated block ends with the number of omitted lines.
   private func block(_ text: String, most: Int) -> String {
     guard !text.isEmpty else { return "" }
     let ticks = text.split { $0 != "`" }.map(\.count).max() ?? 0
     let fence = String(repeating: "`", count: max(3, ticks + 1))
-    // Each part of a plan ends with an empty line.
+    // Drop the blank line that ends each plan section.
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast(2)
     var available =
       most - 2 * fence.count - "diff\n\n… 1000000 more lines: see the saved plan\n".count

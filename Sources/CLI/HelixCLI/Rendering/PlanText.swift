@@ -16,15 +16,17 @@ package struct PlanText {
 
   /// The column at which text wraps.
   static let width = 100
-  /// The number of leading lines that are shown of new content.
+  /// The maximum number of lines shown from the start of new content.
   private static let maxNewLines = 4
   private static let truncationHint = "Use -v to show every change and step for each host."
 
   let style: Style
   let detail: Detail
-  /// Whether `+` and `-` are in the first column, where Markdown's diff highlighting needs them.
+  /// Whether to put `+` and `-` in the first column, as Markdown diff highlighting requires.
   var isDiff = false
-  /// The errors that are printed before the plan, which then only refers to them.
+  /// The errors printed before the plan.
+  ///
+  /// The plan refers to these errors instead of repeating them.
   var errorsAbove: Set<Diagnostic> = []
   /// The errors that are printed after the plan.
   var errorsBelow: Set<Diagnostic> = []
@@ -116,7 +118,9 @@ extension PlanText {
     }.joined()
   }
 
-  /// Returns the details of a change, or a reference if an error or one of the earlier `refusals` has them.
+  /// Returns the details of a change, or a cross-reference if the same details are printed elsewhere.
+  ///
+  /// `refusals` tracks the refusal details printed so far.
   private func explanation(
     _ details: [PlanLine], of change: Change, _ refusals: inout Set<[PlanLine]>
   ) -> [PlanLine] {
@@ -135,7 +139,9 @@ extension PlanText {
     if case .deferred = change.change.status { true } else { false }
   }
 
-  /// Returns the title of a change, and moves a single field from `details` into the title if it fits.
+  /// Returns the title of a change.
+  ///
+  /// If `details` is a single short field, that field is moved into the title.
   private func title(of change: SharedChange, taking details: inout [PlanLine]) -> String {
     let title = change.text.title
     guard details.count == 1, details[0].role == .field,
@@ -197,7 +203,9 @@ extension PlanText {
     block.allSatisfy { $0.colour == nil }
   }
 
-  /// Returns whether new content is truncated; a single extra line is shown instead of "… 1 more".
+  /// Returns whether new content is long enough to be truncated.
+  ///
+  /// Content that exceeds the limit by only one line is shown in full.
   private func isTruncated(_ block: ArraySlice<PlanLine>) -> Bool {
     isNewText(block) && block.count > Self.maxNewLines + 1
   }
@@ -223,7 +231,7 @@ extension PlanText {
         let types = created.groups(by: \.change.address.kind).map { type, all in
           all.count == 1 ? type : "\(all.count) \(type)"
         }
-        // List objects by name, which is more informative than their type.
+        // Outside host sections, list new objects by name. Names are more informative than types there.
         let titles =
           section.isHostSection ? [types.joined(separator: ", ")] : created.map(\.text.title)
         lines += titles.map { entry(mark, $0) }.joined()
@@ -266,7 +274,7 @@ extension PlanText {
   }
 
   private func render(_ step: Step, of change: Change, _ steps: [StepID: Step]) -> String {
-    // Some titles end with the host.
+    // Append the step's host, unless the section heading or the title already names that host.
     let place =
       step.host.map { host in
         host == change.address.host || step.title.hasSuffix("on \(host)") ? "" : " (on \(host))"

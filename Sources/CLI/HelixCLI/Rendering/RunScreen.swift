@@ -11,7 +11,9 @@ struct RunScreen {
     var colour: Style.Colour?
   }
 
-  /// The number of nodes above which idle nodes share rows.
+  /// The maximum number of nodes shown individually.
+  ///
+  /// Above this limit, idle nodes are grouped into shared rows.
   private static let maxNodeRows = 12
   private static let barWidth = 20
 
@@ -21,13 +23,15 @@ struct RunScreen {
   let width: Int
   let height: Int
 
-  /// Returns the lines while the run is active; they leave the last column and line free, so that nothing scrolls.
+  /// Returns the lines of the live view.
+  ///
+  /// The terminal's last column and last row stay empty to prevent scrolling.
   func lines(now: Double, secondsLeft: Double) -> [String] {
     let footer = ([progress(now, secondsLeft)] + [quorum].compactMap(\.self)).map(truncated)
     return Array((nodeLines(now: now, most: height - 1 - footer.count) + footer).suffix(height - 1))
   }
 
-  /// Returns the rows of the nodes in up to `most` lines.
+  /// Returns the node rows, with `most` as the maximum number of lines.
   func nodeLines(now: Double, most: Int) -> [String] {
     let rows = rows(now, most: max(1, most))
     let nameWidth = min(rows.map(\.name.columns).max() ?? 0, width / 3)
@@ -72,7 +76,7 @@ struct RunScreen {
   private func row(_ node: RunState.Node, _ now: Double) -> Row {
     let name = printable(node.name)
     if state.phase != .ended, let activity = node.activities.first {
-      // A step that is rolled back after a timeout runs longer than its limit.
+      // Hide the time limit once it is exceeded. A step keeps running after a timeout while it rolls back.
       let seconds = Double(activity.limit ?? 0)
       let limit =
         now - activity.since < seconds ? "/\(DurationText(clamping: seconds).compact)" : ""
@@ -100,7 +104,7 @@ struct RunScreen {
 
   private func action(_ activity: RunState.Activity) -> String {
     let step = activity.step
-    // Drop the wait from the title, because the detail shows it once it starts.
+    // Remove "and wait until …" from the title. The detail text shows the wait when it starts.
     let title = step.title.firstRange(of: " and wait until ").map { step.title[..<$0.lowerBound] }
     let parts = [title.map(String.init) ?? step.title, activity.detail].filter { !$0.isEmpty }
     return printable(omitting(step.id.subject, in: parts.joined(separator: ": ")))

@@ -12,7 +12,9 @@ struct RunState {
     /// The start time; nil while the step waits for quorum.
     var start: Double?
     var detail = ""
-    /// The start of the current instruction's or step's timeout, which lasts `limit` seconds.
+    /// The time at which the current timeout started counting.
+    ///
+    /// The timeout lasts `limit` seconds, and applies to either the current instruction or the whole step.
     var since: Double
     var limit: Int?
   }
@@ -23,11 +25,11 @@ struct RunState {
     let isHost: Bool
     var stepsLeft = 0
     var activities: [Activity] = []
-    /// The wall time during which at least one of its steps was running.
+    /// The total wall-clock time during which any of the node's steps was running.
     var seconds = 0.0
     /// The time at which `seconds` was last updated; nil while no step is running.
     var busySince: Double?
-    /// The first outcome of a step that ran and did not succeed.
+    /// The outcome of the node's first failed or interrupted step.
     var failure: StepOutcome?
     var hasDoneSteps = false
     var hasSkippedSteps = false
@@ -44,7 +46,7 @@ struct RunState {
   private var steps: [StepID: Step] = [:]
   private var indices: [String: Int] = [:]
   private var ended: Set<StepID> = []
-  /// The expected seconds of all steps, and of those that have ended.
+  /// The estimated duration in seconds of all steps (`total`) and of the finished steps (`ended`).
   private var work = (total: 0.0, ended: 0.0)
 
   init(_ plan: Plan, estimate: RunEstimate) {

@@ -8,12 +8,12 @@ struct RunText {
   /// The titles of the running steps.
   private var titles: [StepID: String] = [:]
   private var shared = SharedSteps()
-  /// The steps that get a line only if they do not succeed.
+  /// The bookkeeping steps, which are printed only if they fail or are interrupted.
   private var bookkeeping: Set<StepID> = []
 
   init(style: Style) { self.style = style }
 
-  /// Reports each resource or phase of a plan, instead of each step.
+  /// Switches to condensed output, with one line per resource or phase instead of one per step.
   mutating func shorten(_ plan: Plan) {
     shared = SharedSteps(plan)
     bookkeeping = Set(plan.graph.steps.filter(\.isBookkeeping).map(\.id))
@@ -25,7 +25,7 @@ struct RunText {
     case .hostSilent(let silent):
       return [DiagnosticText(style: style).render(silent.diagnostic)]
     case .stepStarted(let step):
-      // Steps without a host only order other steps, so they get no line.
+      // Do not print steps without a host. They exist only to order other steps.
       if step.host != nil { titles[step.step] = step.title }
       return []
     case .note(let note):

@@ -3,7 +3,7 @@ import HelixSecrets
 
 /// Renders the overview that `secrets doctor` prints before its diagnostics.
 struct DoctorText {
-  /// Files whose rule is explained line by line.
+  /// The paths of the files for which rule matching is explained in detail.
   let explained: [String]
 
   func render(_ reading: DoctorInput) -> String {

@@ -3,7 +3,7 @@ import HelixPlan
 
 /// Groups equivalent changes on several hosts, so that a plan shows them once.
 ///
-/// Equivalent changes may differ in numbers and host names, provided that the value is unique on every host:
+/// Equivalent changes may differ in numbers and host names, but only if every host has a different value. Example:
 /// `node-ip: 10.0.0.{11 … 13}`.
 enum SharedChanges {
   /// A set of hosts and the changes that they share.
@@ -11,7 +11,7 @@ enum SharedChanges {
     var scopes: [ResourceAddress.Scope]
     var changes: [SharedChange]
 
-    /// The hosts: `worker-1 … worker-4 (4 hosts)`.
+    /// The section heading, such as `worker-1 … worker-4 (4 hosts)`.
     var title: String {
       nameRanges(scopes.map(\.name)) + (scopes.count > 1 ? " (\(scopes.count) hosts)" : "")
     }
@@ -41,7 +41,9 @@ enum SharedChanges {
     }
   }
 
-  /// Merges single-host changes in which each word is either equal on all hosts or unique on every host.
+  /// Merges similar changes from different hosts.
+  ///
+  /// Changes are merged only if each word is either the same on all hosts or different on every host.
   private static func merged(_ changes: [SharedChange]) -> [SharedChange] {
     guard changes.count > 1 else { return changes }
     let texts = changes.map(\.words)
@@ -114,7 +116,9 @@ struct SharedChange {
     text.replaceLines(with: lines)
   }
 
-  /// A key that is equal for changes that may be merged.
+  /// The grouping key for merging changes.
+  ///
+  /// Only changes with the same key can be merged.
   fileprivate var pattern: [String] {
     guard let host = change.address.host?.rawValue else { return ["\(change.address)"] }
     return [text.mark.text, text.name.replacingName(host, with: "\0")]

@@ -2,9 +2,10 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// Groups of steps that share a line of output: one resource on several hosts, or the objects of a bundle.
+/// Groups steps so that each group is reported on one output line.
 ///
-/// A step that interrupts a node, or is one of several for its resource, is a phase of the run and has its own line.
+/// A group is either one resource on several hosts or the objects of a bundle. Steps that interrupt a node and steps of
+/// multi-step resources are never grouped, because they are phases of the run.
 struct SharedSteps {
   private struct Group {
     let name: String
@@ -39,7 +40,7 @@ struct SharedSteps {
     let seconds: Double
   }
 
-  /// Records the end of a step, and returns the result of its group if it was the last one.
+  /// Records that a step ended, and returns the group's result once all steps in the group have ended.
   mutating func end(_ event: Event.StepEnded) -> Result? {
     guard let index = indices[event.step] else { return nil }
     groups[index].stepsLeft -= 1
@@ -50,7 +51,7 @@ struct SharedSteps {
     return groups[index].stepsLeft == 0 ? result(groups[index]) : nil
   }
 
-  /// The results of the groups that an interrupted run did not complete.
+  /// The partial results of groups left unfinished by an interrupted run.
   var incomplete: [Result] { groups.filter { $0.stepsLeft > 0 }.compactMap(result) }
 
   private func result(_ group: Group) -> Result? {

@@ -1,6 +1,8 @@
 import HelixStatus
 
-/// Renders the nodes as a table, which omits healthy agents in a large cluster.
+/// Renders the nodes as a table.
+///
+/// In a large cluster, healthy agents are omitted.
 struct StatusTable {
   private typealias Cell = (text: String, colour: Style.Colour?)
 
@@ -10,7 +12,9 @@ struct StatusTable {
     "node", "role", "version", "state", "etcd", "fsync", "clock", "certs", "free", "pods",
   ]
 
-  /// The columns that are hidden unless a node has an unexpected value, to fit an 80-column terminal.
+  /// The columns shown only if a node has an unexpected value.
+  ///
+  /// Hiding these columns keeps the table within 80 characters.
   private static let shownIfDifferent = ["version", "clock"]
 
   let style: Style
@@ -101,7 +105,7 @@ extension StatusTable {
     guard let etcd = node.etcd else { return ("-", nil) }
     if etcd.part == .learner { return ("learner", .red) }
     guard etcd.healthy else { return ("unhealthy", .red) }
-    // Without its metrics, the role of a healthy member is unknown.
+    // Show "member" if the etcd role is unknown because the metrics are unavailable.
     guard let part = etcd.part else { return ("member", nil) }
     return part == .leader ? ("leader", .bold) : ("follower", nil)
   }
@@ -142,6 +146,8 @@ extension StatusReport.Node {
   /// Whether the node is neither in the inventory nor in a pool.
   fileprivate var isUndeclared: Bool { !declared && pool == nil }
 
-  /// Whether the host did not respond; the API reports a dead node and its pods as ready for almost a minute.
+  /// Whether the host did not respond and may be down.
+  ///
+  /// The API's status is not enough, because it reports a dead node and its pods as ready for almost a minute.
   fileprivate var mayBeDown: Bool { unreachable?.isAccessDenied == false }
 }

@@ -5,7 +5,9 @@ import HelixUpgradeController
 
 /// Renders the cluster status: a headline, an overview, the nodes, the unready pods and the problems.
 struct StatusText {
-  /// The limits on listed pods and problems; the JSON output includes the rest.
+  /// The maximum numbers of pods and problems to list.
+  ///
+  /// The JSON output includes the omitted entries.
   private static let shownPods = 5
   private static let shownProblems = 8
 
@@ -186,7 +188,7 @@ extension StatusText {
       + (rest > 0 ? "and \(rest) more; use --json to list all problems\n" : "")
   }
 
-  /// Merges the warnings of hosts that have the same cause and the same fix.
+  /// Merges identical warnings from different hosts into one warning.
   private func grouped(_ problems: [Diagnostic]) -> [Diagnostic] {
     let warnings = problems.filter { $0.severity != .error }.groups { warning -> Diagnostic in
       guard case .host(let host, _) = warning.place else { return warning }

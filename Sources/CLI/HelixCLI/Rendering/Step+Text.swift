@@ -14,11 +14,13 @@ extension Step {
 }
 
 extension StepID {
-  /// The node that the step changes, which may not be the host that runs it: a server drains an agent.
+  /// The name of the node that the step changes.
+  ///
+  /// The step may run on a different host. For example, a server runs the step that drains an agent.
   var subject: String { address.scope.name }
 }
 
-/// Removes "on NODE" from a text that is shown next to the node's name.
+/// Removes "on NODE" from the text, for display next to the node's name.
 func omitting(_ node: String, in text: String) -> String {
   text.replacingName(node, with: "\0").replacing(" on \0", with: "").replacing("\0", with: node)
 }
@@ -29,7 +31,7 @@ extension ResourceAddress {
 }
 
 extension Plan {
-  /// The disruptions that users will notice, in the order of the graph.
+  /// The user-visible service interruptions, in dependency order.
   var interruptions: [(host: String, text: String)] {
     var byLastStep: [StepID: (host: String, text: String)] = [:]
     for change in pending {
@@ -54,7 +56,7 @@ extension Plan {
     return lines.map { $0.text.replacing("\0", with: nameRanges($0.hosts)) }
   }
 
-  /// The changes of each host, followed by those of the cluster and the providers.
+  /// The changes grouped by scope, with hosts first and the cluster and providers last.
   var changesByScope: [(key: ResourceAddress.Scope, elements: [Change])] {
     let scopes = changes.groups { $0.address.scope }
     let isHost = { (scope: ResourceAddress.Scope) in if case .host = scope { true } else { false } }

@@ -36,13 +36,13 @@ struct StepDiagram {
 
   /// Computes the transitive reduction.
   ///
-  /// An edge that requires success is redundant only if every edge of another path requires success too.
+  /// An edge with `needsSuccess` is redundant only if an alternative path has `needsSuccess` on every edge.
   private mutating func removeImpliedEdges() {
     var earlier: [(any: IndexBits, succeeded: IndexBits)] = []
     for index in nodes.indices {
       var reached = (any: IndexBits(count: index), succeeded: IndexBits(count: index))
       var kept: [Edge] = []
-      // Visit later steps first, because only their paths can make the edge from an earlier step redundant.
+      // Visit the edges from later steps first. An edge can be made redundant only by a path through a later step.
       let edges = nodes[index].edges.sorted {
         ($0.source, $0.needsSuccess ? 1 : 0) > ($1.source, $1.needsSuccess ? 1 : 0)
       }
@@ -58,12 +58,14 @@ struct StepDiagram {
     }
   }
 
-  /// Removes bookkeeping steps, except many-to-many joins, whose removal would multiply the edges.
+  /// Removes the bookkeeping steps.
+  ///
+  /// Many-to-many joins are kept, because removing them would multiply the edges.
   private mutating func removeBookkeeping() {
     var outgoing = [Int](repeating: 0, count: nodes.count)
     for edge in nodes.flatMap(\.edges) { outgoing[edge.source] += 1 }
     var kept: [(step: Step, edges: [Edge])] = []
-    // For each step, the edges that replace its outgoing edges.
+    // Maps each original step index to the edges that its dependents use in the new diagram.
     var replacements: [[Edge]] = []
     for (index, node) in nodes.enumerated() {
       let edges = node.edges.flatMap { edge in
@@ -90,7 +92,9 @@ private struct IndexBits {
 
   subscript(index: Int) -> Bool { words[index / 64] >> UInt64(index % 64) & 1 == 1 }
 
-  /// Inserts `index` and all members of `lower`, which must not have a larger capacity.
+  /// Inserts `index` and all members of `lower`.
+  ///
+  /// The capacity of `lower` must not exceed the capacity of this set.
   mutating func insert(_ index: Int, and lower: IndexBits) {
     for position in lower.words.indices { words[position] |= lower.words[position] }
     words[index / 64] |= 1 << UInt64(index % 64)

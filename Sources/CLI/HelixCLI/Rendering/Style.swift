@@ -1,4 +1,6 @@
-/// The colour setting for output; renderers take it as an input, so that they stay pure functions.
+/// The colour setting for output.
+///
+/// Renderers take the style as an input so that they remain pure functions.
 package struct Style: Sendable, Equatable {
   enum Colour: String, Sendable, CaseIterable {
     case red = "31"
@@ -54,7 +56,7 @@ func printable(_ text: some StringProtocol) -> String {
 private func mayContainControlCharacter(_ text: some StringProtocol, besides allowed: UInt8 = 0x09)
   -> Bool
 {
-  // U+0080 to U+009F begin with 0xC2.
+  // In UTF-8, the control characters U+0080 to U+009F start with the byte 0xC2.
   text.utf8.contains {
     ($0 < 0x20 && $0 != 0x09 && $0 != allowed) || $0 == 0x7F || $0 == 0xC2
   }

@@ -19,7 +19,7 @@ func wrapped(_ text: String, width: Int, indent: Int) -> [String] {
 
 /// Wraps rendered messages for a terminal.
 ///
-/// Indented lines quote a source or a command's output, and stay as they are.
+/// Indented lines are not wrapped, because they quote a source file or command output.
 func wrappedMessages(_ text: String, width: Int) -> String {
   text.split(separator: "\n", omittingEmptySubsequences: false).map { line in
     guard line.count > width, !line.hasPrefix(" ") else { return String(line) }
@@ -29,7 +29,7 @@ func wrappedMessages(_ text: String, width: Int) -> String {
 }
 
 extension String {
-  /// The number of terminal columns that the text takes at most.
+  /// An upper bound on the text's width in terminal columns.
   var columns: Int { unicodeScalars.reduce(0) { $0 + $1.columns } }
 
   /// Returns the text padded or cut to a number of terminal columns.
@@ -48,7 +48,9 @@ extension String {
 }
 
 extension Unicode.Scalar {
-  /// The approximate terminal width: 2 for East Asian scripts and emoji; an overestimate only shortens a line.
+  /// The approximate width in terminal columns, which is 2 for East Asian scripts and emoji.
+  ///
+  /// Overestimating is harmless because it only shortens the line.
   fileprivate var columns: Int {
     value >= 0x2E80 || (0x1100...0x115F).contains(value) || properties.isEmojiPresentation ? 2 : 1
   }

@@ -1,6 +1,6 @@
 import HelixModel
 
-/// HTML in which only string literals are markup; interpolated text is always escaped.
+/// An HTML fragment that treats string literals as markup and escapes all interpolated text.
 ///
 /// The escaping is safe in element content and in quoted attributes.
 struct Markup: ExpressibleByStringInterpolation {
@@ -23,7 +23,7 @@ struct Markup: ExpressibleByStringInterpolation {
       for scalar in printable(text).unicodeScalars {
         switch scalar {
         case "&", "<", ">", "\"", "'": html += "&#\(scalar.value);"
-        // Bidirectional control characters could reorder the displayed text.
+        // Escape bidirectional control characters, which could reorder the displayed text.
         case _ where scalar.properties.isBidiControl:
           html += "\\u{\(String(scalar.value, radix: 16))}"
         default: html.unicodeScalars.append(scalar)

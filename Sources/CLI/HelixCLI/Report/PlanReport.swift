@@ -2,11 +2,11 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// A plan as a page: its summary, its interruptions in order, and the changes of each host.
+/// The HTML report of a plan, with a summary, the service interruptions and each host's changes.
 ///
-/// It shows neither the scripts of steps nor the options of the command, whose extra variables may be secrets.
+/// The report omits step scripts and command-line options. Extra variables in the options may contain secrets.
 struct PlanReport {
-  /// With more hosts than this, their changes start collapsed.
+  /// The maximum number of hosts for which the changes are expanded by default.
   private static let maxExpandedHosts = 4
 
   let plan: Plan

@@ -1,12 +1,16 @@
 import HelixModel
 import HelixSecrets
 
-/// A self-contained HTML page; Scripts/report.css and Scripts/report.js are its style and its filter.
+/// A self-contained HTML page.
+///
+/// The page embeds the stylesheet Scripts/report.css and the filter script Scripts/report.js.
 struct ReportPage {
   let title: String
   let body: [Markup]
 
-  /// The field that filters each element of class `group` by its `name` and its `item`s.
+  /// The search field that filters the page.
+  ///
+  /// It matches each `.group` element by its `.name` and `.item` descendants.
   static let filter: Markup = """
     <p class="filter"><label>Filter <input type="search" id="filter" placeholder="host or text"></label>
     <output id="matches" for="filter"></output></p>
@@ -44,7 +48,7 @@ struct ReportPage {
       "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-\(Base64.encode(digest))'"
   }
 
-  /// Returns a section with a heading; nothing if it has no content.
+  /// Returns a section with a heading, or empty markup if `content` is empty.
   static func section(_ heading: String, id: String, _ content: [Markup]) -> Markup {
     content.isEmpty
       ? "" : "<section id=\"\(id)\">\n<h2>\(heading)</h2>\n\(html: content)</section>\n"

@@ -2,10 +2,12 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// A run as a page: its result, its failures with their evidence, and its timeline.
+/// The HTML report of a run, with the result, failure details and a timeline.
 struct RunReport {
   let timeline: RunTimeline
-  /// Whether the run is still in progress; if not, a record without an end event means that the run was killed.
+  /// Whether the run is still in progress.
+  ///
+  /// If this is false and the record has no end event, the run was killed.
   let isRunning: Bool
 
   var page: ReportPage {

@@ -2,17 +2,19 @@ import HelixModel
 import HelixPlan
 import HelixRun
 
-/// The timeline of a run: one lane for etcd and one for each node, which expands to a table of the same data.
+/// The timeline chart of a run, with one lane for etcd and one lane per node.
+///
+/// Each lane expands to a table of its data.
 struct TimelineChart {
   private typealias Span = RunTimeline.Span
 
   private static let maxTicks = 8
-  /// The minimum width of a bar that shows its title, as a fraction of the timeline.
+  /// The minimum width at which a bar shows its title, as a fraction of the timeline's width.
   private static let minLabelledBarWidth = 0.06
 
   private let timeline: RunTimeline
   private let spans: [Span]
-  /// The seconds that the axis covers.
+  /// The duration covered by the time axis, in seconds.
   private let length: Double
 
   init(_ timeline: RunTimeline) {
@@ -23,7 +25,7 @@ struct TimelineChart {
 
   var content: [Markup] {
     guard !spans.isEmpty else { return [] }
-    // The record lists the hosts in the order of the inventory.
+    // Order the lanes like the hosts in the run record, which uses inventory order.
     let lanes = Dictionary(grouping: spans, by: \.step.subject)
     let names = ((timeline.start?.hosts ?? []) + spans.map(\.step.subject)).uniqued()
     let nodes = names.map { name in lanes[name].map { lane(name, $0) } ?? emptyLane(name) }
@@ -135,7 +137,7 @@ struct TimelineChart {
     let share = { (members: Int) in Double(members) / Double(most) }
     let columns = zip(counts, ends).filter { $0.0.voters.total > 0 }.map { count, end -> Markup in
       let voters = count.voters
-      // The last count extends past the axis, because the last step of a run may change it.
+      // Extend the last member count past the end of the axis, so that a change made by the final step is visible.
       let place: Markup =
         end.map { position(from: count.time, to: $0) }
         ?? "left:\(percent: count.time / length);right:-1.25rem"

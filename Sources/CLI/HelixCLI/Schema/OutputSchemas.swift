@@ -1,6 +1,6 @@
 internal import HelixInventory
 
-/// The JSON Schemas of what commands print with `--json`.
+/// The JSON Schemas for the `--json` output of commands.
 enum OutputSchemas {
   /// The schema of a saved plan; see docs/reference/json-output.md.
   static let plan = JSONSchema.object([

@@ -64,7 +64,7 @@ struct EtcdSaveCommand: AsyncParsableCommand {
 
   func run() async throws {
     try await options.apply("etcd save", SaveSnapshot(name: name, copyDirectory: copy)) {
-      // Saving a snapshot changes no data, and must work unattended.
+      // Skip approval, because saving a snapshot changes no data and must work unattended.
       $0.settings.autoApprove = true
     }
   }

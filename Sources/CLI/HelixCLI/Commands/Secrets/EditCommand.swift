@@ -59,7 +59,9 @@ struct EditCommand: AsyncParsableCommand {
     }
   }
 
-  /// Reopens the editor until the text is encrypted and saved, then wipes the temporary file.
+  /// Opens the text in the editor and saves the result, reopening the editor if saving fails.
+  ///
+  /// The temporary file is wiped afterwards.
   private func edit(
     _ text: [UInt8], _ context: SecretsContext, _ console: Console, save: ([UInt8]) throws -> Void
   ) throws {

@@ -52,9 +52,9 @@ struct EncryptCommand: AsyncParsableCommand {
     }
   }
 
-  /// Whether git ignores the encrypted file, although it belongs in the repository.
+  /// Whether git ignores an encrypted file that should be committed.
   ///
-  /// The .gitignore that earlier versions of `init` wrote excludes the subdirectories of secrets/.
+  /// Earlier versions of `init` wrote a .gitignore that excludes the subdirectories of secrets/.
   private var isIgnoredByMistake: Bool {
     guard file.hasPrefix("secrets/"), file.hasSuffix(".sops.yaml") else { return false }
     let git = GitWorkingTree()

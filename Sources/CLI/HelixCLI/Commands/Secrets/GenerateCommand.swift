@@ -5,7 +5,7 @@ import HelixModel
 import HelixSOPS
 import HelixSecrets
 
-/// Generates a secret once, and stores it encrypted.
+/// Generates a new random secret and stores it encrypted.
 struct GenerateCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "generate", abstract: "Generate a random secret and store it encrypted.",
@@ -46,7 +46,7 @@ struct GenerateCommand: AsyncParsableCommand {
     }
   }
 
-  /// Throws if the secret is already stored outside `path`, because it would then have two values.
+  /// Throws an error if a file other than `path` already defines the secret, to avoid conflicting values.
   private func rejectDuplicate(outside path: String, _ context: SecretsContext) throws {
     let others = (context.spec?.files.map(\.value) ?? []).filter { $0 != path }
     for other in others where try AtomicFile.exists(other) {

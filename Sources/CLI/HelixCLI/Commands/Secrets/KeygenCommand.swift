@@ -56,7 +56,8 @@ struct KeygenCommand: AsyncParsableCommand {
       }
       console.writeOutput(pair.recipient + "\n")
       guard hasRules else { return }
-      // The default path is for the project's key. If the project has rules, that key usually exists already.
+      // If the key was written to the project's key path, advise creating a personal key instead. A project with SOPS
+      // rules usually has a project key already.
       let step =
         output == nil || isProjectKey(path)
         ? "delete \(path), and " + AccessAdvice.keygenAdvice
@@ -82,7 +83,7 @@ struct KeygenCommand: AsyncParsableCommand {
     let directory = (path as NSString).deletingLastPathComponent
     guard !directory.isEmpty else { return }
     do {
-      // The home directory may be a git repository.
+      // Make git ignore a newly created default key directory, because the home directory may be a git repository.
       if try LocalFile.createFolder(directory), path == IdentitySources.defaultKeyFile {
         try LocalFile.ignoreInGit(directory)
       }

@@ -52,7 +52,9 @@ struct InventoryFolderOptions: ParsableArguments {
 extension Console {
   func writeOutput(bytes: [UInt8]) { writeOutput(Data(bytes)) }
 
-  /// Disables core dumps, and returns a console that never quotes a file that may contain secrets.
+  /// Disables core dumps and returns a console for the secrets commands.
+  ///
+  /// The console's diagnostics never quote files that may contain secrets.
   static func forSecrets(_ options: CommonOptions) -> Console {
     CoreDumps.disable()
     return Console(options, quotingOnly: [".sops.yaml", "cluster.yaml"])
@@ -60,7 +62,7 @@ extension Console {
 
   /// Runs the body of a secrets command with the inventory's secrets configuration.
   ///
-  /// Errors exit with the same status as in sops.
+  /// On failure, the command uses the same exit codes as sops.
   func withSecretsContext(
     _ clusterInventory: InventoryFolderOptions,
     _ body: (Console, SecretsContext) async throws -> Void
@@ -80,7 +82,9 @@ extension Console {
   }
 }
 
-/// The error for a file argument that does not exist, which has its own exit status in sops.
+/// The error for a nonexistent file argument.
+///
+/// It is a separate type because sops has a dedicated exit code for this case.
 private struct MissingFile: Error {
   let path: String
 

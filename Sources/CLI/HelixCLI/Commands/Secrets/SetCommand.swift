@@ -55,7 +55,7 @@ struct SetCommand: AsyncParsableCommand {
     }
   }
 
-  /// Returns a YAML document that has only the value from stdin.
+  /// Returns a new YAML document containing only the value from stdin, at the given key path.
   private func newDocument(_ steps: [PathStep]) throws -> String {
     let keys = try steps.enumerated().map { depth, step in
       guard case .key(let key) = step else {

@@ -103,7 +103,9 @@ struct UpdateKeysCommand: AsyncParsableCommand {
     return (file, Array(new.utf8))
   }
 
-  /// Prints how the recipients of a file change, and returns its new content; nil if they do not change.
+  /// Prints the changes to a file's recipients and returns the updated file.
+  ///
+  /// Returns nil if the recipients are unchanged.
   private func update(
     _ file: AtomicFile, to groups: [KeyGroup], threshold: Int?, _ context: SecretsContext,
     _ console: Console
