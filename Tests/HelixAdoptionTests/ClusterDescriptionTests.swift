@@ -109,7 +109,7 @@ struct ClusterDescriptionTests {
       ])
   }
 
-  @Test("stores a credential in a URL or in an argument as a secret, and keeps the other items")
+  @Test("extracts credentials from URLs and arguments into secrets")
   func embeddedCredentials() throws {
     let server = ObservedHost("m1", "server --etcd-s3-proxy http://me:canary@proxy:3128").with {
       $0.config = "etcd-arg: [auth-token-ttl=300, discovery-password=canary]"
@@ -127,7 +127,7 @@ struct ClusterDescriptionTests {
       ])
   }
 
-  @Test("refuses a data-dir that cannot be declared, unless it is also at the default path")
+  @Test("refuses an unsupported data-dir unless it is also mounted at the default path")
   func undeclarableDataDirectory() throws {
     var server = ObservedHost("m1", "server --data-dir /srv/k3s+data")
     server.state = ["data-dir /srv/k3s+data"]
@@ -141,7 +141,7 @@ struct ClusterDescriptionTests {
         "data-dir"))
   }
 
-  @Test("techno-tim: recovers the virtual IP that one server holds, and lists the add-ons")
+  @Test("techno-tim: imports the virtual IP as the endpoint and lists the add-ons")
   func technoTim() throws {
     let flags = ["10.0.0.11", "10.0.0.12", "10.9.0.13"].map {
       "--flannel-iface=eth0 --node-ip=\($0) --tls-san 10.0.0.10"
@@ -187,7 +187,7 @@ struct ClusterDescriptionTests {
   }
 
   @Test(
-    "imports a join address as the endpoint only if it is shared and in the certificate",
+    "imports a join address as the endpoint only if it is valid for all servers",
     arguments: [
       ("https://[FD00::10]:6443/", "fd00::10", 0),
       ("https://lb.example.org:6443", "lb.example.org", 0),
@@ -246,7 +246,7 @@ struct ClusterDescriptionTests {
     #expect(result.cluster.serverSettings["disable"]?.items == ["traefik", "coredns"])
   }
 
-  @Test("finds a node by its machine ID, unless the ID belongs to a clone")
+  @Test("matches a node by machine ID, unless several hosts share the ID")
   func matchesByMachineID() throws {
     let server = ObservedHost("m1", "server")
     let renamed = try ObservedCluster(

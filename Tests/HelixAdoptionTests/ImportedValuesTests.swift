@@ -11,14 +11,14 @@ struct ImportedValuesTests {
     return try ObservedCluster(inventory: lines.joined(separator: "\n"), hosts)
   }
 
-  @Test("a host name in upper case needs no node-name")
+  @Test("does not add node-name for an uppercase host name")
   func upperCase() throws {
     let result = try observe(ObservedHost("Master-1", "server"))
     #expect(result.cluster.nodeName(of: "Master-1") == "master-1" && result.hostVariables == [])
   }
 
   @Test(
-    "declares unusual values unchanged",
+    "imports unusual values unchanged",
     arguments: [
       "--cluster-dns=169.254.20.10", "--cluster-dns=192.0.2.53 --disable=coredns",
       "--flannel-backend=ipsec --flannel-conf=/etc/flannel.json",
@@ -32,7 +32,7 @@ struct ImportedValuesTests {
     #expect(declared.sorted() == flags.split(separator: " ").map { String($0) }.sorted())
   }
 
-  @Test("servers keep differences that k3s allows, and the plan restarts none")
+  @Test("preserves allowed differences between servers without planning a restart")
   func differingServers() throws {
     let commands = ["server --disable traefik --cluster-cidr 10.42.0.0/16", "server"]
     let result = try observe(ObservedHost("m1", commands[0]), ObservedHost("m2", commands[1]))
@@ -51,7 +51,7 @@ struct ImportedValuesTests {
     #expect(try scenario.plan().changedAddresses == [])
   }
 
-  @Test("does not refuse a setting that has no effect on the node")
+  @Test("accepts and omits settings that have no effect on the node")
   func withoutEffect() throws {
     let result = try observe(
       ObservedHost("m1", "server --datastore-cafile /etc/ca.pem"),
@@ -69,7 +69,7 @@ struct ImportedValuesTests {
   }
 
   @Test(
-    "imports a scalar as k3s converts it",
+    "converts YAML scalars the same way as k3s",
     arguments: [
       ("debug", "y", "true"), ("debug", "' true '", "true"), ("flannel-iface", "NULL", nil),
       ("etcd-s3-secret-key", "Null", nil), ("flannel-iface", "' eth1 '", "eth1"),
@@ -99,7 +99,7 @@ struct ImportedValuesTests {
     #expect(result.notes == ["nodes join through k3s_api, which is not imported as k3s.endpoint"])
   }
 
-  @Test("refuses a password in a setting that cannot be a secret, without showing it")
+  @Test("refuses a password in a non-secret setting and does not print the password")
   func passwordInAddress() {
     let refusal = #expect(throws: RunningCluster.Refusal.self) {
       try observe(ObservedHost("m1", "server --system-default-registry me:canary@example.org"))
@@ -107,7 +107,7 @@ struct ImportedValuesTests {
     #expect(refusal.map { "\($0)".contains("canary") } == false)
   }
 
-  @Test("stores the credential in a flag of a newer k3s as a secret")
+  @Test("stores a credential as a secret even if its flag is from a newer k3s version")
   func newerFlag() throws {
     let server = ObservedHost("m1", "server --new-password=canary --new-size=3 --Canary$canary")
     let result = try observe(server.with { $0.version = "v1.99.0+k3s1" })

@@ -3,7 +3,7 @@ import HelixModel
 import TestSupport
 import Testing
 
-/// Runs `init` in private namespaces without a network, in which localhost has the files of a k3s server.
+/// Runs `init` in private mount and network namespaces, where localhost is set up to look like a k3s server.
 @Suite("init for a running cluster", .needsRootOrUserNamespace)
 struct InitAdoptionTests {
   private static let hosts = "[server]\nlocalhost ansible_connection=local\n"
@@ -54,7 +54,7 @@ struct InitAdoptionTests {
     #expect(scratch.text(of: "project/inventory/host_vars/localhost.yml") == "a: 1")
   }
 
-  @Test("validates the new files wherever the inventory is", arguments: ["hosts", "./a/b/hosts"])
+  @Test("generates a valid project for any inventory path", arguments: ["hosts", "./a/b/hosts"])
   func location(path: String) throws {
     try scratch.write(Self.hosts, to: "project/\(path)")
     let result = try helix("init", "home", "-i", path)
@@ -62,7 +62,7 @@ struct InitAdoptionTests {
     #expect(try helix("validate", "-i", path).status == 0)
   }
 
-  @Test("skips another host whose SSH options are not supported")
+  @Test("skips a host with unsupported SSH options")
   func router() throws {
     try scratch.write(
       Self.hosts + "[network]\nrouter ansible_ssh_common_args='-o Port=none'\n",
@@ -71,7 +71,7 @@ struct InitAdoptionTests {
     #expect(result.status == 0 && result.errors.contains("skipped router"), "\(result.all)")
   }
 
-  @Test("reports an unsupported lookup in the SSH key path instead of a missing server")
+  @Test("reports an unsupported lookup in the SSH key path as the cause of the failure")
   func lookup() throws {
     try scratch.write(
       #"ansible_ssh_private_key_file: "{{ lookup('env', 'HOME') }}/.ssh/id""#,
@@ -89,7 +89,7 @@ struct InitAdoptionTests {
     #expect(result.errors.contains("Ansible will read cluster.yaml") == source.hasSuffix("/"))
   }
 
-  @Test("stores credentials unchanged, and only as secrets")
+  @Test("stores credentials verbatim in the secrets file and nowhere else")
   func credentials() throws {
     let password = #"a 'b' "c" @$d/ canary"#
     let values = [

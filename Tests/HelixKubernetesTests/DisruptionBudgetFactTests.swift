@@ -11,7 +11,7 @@ struct DisruptionBudgetFactTests {
 
   init() throws { host = try ShellHost() }
 
-  @Test("reports budgets that allow no eviction, and lists pods only in their namespaces")
+  @Test("reports blocking budgets and queries pods only in the affected namespaces")
   func evictions() throws {
     try host.program("systemctl", "true")
     try host.program(

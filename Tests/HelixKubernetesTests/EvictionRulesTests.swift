@@ -5,7 +5,7 @@ import Testing
 @Suite("evictions blocked by a disruption budget")
 struct EvictionRulesTests {
   // Each row is kubectl 1.29.4 output for a budget: selector, policy, current and desired healthy pods.
-  // The expected pods are the pods whose dry-run eviction the API server refused.
+  // The expected values list the pods that a real API server refused to evict in a dry run.
   @Test(
     "reports the same blocked pods as the eviction API",
     arguments: [

@@ -7,7 +7,7 @@ import Testing
 
 @Suite("YAML output of objects")
 struct ManifestTextTests {
-  /// Prints each document of a file as JSON, as PyYAML reads it.
+  /// A Python script that parses each YAML document in a file with PyYAML and prints it as JSON.
   private static let reader = """
     import json, sys, yaml
     for text in open(sys.argv[1], newline="").read().split("\\0"):

@@ -42,11 +42,11 @@ struct OSUpdateRolloutTests {
       ])
   }
 
-  @Test("a required reboot or a kernel installed since the boot is reported")
+  @Test("detects a pending reboot and a newly installed kernel")
   func reboots() throws {
     try host.program("apt-get", "true")
     #expect(try host.ask(PendingPackages.fact)?.needsReboot == false)
-    // The host would not boot an older kernel or a kernel of another flavor.
+    // Older kernels and other kernel flavors need no reboot, because the host would not boot them.
     try host.write("", to: "boot/vmlinuz-6.1.0-27-cloud")
     try host.write("", to: "boot/vmlinuz-6.1.0-9-amd64")
     try host.write("", to: "boot/vmlinuz-6.1.0-26-amd64")

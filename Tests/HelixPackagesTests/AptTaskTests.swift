@@ -10,7 +10,7 @@ import Testing
 struct AptTaskTests {
   private static let refresh = "apt-get -qq update"
 
-  @Test("latest upgrades every named package after a refresh, without prompts or needrestart")
+  @Test("state=latest upgrades the named packages without prompts or service restarts")
   func latest() throws {
     let host = try ShellHost.withApt(
       """
@@ -27,7 +27,7 @@ struct AptTaskTests {
     #expect(unpack.hasPrefix("noninteractive 1 --force-confdef --force-confold "))
   }
 
-  @Test("a provider satisfies a virtual name but not a real package, and latest upgrades it")
+  @Test("resolves only virtual package names to their installed provider")
   func provided() throws {
     let host = try ShellHost.withApt(
       """
@@ -52,7 +52,7 @@ struct AptTaskTests {
     #expect(try host.packages() == ["aa=1 config-files", "bb=1"])
   }
 
-  @Test("absent with a version removes only that version, and purge removes config files")
+  @Test("state=absent removes only the given version, and purge also removes config files")
   func removal() throws {
     let host = try ShellHost.withApt(
       "publish aa 1.5; publish bb 1.5; \(Self.refresh); apt-get -qq install aa bb")
@@ -62,7 +62,7 @@ struct AptTaskTests {
     #expect(try host.packages() == [])
   }
 
-  @Test("a removal fails without a change if a dependent package was installed since the plan")
+  @Test("aborts a removal if a dependent package was installed after planning")
   func dependent() throws {
     let host = try ShellHost.withApt(
       "publish aa 1; publish bb 1 'Depends: aa'; \(Self.refresh); apt-get -qq install aa")
@@ -75,7 +75,7 @@ struct AptTaskTests {
     #expect(try host.plan(apt: [task]).deferredScopes.count == 1)
   }
 
-  @Test("a held package is present, is marked as manual, and is not upgraded")
+  @Test("marks a held package as manually installed and never upgrades it")
   func held() throws {
     let host = try ShellHost.withApt(
       """
@@ -103,7 +103,7 @@ struct AptTaskTests {
     #expect(try host.packages() == [installed])
   }
 
-  @Test("the update_cache of a task without changes applies to later installations")
+  @Test("update_cache applies to later tasks even if its own task changes nothing")
   func inheritedRefresh() throws {
     let host = try ShellHost.withApt(
       "publish aa 1; \(Self.refresh); apt-get -qq install aa; publish bb 1")
@@ -114,14 +114,14 @@ struct AptTaskTests {
   }
 
   @Test(
-    "names that only Ansible can handle are delegated",
+    "delegates unsupported package name patterns to Ansible",
     arguments: ["jq*", "jq:amd64", "jq>=1.6", "jq=1.?", "jq/stable", "*", "jq curl", "jq=1.6"])
   func delegated(name: String) throws {
     let state = name == "jq=1.6" ? "latest" : "present"
     try expectDelegated(["name": .text(name), "state": .text(state)])
   }
 
-  @Test("a name that is not a string is delegated instead of ignored")
+  @Test("delegates a non-string package name to Ansible")
   func notAString() throws {
     let number = YAMLNode(.integer(2048), at: SourceLocation(file: "site.yaml"))
     try expectDelegated(["name": .list([number])])

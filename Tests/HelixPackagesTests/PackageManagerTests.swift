@@ -43,7 +43,7 @@ struct PackageManagerTests {
   }
 
   @Test(
-    "an installation waits for each lock",
+    "waits for each apt and dpkg lock before installing",
     arguments: [
       "var/lib/dpkg/lock-frontend", "var/lib/dpkg/lock", "var/lib/apt/lists/lock",
       "var/cache/apt/archives/lock",
@@ -59,12 +59,12 @@ struct PackageManagerTests {
     #expect(try host.packages() == ["aa=1"])
   }
 
-  @Test("a command runs again if another process took a lock first")
+  @Test("retries a command if another process took a lock first")
   func race() throws {
     let host = try ShellHost.withApt("true")
     let holder = try host.lock("var/lib/apt/lists/lock")
     try host.stub("sleep", ": >release\nexec /bin/sleep 0.1")
-    // The lock is hidden from the first check.
+    // Hide the lock file from the first check to simulate the race.
     let output = try host.output(
       of: """
         \(ScriptLibrary.packageChange)
@@ -76,7 +76,7 @@ struct PackageManagerTests {
     #expect(holder.finish().status == 0)
   }
 
-  @Test("an OS update waits for the locks before the drain, and names the holder on timeout")
+  @Test("waits for the apt locks before draining and reports the lock holder on timeout")
   func beforeDrain() throws {
     let host = try ShellHost.withApt(Self.oneUpdate)
     let plan = try osUpdate(host)
@@ -119,7 +119,7 @@ struct PackageManagerTests {
   }
 
   @Test(
-    "a host is up to date only after a complete refresh of lists that still exist",
+    "refreshes missing or outdated package lists before reporting a host as up to date",
     arguments: [
       "rm var/lib/apt/lists/*Packages*",
       "touch -d '2 days ago' var/lib/helix-infra/apt-refreshed",
@@ -139,7 +139,7 @@ struct PackageManagerTests {
     #expect(try lists(host) == .current)
   }
 
-  @Test("the lists stay stale if one source fails, whichever program ran the refresh")
+  @Test("defers the update if any package source failed to refresh")
   func partialRefresh() throws {
     let host = try ShellHost.withApt(
       """
@@ -157,7 +157,7 @@ struct PackageManagerTests {
     #expect(try osUpdate(host).changes.last?.reason == "up to date")
   }
 
-  @Test("a single apply installs updates from lists that another program refreshed")
+  @Test("installs updates in a single apply if another program refreshed the package lists")
   func unverified() throws {
     let host = try ShellHost.withApt(Self.oneUpdate)
     let plan = try osUpdate(host)

@@ -44,7 +44,7 @@ extension ShellHost {
     chmod +x bin/dpkg
     """#
 
-  /// Returns a host with the real apt and dpkg, whose configuration, state and repository are below its root.
+  /// Returns a host that runs the real apt and dpkg, with all their files inside its temporary root directory.
   ///
   /// `script` publishes and installs the host's packages.
   static func withApt(_ script: String) throws -> ShellHost {
@@ -59,7 +59,9 @@ extension ShellHost {
     return host
   }
 
-  /// Returns the packages in dpkg's database, as `NAME=VERSION`, with the status unless it is `installed`.
+  /// Returns the packages in the dpkg database as `NAME=VERSION`.
+  ///
+  /// Any status other than `installed` is appended.
   func packages() throws -> [String] {
     try output(of: #"dpkg-query -W -f '${Package}=${Version} ${db:Status-Status}\n'"#)
       .split(separator: "\n").map { $0.replacingOccurrences(of: " installed", with: "") }
@@ -79,7 +81,7 @@ extension ShellHost {
     return planned
   }
 
-  /// Holds a lock as apt does, until the file `release` exists or the host is deleted.
+  /// Starts a process that holds an apt lock until the file `release` is created or the host is deleted.
   func lock(_ path: String) throws -> RunningProcess {
     let program = """
       import fcntl, os, sys, time

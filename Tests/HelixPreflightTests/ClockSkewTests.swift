@@ -16,7 +16,7 @@ struct ClockSkewTests {
       "server master-1 fresh\nagent worker-1 fresh\nagent worker-2 fresh")
   }
 
-  /// Returns the fact output of a host that reads its clock `login` seconds after the query was sent.
+  /// Returns the clock fact output of a host whose login takes `login` seconds.
   private func answer(offset: Int = 0, login: Int = 0) -> String {
     "\(Self.sent + login + offset) \(Self.sent)\n\(Self.sent + login)\n"
   }

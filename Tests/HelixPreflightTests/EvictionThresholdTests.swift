@@ -35,7 +35,7 @@ struct EvictionThresholdTests {
     #expect(namesThreshold(refusals) == isRefused)
   }
 
-  @Test("a running node gets a warning, and only its upgrade is refused")
+  @Test("warns about low disk space on a running node and refuses to upgrade the node")
   func runningNode() throws {
     let running = try plan("server")
     #expect(namesThreshold(running.warnings) && !namesThreshold(running.refusals))
@@ -59,7 +59,7 @@ struct EvictionThresholdTests {
   }
 
   @Test(
-    "a user's kubelet drop-in overrides the default",
+    "ignores the default threshold if the user has a kubelet drop-in",
     arguments: [("00-k3s-defaults", 50), ("50-eviction", 0)])
   func dropIn(name: String, threshold: Int) throws {
     let host = try ShellHost()

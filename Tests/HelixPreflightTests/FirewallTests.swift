@@ -17,7 +17,7 @@ struct FirewallTests {
         path: "firewalls/\(name).txt"), encoding: .utf8)
   }
 
-  /// Returns a cluster in which one host has a recorded firewall.
+  /// Returns a scenario in which one host has the firewall rules from a fixture.
   private func scenario(_ cluster: String, _ firewall: String, on host: String = "master-1") throws
     -> K3sScenario
   {
@@ -31,7 +31,7 @@ struct FirewallTests {
   }
 
   @Test(
-    "a new node is refused only if its rules prove that a port is blocked",
+    "refuses a new node only if its firewall definitely blocks a required port",
     arguments: [
       ("ufw-default", ["refused: ufw on master-1 blocks \(everyPort) from master-2, worker-1"]),
       (
@@ -113,7 +113,7 @@ struct FirewallTests {
       ])
   }
 
-  @Test("a running server gets a warning, and a new agent that it blocks is refused or deferred")
+  @Test("warns about a running server's firewall and holds back new agents blocked by it")
   func runningServer() throws {
     let blocks = "ufw on master-1 blocks 6443/tcp, 8472/udp, 10250/tcp from worker-1"
     let running = try scenario("server master-1 server\nagent worker-1 agent", "ufw-default")
@@ -154,7 +154,7 @@ struct FirewallTests {
     #expect(try scenario.plan().preflight.map { $0.hasPrefix("warning") } == [true])
   }
 
-  /// Runs the fact on a host where ufw is enabled and whose `nft` and `iptables` are the given scripts.
+  /// Returns the firewall fact output for a host with ufw enabled and the given `nft` and `iptables` stubs.
   private func answer(on host: ShellHost, nft: String = "", iptables: String = "") throws -> String
   {
     try host.write("ENABLED=yes\n", to: "etc/ufw/ufw.conf")
@@ -165,7 +165,7 @@ struct FirewallTests {
     return try host.run(script: Firewall.fact.request.command).output
   }
 
-  @Test("the fact reads neither a blocklist nor the table of kube-proxy")
+  @Test("skips blocklists and the kube-proxy table when reading nftables rules")
   func largeRuleset() throws {
     let host = try ShellHost()
     try host.write(try recorded("nftables-blocklist"), to: "listings")
@@ -191,7 +191,7 @@ struct FirewallTests {
   }
 
   @Test(
-    "the rules of network policies cause no warning about pods",
+    "does not warn about firewall rules created for network policies",
     arguments: [
       (
         "vxlan", "ufw-default", "",
@@ -221,7 +221,7 @@ struct FirewallTests {
     #expect(try scenario.plan().preflight == [])
   }
 
-  @Test("the fact runs neither ufw nor firewall-cmd")
+  @Test("reads the firewall rules without running ufw or firewall-cmd")
   func avoidsSlowPrograms() throws {
     let host = try ShellHost()
     for name in ["ufw", "firewall-cmd"] { try host.program(name, "touch \"$ROOT/slow\"") }

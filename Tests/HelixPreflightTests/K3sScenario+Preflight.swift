@@ -5,7 +5,7 @@ import HelixPlan
 @testable import ResourceTestSupport
 
 extension K3sScenario {
-  /// Adds lines to a host's machine fact, and removes those that start with `prefix`.
+  /// Adds lines to a host's machine fact, and removes existing lines that start with `prefix`.
   mutating func setMachine(of name: String, adding lines: String..., without prefix: String = "?")
     throws
   {
@@ -16,7 +16,7 @@ extension K3sScenario {
     answers["\(name)/k3s-machine"] = (lines + kept.map(String.init)).joined(separator: "\n") + "\n"
   }
 
-  /// Returns the plan with an earlier play that changes one resource.
+  /// Returns a plan in which an earlier play changes the resource at `address`.
   func plan(afterChanging address: ResourceAddress) throws -> Plan {
     var desired = try cluster.desired(hosts: cluster.hosts.map(\.name))
     let task = PreflightResult(

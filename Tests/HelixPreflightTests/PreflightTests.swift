@@ -69,7 +69,7 @@ struct PreflightTests {
   }
 
   @Test(
-    "a default route is required only where k3s uses it",
+    "requires a default route only if the k3s settings depend on it",
     arguments: [
       ("config flannel-iface eth0", "", noRoute, false),
       ("server-config flannel-backend none", "", noRoute, false),

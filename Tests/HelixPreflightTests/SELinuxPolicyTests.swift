@@ -42,7 +42,7 @@ struct SELinuxPolicyTests {
   }
 
   @Test(
-    "refuses to install without the policy on a host that is enforcing now or after a reboot",
+    "requires the policy for installation if SELinux is enforcing now or after a reboot",
     arguments: [("Enforcing", "permissive"), ("Permissive", "enforcing")])
   func refusal(mode: String, atBoot: String) throws {
     let refusals = try planned("fresh", selinux: lines(mode: mode, atBoot: atBoot)).refusals
@@ -53,7 +53,7 @@ struct SELinuxPolicyTests {
     #expect(refusals.first?.remedy?.hasSuffix("&& dnf install -y k3s-selinux'") == true)
   }
 
-  @Test("warns about a running node without the policy")
+  @Test("warns if a running node lacks the policy")
   func warning() throws {
     let plan = try planned("server", selinux: lines())
     #expect(plan.refusals.isEmpty)
@@ -61,7 +61,7 @@ struct SELinuxPolicyTests {
   }
 
   @Test(
-    "installs if the policy is present or not enforced, and labels the binary if SELinux is enabled",
+    "installs k3s if the policy is present or SELinux is not enforcing",
     arguments: [
       ("Enforcing", "enforcing", true), ("Permissive", "permissive", false),
       ("Disabled", "enforcing", false),
@@ -75,7 +75,7 @@ struct SELinuxPolicyTests {
   }
 
   @Test(
-    "the fix installs the package that k3s install.sh chooses",
+    "suggests the same policy package as the k3s install script",
     arguments: [
       (rocky, "usr/bin/dnf", "centos/9", "dnf install -y k3s-selinux"),
       ("ID=almalinux\nVERSION_ID=10.0", "usr/bin/dnf", "centos/9", "dnf install -y k3s-selinux"),
@@ -115,7 +115,7 @@ struct SELinuxPolicyTests {
         """)
   }
 
-  @Test("the fix names no RPM on Debian")
+  @Test("suggests building the policy from source on Debian")
   func debian() throws {
     let refusals = try planned("fresh", selinux: lines(system: "ID=debian\n", files: [])).refusals
     #expect(refusals.first?.remedy?.contains("github.com/k3s-io/k3s-selinux") == true)

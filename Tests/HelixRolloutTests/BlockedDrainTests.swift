@@ -39,7 +39,7 @@ struct BlockedDrainTests {
     return plan
   }
 
-  /// Returns the steps that succeed if the first wait for a disruption budget exits with `status`.
+  /// Simulates an apply in which the first budget wait exits with `status`, and returns the successful steps.
   private func completedSteps(of plan: Plan, status: Int) -> [Step] {
     let failure = Diagnostic("blocked", evidence: .init(command: "", status: status, lastLines: []))
     let first = plan.graph.steps.first(where: \.mayDefer)?.id
@@ -60,7 +60,7 @@ struct BlockedDrainTests {
   }
 
   @Test(
-    "defers only the blocked agent and uses the next as the canary",
+    "defers only the blocked agent and makes the next agent the canary",
     arguments: [Self.upgrade, "os-update"])
   func blockedAgent(lines: String) throws {
     let blocked = try plan(lines, blocking: "worker-1")
@@ -72,7 +72,7 @@ struct BlockedDrainTests {
     #expect(steps.contains { $0.host == "worker-2" && $0.watch != nil })
   }
 
-  @Test("a blocked server defers all agents, but the other servers are upgraded")
+  @Test("defers all agents if a server is blocked, but still upgrades the other servers")
   func blockedServer() throws {
     let blocked = try plan(Self.upgrade, blocking: "master-2")
     let steps = completedSteps(of: blocked, status: BackgroundScript.deferredStatus)
@@ -94,7 +94,7 @@ struct BlockedDrainTests {
     #expect(restarted(steps) == ["master-1", "master-3"])
   }
 
-  @Test("a controller upgrade tries every blocked server, and agents wait for all servers")
+  @Test("with the upgrade controller, continues past a blocked server but defers the agents")
   func controller() throws {
     let fixture = UpgradeCase(
       name: "blocked",
@@ -128,7 +128,7 @@ struct BlockedDrainTests {
   }
 
   @Test(
-    "the wait uses a dry-run drain and defers the node only if a budget blocks it",
+    "defers a node only if a dry-run drain is blocked by a budget",
     arguments: [
       ("node/worker-1 drained (server dry run)", 0),
       ("error when evicting pods/db-1: global timeout reached: 2m0s", 75),

@@ -7,12 +7,12 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("the restart of containers after a restore, in a shell")
+@Suite("the script that restarts containers after a restore")
 struct ContainerRestartTests {
   private static let doneMarker = "var/lib/helix-infra/k3s-restore.done"
   /// Simulates crictl, the API and a kubelet that replaces stopped containers.
   ///
-  /// Each file in `containers` is named by an ID, and holds `POD NAME CREATED STATE`.
+  /// Each file in `containers` is named after a container ID and contains `POD NAME CREATED STATE`.
   private static let k3s = #"""
     cd "$ROOT/containers" || exit
     case $* in
@@ -64,7 +64,9 @@ struct ContainerRestartTests {
     )
   }
 
-  /// Adds the container `POD-NAME`; the pod is not in the API if `group` is nil.
+  /// Adds a running container with the ID `POD-NAME`.
+  ///
+  /// If `group` is nil, the pod is not listed in the API.
   private func add(
     _ pod: String, _ group: String?, name: String = "main", spec: String = "Always",
     created: Int = 900
@@ -75,7 +77,7 @@ struct ContainerRestartTests {
     try host.write("\(specs)spec \(pod) \(group) \(name) \(name) \(spec)\n", to: "specs")
   }
 
-  /// Runs the step with two polls for each wait.
+  /// Runs the restart step, with each wait limited to two polls.
   private func restart(restoredAt time: Int = 1000, mayDefer: Bool = false) throws -> ProcessResult
   {
     let inventory = try K3sCaseCluster("server master-1 server\nagent worker-1 agent").inventory
@@ -89,13 +91,13 @@ struct ContainerRestartTests {
     return try host.apply([step.instructions[0], .run(script: script)])
   }
 
-  /// Returns the grace period and the ID of each stop.
+  /// Returns the grace period and container ID from each `crictl stop` call.
   private func stops() throws -> [String] {
     let prefix = "crictl --timeout 30s stop --timeout "
     return try host.calls.filter { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
   }
 
-  @Test("stops plugins first and databases last, each with its grace period, once per restore")
+  @Test("restarts network plugins first and databases last, once per restore")
   func order() throws {
     try add("db", "stateful")
     try add("db", "stateful", name: "sidecar")
@@ -131,7 +133,7 @@ struct ContainerRestartTests {
     #expect(try host.read("hook") == "<db-main><sh><><* '\\ä\n>")
   }
 
-  @Test("restarts an agent only if it is older than the restore", arguments: [1970, 2000])
+  @Test("restarts the k3s agent only if it started before the restore", arguments: [1970, 2000])
   func agent(year: Int) throws {
     try add("dns", "other")
     try startAgent(in: year)
@@ -150,7 +152,7 @@ struct ContainerRestartTests {
   }
 
   @Test(
-    "stops no container while the API is unavailable and leaves the restart pending",
+    "postpones the restart while the API is unavailable",
     arguments: [true, false])
   func withoutAPI(mayDefer: Bool) throws {
     try add("dns", "other")
@@ -160,7 +162,7 @@ struct ContainerRestartTests {
     #expect((try? host.read(Self.doneMarker)) == nil)
   }
 
-  @Test("changes nothing if no rollback has restored the datastore")
+  @Test("does nothing if the datastore was not restored")
   func withoutRestore() throws {
     try add("dns", "other")
     try startAgent(in: 1970)
@@ -168,7 +170,9 @@ struct ContainerRestartTests {
     #expect(try host.calls.allSatisfy { $0.hasPrefix("show ") })
   }
 
-  @Test("classifies the pods of a real API", .long, RealAPI.required, arguments: RealAPI.versions)
+  @Test(
+    "classifies pods listed by a real API server", .long, RealAPI.required,
+    arguments: RealAPI.versions)
   func realPods(version: String) throws {
     let api = try RealAPI(version)
     let specs = [

@@ -16,7 +16,7 @@ struct HookShellTests {
   }
 
   @Test(
-    "after-all waits for a node with a pending after hook until it is Ready and uncordoned",
+    "the after-all hook waits until changed nodes are ready and uncordoned",
     arguments: [
       ("restart True worker-1 ", 0), (" False worker-1 ", 0), ("restart Unknown worker-1 ", 1),
       ("update True worker-1 update", 1),

@@ -8,8 +8,8 @@ import HelixRollout
 import TestSupport
 import Testing
 
-/// The rows match the output of kubectl 1.34 for the script's templates.
-@Suite("the check of packaged components in a shell")
+/// The stubbed API rows have the format that kubectl 1.34 prints for the script's templates.
+@Suite("the script that checks packaged components")
 struct PackagedComponentsTests {
   private static let manifests = "var/lib/rancher/k3s/server/manifests"
   /// The SHA-256 of an empty manifest.
@@ -105,7 +105,7 @@ struct PackagedComponentsTests {
     #expect(try check(Self.available).status == 1)
   }
 
-  @Test("ignores a component that was unavailable before, or is disabled now")
+  @Test("ignores components that were already unavailable or are now disabled")
   func ignored() throws {
     try record(Self.unavailable)
     #expect(try check(Self.unavailable).status == 0)
@@ -114,14 +114,16 @@ struct PackagedComponentsTests {
     #expect(try check(Self.unavailable).status == 0)
   }
 
-  @Test("stays pending if the API does not respond")
+  @Test("leaves the check pending if the API does not respond")
   func noAPI() throws {
     try record(Self.available)
     #expect(try check().status == 3)
     #expect(isPending)
   }
 
-  @Test("requires Traefik's Job, unless an older server lacks its chart", arguments: [true, false])
+  @Test(
+    "requires the Traefik install Job to complete, unless an older server lacks the chart",
+    arguments: [true, false])
   func traefik(isLastServer: Bool) throws {
     try host.write("", to: "\(Self.manifests)/traefik.yaml")
     let traefik = "workload|traefik|1|1|1|1|1|1|"

@@ -8,7 +8,9 @@ import Testing
 
 @Suite("rollout.checks")
 struct RolloutChecksTests {
-  /// Records a baseline with `checks`, runs `change`, and then polls with `polling`, which defaults to `checks`.
+  /// Records a baseline for `checks`, runs the `change` script, and runs the checks again.
+  ///
+  /// If `polling` is set, it replaces `checks` in the second run.
   private func run(
     _ checks: [String], change: String = ":", polling: [String]? = nil, timeout: Int = 20
   ) throws -> ProcessResult {
@@ -24,7 +26,7 @@ struct RolloutChecksTests {
     try host.program("sleep", ":")
     return try host.apply([
       .run(script: "cd \"$ROOT\"\n\(library(checks))\nhelix_checks_before baseline\n\(change)"),
-      // A separate shell, as when an interrupted restart is resumed.
+      // Poll in a separate shell, to simulate resuming an interrupted restart.
       .run(
         script: """
           cd "$ROOT"
@@ -35,7 +37,7 @@ struct RolloutChecksTests {
     ])
   }
 
-  @Test("a check that passed before and fails three times in a row is reported with its output")
+  @Test("reports a check and its output after three consecutive failures")
   func fails() throws {
     let result = try run(
       ["true", "test ! -e bad || { echo >>count; grep -c '' count >&2; exit 7; }\n:"],
@@ -94,7 +96,7 @@ struct RolloutChecksTests {
     #expect(result.output.hasSuffix("\nnode-1 /dev/null closed\n"), "\(result.all)")
   }
 
-  @Test("the text of a check reaches sh unchanged")
+  @Test("passes a check's script to sh unchanged")
   func verbatim() throws {
     let text = "# it's \"$(a)\" `b` \\n %s\n\n. kubectl.sh"
     let result = try run(
@@ -116,7 +118,7 @@ struct RolloutChecksTests {
     return try planCluster(fixture.cluster, fixture.observation())
   }
 
-  @Test("the plan shows the checks of the canary in full, and no others")
+  @Test("the plan shows only the canary's checks, with their full scripts")
   func planShowsCanaryChecks() throws {
     var other = HookCommand("not-for-the-canary")
     other.hosts = ["worker-2"]
@@ -133,7 +135,7 @@ struct RolloutChecksTests {
       ])
   }
 
-  @Test("adding a check plans no change")
+  @Test("adding a check does not cause any planned changes")
   func noChange() throws {
     let plan = try planned("turns-with-nothing-to-do", checks: [HookCommand("true")])
     #expect(plan.pending.isEmpty)

@@ -32,7 +32,7 @@ struct UpgradeHintTests {
       wanted: cluster.version, by: .inventory(through: cluster.upgrade?.through))
   }
 
-  /// Returns the suffix of the refusal's fix that starts at `key`.
+  /// Returns the suggested fix for a refused upgrade, starting at the text `key`.
   private func hint(for cluster: K3sCluster, from key: String) throws -> String {
     guard case .refused(let diagnostic) = try next(cluster) else { throw Diagnostic("not refused") }
     let remedy = try #require(diagnostic.remedy)
@@ -48,14 +48,14 @@ struct UpgradeHintTests {
     #expect(hop.description == "hop 1 of 3")
   }
 
-  @Test("adding the suggested section keeps the strategy, the concurrency and the cordons")
+  @Test("the suggested upgrade section preserves the strategy, concurrency and cordon settings")
   func withoutSection() throws {
     let before = try cluster(adding: "")
     try expectOnlyPathDiffers(
       before, try cluster(adding: try hint(for: before, from: "upgrade: {")))
   }
 
-  @Test("the suggested list keeps the versions that the section already has")
+  @Test("the suggested upgrade path includes the versions that are already listed")
   func withSection() throws {
     let section = "upgrade:\n  strategy: ssh\n  "
     let before = try cluster(adding: section + "through: [v1.30.14+k3s2]")

@@ -52,19 +52,19 @@ struct UpgradeShellTests {
   }
 
   @Test(
-    "only a node that helix-infra cordoned is uncordoned", arguments: ["upgrade", "update", ""])
+    "uncordons a node only if helix-infra cordoned it", arguments: ["upgrade", "update", ""])
   func uncordon(_ mark: String) throws {
     try host.program("k3s", "case \"$*\" in *' get '*) printf %s '\(mark)' ;; esac")
     #expect(try host.run(drain().uncordon).status == 0)
     let patches = try host.calls.filter { $0.contains("patch") }
     #expect(patches.count == (mark.isEmpty ? 0 : 1))
     #expect(patches.allSatisfy { $0.contains(#""unschedulable":null"#) })
-    // A leftover annotation from a controller upgrade would later uncordon a node that a user cordoned.
+    // The controller upgrade annotation must be removed too, or a later run could undo a user's cordon.
     #expect(patches.allSatisfy { $0.contains(#""helix.infra/before-upgrade":null"#) })
   }
 
   @Test(
-    "uncordons a node before its check if no other node can run its pods",
+    "uncordons a node before its health check if no other node can run its pods",
     arguments: [
       ("", true), ("b|True||", false), ("b|True|true|", true), ("b|Unknown||", true),
       (#"b|True||{"effect":"NoExecute","key":"CriticalAddonsOnly","value":"true"}"#, true),
@@ -87,7 +87,7 @@ struct UpgradeShellTests {
     }
   }
 
-  @Test("a failed drain names the budgets that allow no eviction")
+  @Test("lists the blocking PodDisruptionBudgets when a drain fails")
   func drainBlocked() throws {
     try host.program("sleep", "true")
     try host.program(
@@ -134,7 +134,7 @@ struct UpgradeShellTests {
     #expect(drains.map { $0.split(separator: " ")[3] } == limits.map { "--timeout=\($0)s" })
   }
 
-  @Test("allows a day for a drain that has no timeout")
+  @Test("limits a drain to 24 hours if its timeout is 0")
   func unlimitedDrain() throws {
     guard case .launch(let script) = try drain(UpgradeSpec.Drain(timeout: 0)).cordonAndDrain[1]
     else { throw Diagnostic("the drain is not a background script") }
@@ -143,7 +143,7 @@ struct UpgradeShellTests {
 
   // MARK: - Facts
 
-  @Test("requested APIs that will be removed are found in the metrics")
+  @Test("detects deprecated API usage from the API server metrics")
   func deprecatedAPIs() throws {
     try host.program("systemctl", "true")
     try host.program(

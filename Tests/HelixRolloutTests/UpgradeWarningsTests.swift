@@ -25,7 +25,7 @@ struct UpgradeWarningsTests {
   }
 
   @Test(
-    "only the upgrade to v1.31 restarts containers, on one agent at a time",
+    "upgrades one agent at a time when moving to v1.31, which restarts all containers",
     arguments: [("30.14", true), ("31.1", false)])
   func containers(from: String, restarts: Bool) throws {
     let upgrade = try plan(from, "31.14")
@@ -41,7 +41,7 @@ struct UpgradeWarningsTests {
     expect(try plan("30.14", "31.14", "upgrade-agents concurrency=2"), warnsAbout: "2 agents")
   }
 
-  @Test("warns about Traefik only if the change applies")
+  @Test("warns about Traefik changes only if they affect the cluster")
   func traefik() throws {
     expect(try plan("31.14", "32.13"), warnsAbout: "Traefik")
     expect(

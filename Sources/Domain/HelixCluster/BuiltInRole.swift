@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// A built-in role, which converts the inventory into resources, each listed after its dependencies.
+/// A built-in role, which converts the inventory into a list of resources in dependency order.
 package protocol BuiltInRole: Sendable {
   static var role: RoleSpec { get }
   /// - Throws: A diagnostic for each required value that the inventory lacks.

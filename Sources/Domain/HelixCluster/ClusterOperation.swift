@@ -2,11 +2,11 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The work of one command, such as `etcd restore`: an action that no playbook can declare.
+/// A one-time action, such as `etcd restore`, that is started by a command instead of being declared in a playbook.
 package protocol ClusterOperation: Sendable {
   /// Whether the operation connects to inventory hosts, and therefore acquires the cluster lock.
   var connectsToHosts: Bool { get }
-  /// Whether hosts may differ from the inventory afterwards.
+  /// Whether the operation may leave hosts in a state that differs from the inventory.
   var leavesDrift: Bool { get }
   /// Returns the operation's resources in dependency order.
   func resources(for spec: ClusterSpec, in inventory: Inventory) throws(Diagnostics)

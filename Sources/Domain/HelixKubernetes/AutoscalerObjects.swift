@@ -7,7 +7,7 @@ package import HelixSpec
 /// cluster-autoscaler/cloudprovider/*/examples).
 package struct AutoscalerObjects: Sendable {
   package static let namespace = "kube-system"
-  /// The user and group of the container.
+  /// The user ID and group ID that the container runs as.
   package static let user = 65534
   private static let rbacGroup = "rbac.authorization.k8s.io"
   private static let readVerbs = ["get", "list", "watch"]
@@ -18,16 +18,18 @@ package struct AutoscalerObjects: Sendable {
     35: "v1.35.2", 36: "v1.36.1", 37: "v1.37.0",
   ]
 
-  /// The name of all objects, and of the lease and the status ConfigMap that the flags must select.
+  /// The name shared by all objects.
+  ///
+  /// `flags` must also use this name for the lease and the status ConfigMap.
   private let name: String
   /// The minor version of Kubernetes.
   private let minor: Int
   private let location: SourceLocation
-  /// The flags of the cloud provider.
+  /// The command-line flags specific to the cloud provider.
   package var flags: [String] = []
-  /// The port of the health check, which is on the host network.
+  /// The health check port on the host network.
   package var port = 8085
-  /// Further fields of the pod, such as its placement, and of its container.
+  /// Additional pod spec fields, such as scheduling constraints.
   package var podFields: [(String, ManifestValue)] = []
   package var containerFields: [(String, ManifestValue)] = []
   package var volumes = ManifestValue.absent
@@ -97,7 +99,9 @@ package struct AutoscalerObjects: Sendable {
     return .fields(fields + podFields + contents)
   }
 
-  /// The command line, which lets cluster-autoscaler delete an hourly billed machine whose pods can run elsewhere.
+  /// The cluster-autoscaler command line.
+  ///
+  /// Because machines are billed hourly, the flags allow deleting any machine whose pods can run elsewhere.
   private var command: [String] {
     ["./cluster-autoscaler"] + flags + [
       "--enforce-node-group-min-size=true", "--skip-nodes-with-local-storage=false",
@@ -107,7 +111,7 @@ package struct AutoscalerObjects: Sendable {
 }
 
 extension ControlPlanePods {
-  /// The fields of a pod that runs on a server.
+  /// The pod spec fields that schedule a pod on a server.
   package static var placement: [(String, ManifestValue)] {
     [("affinity", affinity), ("tolerations", .list(tolerations))]
   }

@@ -1,14 +1,14 @@
 import HelixModel
 package import HelixPlan
 
-/// The PodDisruptionBudgets that allow no eviction now, and the pods of their namespaces.
+/// The PodDisruptionBudgets that currently block evictions, and the pods in their namespaces.
 package struct DisruptionBudgets: Sendable, Hashable {
   struct Budget: Sendable, Hashable {
     var namespace: String
     var name: String
     /// The selector as the API returns it.
     var selector: YAMLNode
-    /// Whether pods that are not ready can be evicted although the budget allows no disruption.
+    /// Whether unready pods can be evicted even when the budget is exhausted.
     var allowsUnready: Bool
   }
 
@@ -21,7 +21,7 @@ package struct DisruptionBudgets: Sendable, Hashable {
   }
 
   var budgets: [Budget]
-  /// The pods whose eviction depends on a budget: running, not terminating, and neither static nor of a DaemonSet.
+  /// The running pods that a budget can protect, excluding terminating, static and DaemonSet pods.
   var pods: [Pod]
 
   /// Returns the budgets that block evictions from a node, each with the affected pods, sorted by name.
@@ -47,12 +47,12 @@ extension DisruptionBudgets {
     command: renderScript(PackageResources.evictions_fact_sh, using: [.disruptionBudgets]),
     parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
-  /// Text in the selector of the budgets that Longhorn creates for the pods that serve a node's volumes.
+  /// The selector substring that identifies the budgets for Longhorn's instance manager pods.
   ///
-  /// Such a budget allows no eviction until all other pods have left the node, and Longhorn then deletes it, so it does
-  /// not block a drain (longhorn-manager controller/instance_manager_controller.go).
+  /// These budgets do not block a drain, because Longhorn deletes them once all other pods have left the node
+  /// (longhorn-manager controller/instance_manager_controller.go).
   package static let longhornSelectorText = #""longhorn.io/component":"instance-manager""#
-  /// A label selector that excludes the pods of those budgets.
+  /// A label selector that excludes Longhorn's instance manager pods.
   package static let nonLonghornPodSelector = "longhorn.io/component!=instance-manager"
 
   @Sendable

@@ -25,7 +25,7 @@ package struct LabelSelector {
     expressions = labels + others
   }
 
-  /// Parses kubectl's syntax, such as `app=web,tier!=db,!static`; nil for anything but these simple forms.
+  /// Parses a simple kubectl selector such as `app=web,tier!=db,!static`, and returns nil for any other syntax.
   package init?(kubectl text: String) {
     expressions = text.split(separator: ",").map { part -> Expression in
       let word = String(part.filter { $0 != " " })

@@ -31,7 +31,9 @@ package enum ManifestText {
     }
   }
 
-  /// Returns the lines of a scalar; the first follows the key, and the others go below it.
+  /// Renders a scalar as one or more lines.
+  ///
+  /// The caller puts the first line on the same line as the key.
   private static func scalar(_ node: YAMLNode) -> [String] {
     switch node.value {
     case .text(let text): block(text) ?? [yamlText(text)]

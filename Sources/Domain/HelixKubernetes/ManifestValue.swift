@@ -10,7 +10,7 @@ package indirect enum ManifestValue: Sendable {
   case fields([(String, ManifestValue)])
   /// A value from a user's file, unchanged.
   case node(YAMLNode)
-  /// A value whose key is omitted.
+  /// A placeholder that omits the field from the output.
   case absent
 
   /// Returns the value as YAML, with the same location for every generated node.
@@ -26,7 +26,7 @@ package indirect enum ManifestValue: Sendable {
     }
   }
 
-  /// Returns the fields that are not absent.
+  /// Converts the fields to a mapping, omitting `.absent` values.
   func mapping(at location: SourceLocation) -> Mapping {
     guard case .fields(let fields) = self else { return Mapping() }
     var mapping = Mapping()

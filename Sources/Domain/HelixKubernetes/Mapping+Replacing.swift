@@ -1,7 +1,7 @@
 package import HelixModel
 
 extension Mapping {
-  /// Returns the mapping with another value at a path of keys, or without it.
+  /// Returns a copy with the value at a key path replaced, or removed if `node` is nil.
   ///
   /// A missing parent is not created.
   package func replacing(_ path: [String], with node: YAMLNode?) -> Mapping {

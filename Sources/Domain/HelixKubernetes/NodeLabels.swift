@@ -1,15 +1,17 @@
-/// The labels and annotations that upgrades use.
+/// The labels and annotations used during upgrades.
 package enum NodeLabels {
   /// The label that every k3s server has, with the value `true`.
   package static let controlPlane = "node-role.kubernetes.io/control-plane"
   /// The former control-plane label, which recent versions no longer set.
   package static let legacyControlPlane = "node-role.kubernetes.io/master"
   package static let hostname = "kubernetes.io/hostname"
-  /// The node annotation that records its state before the upgrade job; see `PreUpgradeState`.
+  /// The annotation that stores a node's `PreUpgradeState`.
   package static let preUpgradeState = "helix.infra/before-upgrade"
-  /// The UpgradePlan annotation with the upgrade target for which the nodes' cordon states were recorded.
+  /// The UpgradePlan annotation that is set once the nodes' cordon states have been recorded.
+  ///
+  /// Its value is the upgrade target.
   package static let cordonsRecorded = "helix.infra/cordons-noted"
-  /// The UpgradePlan annotation that marks the version in its status as not yet resolved from the channel.
+  /// The annotation that marks an UpgradePlan whose version has not been resolved from the release channel yet.
   package static let channelUnresolved = "helix.infra/channel-unasked"
   /// The label value that excludes a node from a plan.
   package static let disabled = "disabled"
@@ -18,7 +20,7 @@ package enum NodeLabels {
   package enum PreUpgradeState: String, Sendable {
     /// The node was already cordoned, and is cordoned again afterwards.
     case cordoned
-    /// The node was schedulable, so any cordon comes from a job.
+    /// The node was schedulable, so a later cordon is attributed to the upgrade job.
     case open
   }
 

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// A taint on a node, or one that is declared in k3s's config.
+/// A node taint, read from the Kubernetes API or declared in the k3s config.
 package struct NodeTaint: Sendable, Hashable, Comparable {
   package var key: String
   package var value: String
@@ -14,12 +14,13 @@ package struct NodeTaint: Sendable, Hashable, Comparable {
 
   /// Whether Kubernetes adds and removes the taint itself.
   ///
-  /// The controller's jobs already tolerate a cordon, and should wait on an unhealthy node.
+  /// Upgrade jobs need no extra tolerations for these taints: they already tolerate a cordon, and should not run on an
+  /// unhealthy node.
   package var isTransient: Bool { key.hasPrefix("node.kubernetes.io/") }
 
-  /// Returns tolerations for the taints that an operator has set, one per key and effect.
+  /// Returns one toleration for each key and effect among the user-defined taints.
   ///
-  /// They match any value, so that a different value on another server does not block its upgrade.
+  /// The tolerations match any value, so that they also cover servers with a different taint value.
   package static func tolerations(of taints: [NodeTaint]) -> [ManifestValue] {
     var seen: Set<[String]> = []
     return taints.sorted().filter {

@@ -6,12 +6,12 @@ package enum PackageManager {
   package static let lockTimeout = 600
 }
 
-/// The shell functions through which all facts and steps call a package manager; each file documents its functions.
+/// The package manager shell libraries shared by all facts and steps; each file documents its functions.
 extension ScriptLibrary {
-  /// Read-only queries.
+  /// Shell functions for read-only package queries.
   package static let packageQuery = ScriptLibrary(
     "package-query.sh", PackageResources.package_query_sh)
-  /// Changes to a host; includes `packageQuery`.
+  /// Shell functions that change a host's packages, plus the functions of `packageQuery`.
   package static let packageChange = ScriptLibrary(
     "package-change.sh", PackageResources.package_change_sh,
     ["helix_lock_timeout": PackageManager.lockTimeout], using: [.packageQuery])

@@ -2,7 +2,7 @@ import HelixCluster
 import HelixKubernetes
 package import HelixModel
 
-/// The shell functions that this module's steps share; each file documents its functions.
+/// The shell libraries shared by this module's steps; each file documents its functions.
 extension ScriptLibrary {
   package static let sqlite = ScriptLibrary(
     "sqlite.sh", PackageResources.sqlite_sh, using: [.restoreRecord])

@@ -2,7 +2,7 @@ import HelixCluster
 package import HelixModel
 import HelixSpec
 
-/// The files and secrets that describe a running cluster.
+/// The inventory files and secrets generated from a running cluster.
 package struct ClusterDescription {
   /// The variable `k3s_config` of one host.
   package struct HostVariable {
@@ -34,7 +34,7 @@ package struct ClusterDescription {
     notes = cluster.notes + settings.notes + endpoint.notes
   }
 
-  /// Returns the text of cluster.yaml, which makes the playbook at the given path the default.
+  /// Returns the text of cluster.yaml, with `playbook` as the path of the default playbook.
   package func clusterFile(named name: String, playbook: String) -> String {
     var lines = [
       "cluster: \(yamlText(name))", "playbook: \(yamlText(playbook))", "k3s:",
@@ -53,7 +53,7 @@ package struct ClusterDescription {
     return lines.map { "\($0)\n" }.joined()
   }
 
-  /// A playbook that applies the k3s role to the nodes, and to no other host.
+  /// A playbook that applies the k3s role to the cluster's nodes only.
   package var playbook: String {
     """
     - hosts: \(hostPattern([cluster.servers, cluster.agents].filter { !$0.isEmpty }))
@@ -79,11 +79,13 @@ package struct ClusterDescription {
     }
   }
 
-  /// Returns a host pattern as a YAML scalar, with the group of each set of nodes, or else their names.
+  /// Returns a host pattern that matches the given sets of nodes, as a YAML scalar.
+  ///
+  /// A set is written as a group name if an inventory group matches it exactly, and as host names otherwise.
   private func hostPattern(_ sets: [[RunningNode]]) -> String {
     let inventory = cluster.inventory
     let groups = inventory.groups.filter { $0.name != "all" && $0.name != "ungrouped" }
-    // Prefer leaf groups: a parent group stops matching once another of its children gets a host.
+    // Prefer leaf groups, because a parent group would also match hosts added later to its other child groups.
     let names = (groups.filter(\.children.isEmpty) + groups).map(\.name)
     let terms = sets.flatMap { nodes in
       let members = nodes.map(\.host.name)
@@ -92,7 +94,7 @@ package struct ClusterDescription {
       }
       return group.map { [$0] } ?? members.map(\.rawValue)
     }
-    // Unlike a colon, a comma also separates IPv6 addresses.
+    // Join with commas, because colons are ambiguous with IPv6 addresses.
     return yamlText(terms.joined(separator: ","))
   }
 

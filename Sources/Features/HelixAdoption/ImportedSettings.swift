@@ -7,7 +7,7 @@ struct ImportedSettings {
   private(set) var all = K3sSettings()
   private(set) var servers = K3sSettings()
   private(set) var agents = K3sSettings()
-  /// The per-node settings; nodes without any have no entry.
+  /// The host-specific settings of each node that has any.
   private(set) var hosts: [HostName: K3sSettings] = [:]
   /// The credentials that the settings refer to.
   private(set) var secrets: [SecretName: SecretValue] = [:]
@@ -16,7 +16,7 @@ struct ImportedSettings {
   private let cluster: RunningCluster
   private let secretPrefix: String
 
-  /// The keys that describe one machine, even if it is the only node of its role.
+  /// The machine-specific keys, which are stored per host even if a role has only one node.
   private static let machineKeys: Set<String> = [
     "advertise-address", "bind-address", "node-external-dns", "node-external-ip",
     "node-internal-dns", "node-ip", "node-name",
@@ -30,7 +30,7 @@ struct ImportedSettings {
     unifySharedSettings(&serverSettings)
     let agentSettings = cluster.agents.map { importableSettings(of: $0) }
     var server = extractSharedSettings(serverSettings, among: cluster.servers)
-    // A new server must not install a component that another server disables.
+    // By default, disable every component that any server disables, so that a new server does not install it.
     let disabled = serverSettings.flatMap { $0["disable"]?.items ?? [] }.uniqued()
     if server["disable"] == nil, !disabled.isEmpty { server["disable"] = .list(disabled) }
     let agent = extractSharedSettings(agentSettings, among: cluster.agents)
@@ -59,7 +59,7 @@ struct ImportedSettings {
             severity: .warning))
       }
     }
-    // `RunningCluster` accepts an unsupported data-dir only if it is also mounted at the default path.
+    // Omit an unsupported data-dir. `RunningCluster` has verified that it is also mounted at the default path.
     if node.state.dataDirectory.problem != nil { settings[K3sDataDirectory.key] = nil }
     correctKubeconfigMode(in: &settings, of: node)
     if settings["node-ip"]?.items == [node.host.connection.address] { settings["node-ip"] = nil }
@@ -87,7 +87,9 @@ struct ImportedSettings {
     }
   }
 
-  /// Declares the mode that an unquoted octal number was meant to be; `NodeSettings` postpones the correction.
+  /// Restores the intended octal `write-kubeconfig-mode` if YAML converted it to decimal.
+  ///
+  /// `NodeSettings` applies the corrected mode at the next restart.
   private mutating func correctKubeconfigMode(in settings: inout K3sSettings, of node: RunningNode)
   {
     let key = "write-kubeconfig-mode"
@@ -105,7 +107,7 @@ struct ImportedSettings {
 
   // MARK: - Settings that all servers share
 
-  /// Replaces `agent-token-file`, because a new server would not have the file.
+  /// Replaces `agent-token-file` with `agent-token`, because a new server would not have the file.
   private func importAgentToken(into servers: inout [K3sSettings]) {
     guard let token = cluster.servers.compactMap(\.files.agentToken).first,
       servers.contains(where: { $0["agent-token"] != nil || $0["agent-token-file"] != nil })
@@ -116,7 +118,7 @@ struct ImportedSettings {
     }
   }
 
-  /// Gives every server the same value for the keys that must not differ.
+  /// Gives all servers the same value for each key that must match across servers.
   private mutating func unifySharedSettings(_ servers: inout [K3sSettings]) {
     for key in K3sFlags.names(where: { $0.sharing == .required }) {
       let values = servers.compactMap { $0[key] }
@@ -137,7 +139,9 @@ struct ImportedSettings {
     }
   }
 
-  /// Gives each server its own list: a common one would restart servers, and delete components that are in use.
+  /// Keeps a separate `disable` list for each server.
+  ///
+  /// Merging the lists would restart servers and delete components that are in use.
   private mutating func keepDisabledComponents(of servers: inout [K3sSettings]) {
     for index in servers.indices where servers[index]["disable"] == nil {
       servers[index]["disable"] = .list([])
@@ -151,7 +155,7 @@ struct ImportedSettings {
         severity: .warning))
   }
 
-  // MARK: - Dividing
+  // MARK: - Shared and per-host settings
 
   /// Returns the settings that all nodes of a role share, and stores the rest per host.
   private mutating func extractSharedSettings(_ settings: [K3sSettings], among nodes: [RunningNode])
@@ -175,7 +179,7 @@ struct ImportedSettings {
       })
   }
 
-  /// Moves credentials to `secrets`, under the names of their keys.
+  /// Moves credentials to `secrets` and replaces them with references named after their keys.
   private mutating func extractingSecrets(_ settings: K3sSettings, suffix: String = "")
     -> K3sSettings
   {

@@ -9,13 +9,15 @@ struct NodeFiles: Sendable {
   /// The password parts of the tokens that a server uses.
   var token: SecretValue?
   var agentToken: SecretValue?
-  /// The paths below server/manifests that k3s did not create.
+  /// The paths in server/manifests that were not created by k3s.
   var manifests: [String]
-  /// The DaemonSets of kube-vip and MetalLB, whose manifests an installer may have deleted.
+  /// The kube-vip and MetalLB DaemonSets.
+  ///
+  /// They are listed separately because an installer may have deleted their manifests.
   var loadBalancers: [String]
   var hasRegistries: Bool
 
-  /// The first components of the paths that k3s creates (its directory `manifests`).
+  /// The top-level entries that k3s itself creates in server/manifests (see `manifests` in the k3s repository).
   private static let packagedManifests = Set(
     (K3sFlags.components + ["ccm", "rolebindings"]).map { "\($0).yaml" } + ["metrics-server"])
 

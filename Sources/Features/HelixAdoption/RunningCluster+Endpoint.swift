@@ -2,7 +2,7 @@ import HelixCluster
 import HelixModel
 
 extension RunningCluster {
-  /// The common join address of the nodes, and notes about join addresses that cannot be the endpoint.
+  /// The join address to import as `k3s.endpoint`, and a note for each rejected join address.
   var endpoint: (address: String?, notes: [Diagnostic]) {
     var usable: [String] = []
     var notes: [Diagnostic] = []
@@ -23,7 +23,7 @@ extension RunningCluster {
 
   private func belongsToServer(_ host: String) -> Bool {
     if servers.contains(where: { $0.isNamed(host) }) { return true }
-    // A virtual IP is also on the interface of one server, but every server's certificate has it.
+    // Treat an address in every server's `tls-san` as a virtual IP, even though one server currently holds it.
     let isVirtual = servers.count > 1 && isInAllTLSSANs(host)
     return !isVirtual && servers.contains { $0.machine.addresses.contains(host) }
   }
@@ -46,12 +46,12 @@ extension RunningCluster {
 }
 
 extension RunningNode {
-  /// Returns whether a name or an address in lower case identifies this node.
+  /// Returns whether a lowercase name or address identifies this node.
   fileprivate func isNamed(_ other: String) -> Bool {
     let configured = ["node-ip", "node-external-ip"].flatMap { settings.all[$0]?.items ?? [] }
     let names = [host.name.rawValue, host.connection.address, name, machine.hostname]
     let identifiers = (names + configured + (live?.addresses ?? [])).map { $0.lowercased() }
-    // k3s.example.org may be a load balancer although a node is named k3s, so only mDNS names are derived.
+    // Match HOSTNAME.local but no other domain: k3s.example.org may be a load balancer, not the node named k3s.
     return identifiers.contains(other) || other == "\(machine.hostname.lowercased()).local"
   }
 }

@@ -13,7 +13,7 @@ package struct RunningCluster {
   let inventory: Inventory
   /// The nodes in inventory order; at least one is a server.
   let nodes: [RunningNode]
-  /// The newest version that a node runs.
+  /// The newest version running on any node.
   let version: K3sVersion
   let token: SecretValue
   /// Diagnostics for the hosts that are not imported as nodes.
@@ -25,7 +25,9 @@ package struct RunningCluster {
   /// The first round of facts, which identifies servers and agents.
   package static let requests = [K3sHostState.fact.request]
 
-  /// Returns the outstanding second-round requests, whose output contains credentials and must not be recorded.
+  /// Returns the second round of fact requests, for hosts that have not answered them yet.
+  ///
+  /// The output contains credentials and must not be recorded.
   package static func followUpRequests(_ observation: Observation) -> [HostName: [FactRequest]] {
     var requests: [HostName: [FactRequest]] = [:]
     for host in observation.hosts.keys
@@ -38,7 +40,7 @@ package struct RunningCluster {
     return requests
   }
 
-  /// - Throws: a `Refusal` for an unsupported layout, or diagnostics if there is no single readable cluster.
+  /// - Throws: A `Refusal` if the layout is unsupported, or diagnostics unless exactly one readable cluster is found.
   package init(_ inventory: Inventory, _ observation: Observation) throws {
     var skipped: [Diagnostic] = []
     var nodes = try Self.nodes(of: inventory, observation, skipped: &skipped)
@@ -94,7 +96,7 @@ package struct RunningCluster {
       do throws(Diagnostic) {
         state = try K3sHostState.fact.value(in: observation, of: host.name)
       } catch {
-        // The inventory may also list appliances, on which the script cannot run.
+        // Skip the host instead of failing, because the inventory may list appliances that cannot run the script.
         skipped.append(skippedHostWarning(host, "whose state cannot be read", error))
         continue
       }

@@ -9,21 +9,21 @@ struct RunningNode {
   let role: K3sNodeRole
   let state: K3sHostState
   let machine: MachineFacts
-  /// Contains credentials in plain text, so no value may appear in a diagnostic.
+  /// The node's unredacted settings, whose values must never appear in a diagnostic.
   let settings: EffectiveSettings
   let files: NodeFiles
   private let binary: InstalledBinary?
-  /// The name of its Node object.
+  /// The Kubernetes node name.
   private(set) var name: String
   private(set) var live: LiveNode?
 
   var place: Diagnostic.Place { .host(host.name, address: host.connection.address) }
-  /// The version that runs, which an installer may have replaced on disk without a restart.
+  /// The running k3s version, which may differ from the binary on disk until the next restart.
   var version: K3sVersion? { live?.version ?? binary?.version }
 
-  /// Returns the role on the command line of the unit that runs or is enabled; nil if there is none.
+  /// Returns the role of the running or enabled k3s unit, or nil if there is no such unit.
   static func role(in state: K3sHostState) -> K3sNodeRole? {
-    // A leftover unit of the other role may keep restarting next to the active one.
+    // Prefer an active unit, because a leftover unit for the other role may be stuck in a restart loop.
     K3sNodeRole.allCases.first { state.unit($0).isActive }
       ?? K3sNodeRole.allCases.first { state.unit($0).isRunning }
       ?? K3sNodeRole.allCases.first { state.unit($0).isEnabled }
@@ -57,7 +57,7 @@ struct RunningNode {
 
   /// Finds the host's Node object by machine ID if the match is unique, and otherwise by the configured node name.
   ///
-  /// Cloned machines share an ID, so the names that other hosts use are excluded.
+  /// Nodes named after other hosts are excluded, because cloned machines share a machine ID.
   mutating func matchNodeObject(among nodes: [String: LiveNode], namesInUse: Set<String>) {
     let matches = nodes.filter { key, node in
       !node.machineID.isEmpty && node.machineID == machine.machineID
@@ -67,7 +67,7 @@ struct RunningNode {
     live = nodes[name]
   }
 
-  /// The refusals for settings that cluster.yaml cannot express, and without which the node would not work.
+  /// The errors for settings that the node needs but cluster.yaml does not support.
   var refusals: [Diagnostic] {
     settings.declarable.values.sorted { $0.key < $1.key }.compactMap { key, value in
       guard settings.reasonIgnored(key) == nil else { return nil }
@@ -90,7 +90,7 @@ struct RunningNode {
     }
   }
 
-  /// The warning for a process that was started with other settings than its files have now.
+  /// The warning to show if the config files have changed since k3s started.
   var outdatedProcessWarning: Diagnostic? {
     let keys = settings.differences(from: live?.arguments)
     guard !keys.isEmpty else { return nil }

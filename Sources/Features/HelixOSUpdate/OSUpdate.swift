@@ -9,7 +9,7 @@ import HelixSpec
 
 /// Updates the packages of a node and reboots it into the newest installed kernel.
 ///
-/// The node is drained before and uncordoned after; etcd must keep its quorum without a server.
+/// The node is drained first and uncordoned afterwards. A server is updated only if etcd keeps quorum without it.
 package struct OSUpdate: K3sResource {
   package static let kind = "os-update"
   package let node: K3sNode
@@ -46,7 +46,7 @@ package struct OSUpdate: K3sResource {
       return .refused(aptMissingError)
     }
     if let trouble = packages.trouble { return .refused(aptFailure(trouble)) }
-    // Unverified lists can prove that there are updates, but not that there are none.
+    // Defer if the package lists are not current and show nothing to do, because they may be missing updates.
     guard packages.lists == .current || packages.requiredActions(spec) != nil else {
       return .deferred(refreshDeferral(packages.lists))
     }
@@ -69,7 +69,7 @@ package struct OSUpdate: K3sResource {
     }
   }
 
-  /// Returns the outcome for a node without updates, which an interrupted run may have left cordoned.
+  /// Reports an up-to-date node as unchanged, or uncordons it if an interrupted run left it cordoned.
   private func upToDateOutcome(
     _ context: NodeContext, _ kubectlHost: HostName?, _ packages: PendingPackages
   ) -> ComparisonOutcome {
@@ -190,7 +190,7 @@ extension OSUpdate {
         before + [.reboot(Reboot())] + gate)
     }
     if let agentWatch {
-      // An agent has no admin kubeconfig.
+      // Run the uncordon on a server, because agents have no admin kubeconfig.
       add(
         "early-uncordon", "uncordon \(node.name) if it is the only schedulable node",
         on: kubectlHost,
@@ -206,7 +206,9 @@ extension OSUpdate {
     return sequence + [uncordon(on: kubectlHost, after: Array(sequence.dropFirst()))]
   }
 
-  /// The step that keeps the node in service while another process, such as unattended-upgrades, uses apt.
+  /// The step that waits for other processes, such as unattended-upgrades, to release the apt locks.
+  ///
+  /// It runs before the drain, so that the node stays in service while waiting.
   private var waitForLocks: Step {
     let title = "wait until no other process uses apt on \(node.host)"
     return step(
@@ -270,7 +272,9 @@ extension OSUpdate {
       remedy: "apply this plan, then run apply again", at: place)
   }
 
-  /// Returns a reason to defer a server while another one is down, since this role starts no server.
+  /// Returns a diagnostic that defers a server's update if k3s is stopped on another server.
+  ///
+  /// This role does not start stopped servers.
   private func stoppedServerDeferral(_ clusterState: ClusterState) -> Diagnostic? {
     let others = node.cluster.servers.filter { $0.host != node.host }
     let missing = others.first { clusterState.states[$0.host]?.unit(.server).isActive != true }

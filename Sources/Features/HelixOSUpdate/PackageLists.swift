@@ -3,7 +3,9 @@ package import HelixModel
 import HelixPackages
 package import HelixPlan
 
-/// Refreshes apt's package lists unless a complete refresh is less than a day old; this is not disruptive.
+/// Refreshes the apt package lists unless they were fully refreshed within the last day.
+///
+/// A refresh does not disrupt the node.
 package struct PackageLists: Resource {
   package static let kind = "package-lists"
   let node: K3sNode

@@ -16,7 +16,7 @@ struct PendingPackages: Sendable, Hashable {
   enum ListStatus: String, Sendable {
     /// helix-infra refreshed the lists less than a day ago, and no source failed.
     case current
-    /// The lists changed less than a day ago, but some may be outdated: apt does not record which sources failed.
+    /// The lists changed within the last day, but may be incomplete because apt does not record failed sources.
     case unverified
     /// The lists are missing or older than a day.
     case stale
@@ -44,7 +44,7 @@ struct PendingPackages: Sendable, Hashable {
     rebootIsRequired || newerKernel != nil || updates.contains { Self.needsReboot($0.name) }
   }
 
-  // Matches the packages that request a reboot on Debian and Ubuntu, and libraries that every process has open.
+  // Matches packages that trigger a reboot on Debian and Ubuntu, and libraries loaded by every process.
   private static func needsReboot(_ package: String) -> Bool {
     let prefixes = ["linux-image-", "linux-firmware", "libssl", "libc6"]
     let names = [
@@ -74,7 +74,7 @@ extension PendingPackages {
         name: cells.first ?? "", before: cells.count > 2 ? cells[2] : nil,
         after: cells.count > 1 ? cells[1] : "")
     }
-    // A future timestamp does not count as recent, except for one minute of tolerance for clock corrections.
+    // Reject timestamps more than a minute in the future. The minute allows for clock corrections.
     func isRecent(_ word: String) -> Bool {
       lines.all(word).contains { Int($0).map((-60..<maximumListAge).contains) == true }
     }
@@ -98,7 +98,7 @@ extension PendingPackages {
 }
 
 extension PendingPackages {
-  /// The actions that a host needs, unless its lists are stale.
+  /// The actions needed to bring a host up to date.
   struct Actions: Sendable, Hashable {
     var updates: Bool
     var reboots: Bool

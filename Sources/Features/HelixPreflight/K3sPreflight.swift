@@ -8,7 +8,9 @@ import HelixSpec
 package struct K3sPreflight: NodeResource {
   package static let kind = "k3s-host"
   package let node: K3sNode
-  /// The undeclared resources to look for; they all read the same facts, and are set on only one node per plan.
+  /// The resources that are no longer declared but may still exist on hosts.
+  ///
+  /// They all read the same facts. Only one node per plan sets this property.
   package var leftovers: [any LeftoverResource] = []
 
   package init(node: K3sNode) {
@@ -35,7 +37,9 @@ package struct K3sPreflight: NodeResource {
       reason: "\(machine.architecture), \(machine.system), clock in sync, ports available")
   }
 
-  /// Returns the node's additional problems and leftover resources, and on the first server the undeclared nodes.
+  /// Returns resources for the node's additional preflight problems and leftovers.
+  ///
+  /// The first server also reports nodes that are missing from the inventory.
   package func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     var additional: [any Resource] = Array(((try? results(&facts)) ?? []).dropFirst())
     for leftover in leftovers where leftover.exists(in: facts.observation) {
@@ -98,7 +102,7 @@ package struct K3sPreflight: NodeResource {
   }
 }
 
-/// A resource that the inventory no longer declares, and that is planned only if a host still has it.
+/// A resource that was removed from the inventory and appears in a plan only if it still exists on a host.
 package protocol LeftoverResource: Resource {
   func exists(in observation: Observation) -> Bool
 }
@@ -189,7 +193,7 @@ extension K3sPreflight {
     }
   }
 
-  /// Returns the refusal for a leftover unit of the other role (k3s-ansible issue 476).
+  /// Returns the error for a leftover agent unit on a server, or vice versa (k3s-ansible issue 476).
   private func conflictingUnitRefusal(
     _ other: K3sHostState.Unit, as role: K3sNodeRole, nextTo own: K3sHostState.Unit
   ) -> Diagnostic {

@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Nodes that are in the cluster but in no inventory; a plan reports them and never removes them.
+/// Cluster nodes that are missing from the inventory, which a plan reports but never removes.
 struct UndeclaredNodes: Resource {
   let cluster: K3sCluster
 

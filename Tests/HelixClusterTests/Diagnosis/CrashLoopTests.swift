@@ -21,7 +21,9 @@ struct CrashLoopTests {
 
   init() throws { host = try ShellHost() }
 
-  /// Stubs systemd with a k3s unit whose `history` lists `SECOND EVENT` pairs and that logs `output` before each exit.
+  /// Stubs systemd and the journal for a k3s unit.
+  ///
+  /// `history` lists `SECOND EVENT` pairs. The unit logs `output` before each exit.
   private func setUp(
     _ history: String, state: String, now: Int, restarts: Int = 2,
     output: String = CrashLoopTests.admissionError
@@ -74,7 +76,7 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "two consecutive exits count as a crash loop until k3s becomes ready or outlasts its last run",
+    "reports a crash loop after two consecutive exits, until k3s recovers",
     arguments: [
       ("0 start, 1 fail, 6 restart, 7 fail", "auto-restart", 8, true),
       (twoExits, "start", 13, true), (twoActiveRuns, "running", 65, true),
@@ -83,10 +85,10 @@ struct CrashLoopTests {
       ("0 start, 1 fail", "auto-restart", 2, false),
       ("0 start, 1 fail, 6 restart", "auto-restart", 6, false),
       (twoExits + ", 20 ready, 200 fail, 205 restart", "start", 206, false),
-      // k3s has made more progress than in its previous run.
+      // Not a loop: k3s has become ready or has run for longer than before.
       (twoExits, "start", 40, false), (twoExits + ", 14 ready", "running", 15, false),
       (twoActiveRuns, "running", 95, false),
-      // Stopped or restarted by a user.
+      // Not a loop: a user stopped or restarted k3s.
       (twoExits + ", 13 stop", "dead", 14, false), (twoExits + ", 13 stop", "failed", 14, false),
       (twoExits + ", 13 stop, 13 start", "start", 14, false),
     ])
@@ -114,7 +116,7 @@ struct CrashLoopTests {
     #expect(try fatalLine == lines[index])
   }
 
-  @Test("secrets in the fatal line do not leave the host")
+  @Test("redacts secrets in the fatal log line on the host")
   func redaction() throws {
     try host.write("K10abc::server:token-canary\n", to: "etc/rancher/k3s/token")
     try host.write("etcd-s3-secret-key: \"key/canary\"\n", to: "etc/rancher/k3s/config.yaml")
@@ -136,7 +138,7 @@ struct CrashLoopTests {
   // MARK: - Apply
 
   @Test(
-    "a wait reports a crash loop immediately and aborts only if the cause is permanent",
+    "reports a crash loop immediately and stops waiting only if the cause is permanent",
     arguments: [
       (admissionError, "kube-apiserver-arg", true),
       ("level=fatal cloud-controller-manager exited: x", "kube-cloud-controller-manager-arg", true),
@@ -161,7 +163,7 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "a restart reports a crash loop once and tolerates the exits of a slow start",
+    "reports a crash loop once during a restart and tolerates transient exits",
     arguments: [
       (admissionError, 2, 12), (admissionError, 3, 0),
       ("level=fatal something new", 3, 12), ("level=fatal something new", 4, 0),
@@ -190,7 +192,7 @@ struct CrashLoopTests {
   }
 
   @Test(
-    "a k3s that is active between two exits has not recovered",
+    "does not treat k3s as recovered while it is briefly active between crashes",
     arguments: [(65, false), (95, true)])
   func recovery(now: Int, hasRecovered: Bool) throws {
     // The step has already reset systemd's restart counter.
@@ -233,7 +235,7 @@ struct CrashLoopTests {
       diagnosedWaits(of: result).last == "k3s-agent on worker-1 has recovered from its crash loop")
   }
 
-  @Test("a server that crashes before it has any data is not reported as just started")
+  @Test("reports a crash loop on a server that has no data yet")
   func withoutData() throws {
     let cluster = try K3sCaseCluster("server master-1 fresh\nserver master-2 fresh")
     let state = """
@@ -260,7 +262,7 @@ struct CrashLoopTests {
     #expect(!reason.contains("oops") && reason.hasSuffix("a secret in kube-proxy-arg"))
   }
 
-  @Test("a new agent is diagnosed on its own host until its node is ready")
+  @Test("runs the join diagnosis on a new agent while waiting for it to become ready")
   func newAgent() throws {
     let cluster = try K3sCaseCluster(
       "\(Self.declared)\nagent worker-1 fresh\nnode worker-1 gone")

@@ -16,7 +16,7 @@ struct EffectiveSettingsTests {
   }
 
   /// Based on `Test_UnitParser_Parse`, "read config file when not specified".
-  @Test("files of config.yaml.d replace keys in the order of their names, and `key+` appends")
+  @Test("applies config.yaml.d files in name order and appends `key+` values")
   func dropIns() throws {
     let host = K3sInstallation(
       command: "server",
@@ -39,7 +39,7 @@ struct EffectiveSettingsTests {
   }
 
   /// Based on `Test_UnitMustParse`: config keys are inserted before the flags.
-  @Test("flags append to the lists of the config and override its other values")
+  @Test("command-line flags extend config lists and override other config values")
   func flags() throws {
     let host = K3sInstallation(
       command:
@@ -56,7 +56,7 @@ struct EffectiveSettingsTests {
       ])
   }
 
-  @Test("the environment only sets keys that neither the config nor a flag sets")
+  @Test("environment variables apply only to keys that are otherwise unset")
   func environment() throws {
     let host = K3sInstallation(
       service: "k3s-agent", command: "agent --node-name flag $MORE --log ${DIRECTORY}/k3s$$.log",
@@ -80,7 +80,7 @@ struct EffectiveSettingsTests {
       ])
   }
 
-  @Test("a variable can span lines, and can hold the subcommand")
+  @Test("expands multi-line environment variables in the unit's command")
   func variables() throws {
     let host = K3sInstallation(
       command: "$ARGUMENTS --data-dir=${DISK}/k3s",
@@ -98,7 +98,7 @@ struct EffectiveSettingsTests {
   }
 
   /// Based on `Test_UnitParser_Parse`, "read config file", which has arguments before the subcommand.
-  @Test("before the subcommand, --debug applies and --data-dir does not")
+  @Test("honors --debug but ignores --data-dir before the subcommand")
   func globalFlags() throws {
     let host = K3sInstallation(
       command: "--debug=true --data-dir /srv/k3s server --disable b",
@@ -118,7 +118,7 @@ struct EffectiveSettingsTests {
   }
 
   @Test(
-    "no credential leaves the host in a comment, a wrapper's arguments or the Node's annotation")
+    "redacts credentials in unit comments, wrapper arguments and Node annotations")
   func hiddenCredentials() throws {
     let host = try K3sInstallation(command: "K3S_TOKEN=canary-1 server").makeHost()
     try host.write(
@@ -137,7 +137,7 @@ struct EffectiveSettingsTests {
     #expect(!raw.contains("canary") && raw.contains(#""-token","********""#), "\(raw)")
   }
 
-  @Test("no credential leaves the host in a plan's facts, wherever it is set")
+  @Test("redacts credentials in flags, environment variables and config files")
   func secrets() throws {
     let host = try K3sInstallation(
       command: "server -t canary-1 --agent-token=canary-2 -vpn-auth canary-3 $MORE",
@@ -154,7 +154,7 @@ struct EffectiveSettingsTests {
   }
 
   /// The annotation has the form of `Test_UnitSetNodeConfigAnnotations` in pkg/nodeconfig.
-  @Test("the Node's arguments are compared with the files")
+  @Test("compares the node-args annotation with the settings on disk")
   func annotation() throws {
     let settings = try #require(
       try K3sInstallation(
@@ -169,7 +169,9 @@ struct EffectiveSettingsTests {
     #expect(settings.differences(from: other) == ["disable", "selinux"])
   }
 
-  @Test("the role comes from the command line", arguments: ["k3s", "k3s-agent", "k3s-node"])
+  @Test(
+    "detects the node role from the command line, regardless of the unit name",
+    arguments: ["k3s", "k3s-agent", "k3s-node"])
   func role(service: String) throws {
     let state = try K3sInstallation(service: service, command: "agent --server https://a")
       .makeHost()

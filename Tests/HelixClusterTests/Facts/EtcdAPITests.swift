@@ -8,7 +8,7 @@ import HelixSpec
 import TestSupport
 import Testing
 
-/// Runs the scripts that call etcd against a curl that replays recorded responses.
+/// Runs the etcd scripts with a curl stub that replays recorded responses.
 ///
 /// Fixtures/etcd was recorded on master-1, the leader of a three-member etcd 3.4.23 cluster.
 @Suite("calls to etcd")
@@ -16,8 +16,9 @@ struct EtcdAPITests {
   /// A variation in etcd's JSON format or listen address.
   enum Variant: CaseIterable {
     case compact
-    /// From etcd 3.6, a build may add a space after each comma (protobuf-go internal/encoding/json/encode.go).
-    /// The spaces are added to the recordings.
+    /// The recorded JSON with a space added after each comma.
+    ///
+    /// Builds of etcd 3.6 and later may use this format (protobuf-go internal/encoding/json/encode.go).
     case spaced
     case ipv6
   }
@@ -27,7 +28,9 @@ struct EtcdAPITests {
   private static let list = "cluster-member-list"
   private static let leaderMarker = "run/helix-infra-etcd-leader"
 
-  /// A server with a fake etcd that responds with the file `etcd/CALL` and then copies `after/CALL/*` to `etcd`.
+  /// A server with a fake etcd.
+  ///
+  /// Each API call returns the file `etcd/CALL`. The files in `after/CALL/` then replace the responses in `etcd/`.
   private struct Server {
     let host: ShellHost
     let variant: Variant
@@ -150,7 +153,7 @@ struct EtcdAPITests {
     #expect(try server.calls(with: "transfer-leadership") == 2 && server.has(Self.leaderMarker))
   }
 
-  @Test("a leader that cannot list the members records that it is still the leader")
+  @Test("marks the leadership transfer as failed if the members cannot be listed")
   func leaderWithoutAPI() throws {
     let server = try Server()
     try server.host.remove("etcd/\(Self.list)")
@@ -194,7 +197,7 @@ struct EtcdAPITests {
     #expect((result.status == 0) == shrinks, "\(result.all)")
   }
 
-  @Test("the alarm of a member that is defragmented later does not fail an earlier step")
+  @Test("ignores another member's alarm until the last defragmentation step")
   func alarmOfAnotherMember() throws {
     let server = try Server()
     try server.host.write(
@@ -223,7 +226,7 @@ struct EtcdAPITests {
     #expect(try Server().run(query.request.command).output == "revision 2500000001\n")
   }
 
-  @Test("wget does not send requests for this host to a proxy")
+  @Test("wget bypasses the proxy for requests to localhost")
   func wgetWithoutProxy() throws {
     let host = try ShellHost()
     try host.program("wget", #"case " $* " in *" --no-proxy "*) echo direct ;; *) exit 4 ;; esac"#)

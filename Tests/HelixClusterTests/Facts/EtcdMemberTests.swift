@@ -5,7 +5,7 @@ import Testing
 
 @Suite("etcd membership as k3s reports it")
 struct EtcdMemberTests {
-  /// The arguments pair published node conditions with the membership that they imply.
+  /// Each argument is a real `EtcdIsVoter` condition and the expected membership.
   @Test(
     "an unhealthy member counts toward quorum size, but a removed member does not",
     arguments: [
@@ -13,7 +13,7 @@ struct EtcdMemberTests {
       ("False:NotAMember", nil), ("True:MemberNotLearner", .voter(answers: true)),
       // k3s pkg/etcd/etcd.go, setEtcdStatusCondition.
       ("False:Unhealthy", .voter(answers: false)), ("False:MemberIsLearner", .learner),
-      // An agent has no such condition.
+      // Agents have no `EtcdIsVoter` condition.
       (":", nil), ("", nil),
     ] as [(String, EtcdMember?)])
   func conditions(cell: String, member: EtcdMember?) {

@@ -56,7 +56,9 @@ struct K3sShellTests {
     #expect(machine.diskProblem(to: .install) != nil && machine.diskProblem(to: .upgrade) == nil)
   }
 
-  @Test("a node password is rejected only if the journal reports it", arguments: ["", "0123"])
+  @Test(
+    "detects a rejected node password from the journal of the current k3s run",
+    arguments: ["", "0123"])
   func rejectedPassword(invocation: String) throws {
     for line in ["Node password rejected", "started"] {
       let stubs = """
@@ -134,7 +136,7 @@ struct K3sShellTests {
   }
 
   @Test(
-    "parses the etcd member list and ignores the fallback that lists only the local server",
+    "parses the etcd member list and ignores the local-only fallback response",
     arguments: ["sh", "bash", "busybox sh"])
   func members(shell: String) throws {
     try host.root.folder("var/lib/rancher/k3s/server/db/etcd/member")
@@ -179,7 +181,7 @@ struct K3sShellTests {
   }
 
   #if os(Linux)
-    @Test("a port that another process listens on is reported with the process's name")
+    @Test("reports which process is using a required port")
     func takenPort() throws {
       let listener = try Listener()
       let name = try String(contentsOfFile: "/proc/self/comm", encoding: .utf8)
@@ -218,7 +220,7 @@ struct K3sShellTests {
     #expect(both?["node-label"] == .list(["a=b", "c=d", "e=f"]) && both?["flannel-iface"] != nil)
   }
 
-  @Test("a secret in the config never leaves the host, however it is written")
+  @Test("redacts config secrets on the host in every YAML style")
   func redactsConfigSecrets() throws {
     try host.write(
       """

@@ -68,7 +68,7 @@ struct RealEtcdTests {
     #expect(result.output == "moved\nno mark\n", "\(result.all)")
   }
 
-  @Test("a server may stop for a rollback only while the other members are a majority")
+  @Test("allows stopping a server for a rollback only if the other members keep quorum")
   func quorumForRollback() throws {
     let result = try runWithThreeMembers(
       """
@@ -87,7 +87,7 @@ struct RealEtcdTests {
   }
 
   @Test(
-    "removes only dead members, reads alarms and the token key, and defragments"
+    "supports member removal, alarms, token lookup and defragmentation"
   )
   func members() throws {
     let removals = ["a", "b", "c"].map { name in
@@ -157,7 +157,7 @@ struct RealEtcdTests {
     #expect(result.output == "fragmented\nfull\nstatus 0\nrecovered\n", "\(result.all)")
   }
 
-  /// `--lost` restores the last surviving server from this database file.
+  /// Recovery with `--lost` relies on restoring the surviving server from its own database file.
   @Test("etcd restores a stopped member's database file with a checksum appended")
   func restoresDatabaseFile() throws {
     let host = try ShellHost()
@@ -188,7 +188,7 @@ struct RealEtcdTests {
     script.replacing("2382 2379", with: "$clients").replacing("2381", with: "$metrics")
   }
 
-  /// Runs a script against three etcd members, named as k3s would name them for nodes a, b and c.
+  /// Runs a script against three etcd members with k3s-style names for the nodes a, b and c.
   ///
   /// The shell variables `clients` and `metrics` hold the leader's ports.
   private func runWithThreeMembers(_ script: String) throws -> ProcessResult {
@@ -244,7 +244,7 @@ struct RealEtcdTests {
           """))
   }
 
-  /// Returns a script that writes a Node and the k3s bootstrap key to etcd and copies the database as a snapshot.
+  /// Returns a script that creates an etcd snapshot containing a Node and the k3s bootstrap key.
   private func snapshotScript(_ release: String) throws -> String {
     """
     folder=$(mktemp -d)

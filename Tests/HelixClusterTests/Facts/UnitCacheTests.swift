@@ -34,7 +34,7 @@ struct UnitCacheTests {
     }
   }
 
-  @Test("reads the settings of a unit that is known only through the alias k3s.service")
+  @Test("reads a unit's settings through its k3s.service alias")
   func alias() throws {
     let host = try K3sInstallation(service: "k3s-server", command: "server --data-dir /srv/k3s")
       .makeHost()

@@ -7,7 +7,7 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("the reader of k3s's config files")
+@Suite("parsing k3s config files")
 struct ConfigFileTests {
   private static let config = K3sInstallation.config
 
@@ -28,7 +28,7 @@ struct ConfigFileTests {
     #expect(try host.makeHost().ask(K3sHostState.fact).dataDirectory.path == "/srv/k3s")
   }
 
-  @Test("reads files of config.yaml.d whose names start with a dot")
+  @Test("reads dotfiles in config.yaml.d")
   func dotFiles() throws {
     let host = K3sInstallation(
       command: "server", files: ["\(Self.config).d/.disk.yaml": "data-dir: /srv/k3s\n"])
@@ -37,7 +37,7 @@ struct ConfigFileTests {
   }
 
   @Test(
-    "reports the number of an invalid line without its text, and still finds the data directory",
+    "reports an invalid line by number without revealing its text",
     arguments: ["canary", "a: [canary", "b: \"canary"])
   func invalidLine(line: String) throws {
     let host = try K3sInstallation(
@@ -64,7 +64,7 @@ struct ConfigFileTests {
         open(f"{sys.argv[1]}/{number:04}.yaml", "w").write(text)
     """
 
-  @Test("reads random values as PyYAML wrote them", arguments: ["awk", "busybox awk"])
+  @Test("correctly parses random values written by PyYAML", arguments: ["awk", "busybox awk"])
   func randomValues(awk: String) throws {
     var random = SeededGenerator(seed: 71)
     let pieces =
@@ -93,7 +93,7 @@ struct ConfigFileTests {
   }
 
   @Test(
-    "scripts and the planner resolve random sources to the same values", arguments: 0..<tries(10))
+    "host scripts and the planner agree on the precedence of settings", arguments: 0..<tries(10))
   func precedence(seed: Int) throws {
     var random = SeededGenerator(seed: UInt64(seed))
     func randomSubset(_ texts: String...) -> String {

@@ -22,7 +22,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "redacts a secret written by a released helix-infra, even if a plain value replaces it",
+    "redacts a secret written by an earlier release, even if it is no longer declared",
     arguments: [
       "client-id=canary", "client-id=canary's, canary", "client-id=a,b $canary", "v=7341",
       "--client-id=canary", "client-id=canary,b", "canary", "--audit-log-path=/canary",
@@ -41,7 +41,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "shows quoted arguments written by a released helix-infra if none was a secret",
+    "shows quoted arguments written by an earlier release if they contain no secrets",
     arguments: [false, true])
   func releasedPlain(isFirstServer: Bool) throws {
     let arguments = "kubelet-arg:\n  - 'eviction-hard=a<5%'\n  - '--id=a,b'\n"
@@ -76,7 +76,7 @@ struct SettingsRedactionTests {
         && report.contains("max-pods=110"), "\(report)")
   }
 
-  @Test("redacts a value without a secret marker if its key is declared as a secret")
+  @Test("redacts an unmarked value if the inventory declares its key as a secret")
   func declaredSecret() throws {
     let host = K3sInstallation(
       command: "server", files: [Self.config: "kubelet-arg: id=canary\n\(Self.tokenFileLine)"])
@@ -84,7 +84,7 @@ struct SettingsRedactionTests {
   }
 
   @Test(
-    "redacts a secret without a marker even if the same argument is also declared in plain text")
+    "redacts an unmarked secret even if the argument also has a plain-text value")
   func repeatedArgument() throws {
     let host = K3sInstallation(
       command: "server",

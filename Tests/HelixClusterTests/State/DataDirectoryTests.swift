@@ -35,7 +35,7 @@ struct DataDirectoryTests {
   }
 
   @Test(
-    "the state of a host is read from the directory that its settings select",
+    "reads the host state from the configured data directory",
     arguments: [
       (config, "data-dir: @/\n", ""), ("\(config).d/disk.yaml", "data-dir: @\n", ""),
       (config, "", "Environment=K3S_DATA_DIR=@"),
@@ -54,7 +54,7 @@ struct DataDirectoryTests {
     #expect(state.dataDirectory.path == "/disk" && state.datastore == .sqlite)
   }
 
-  @Test("the declared directory is inspected although no setting selects it")
+  @Test("inspects the declared directory before the host is configured to use it")
   func declaredDirectory() throws {
     let host = try ShellHost()
     let fact = try #require(DeclaredDirectory.fact(K3sDataDirectory(host.path("disk/k3s"))))
@@ -91,7 +91,7 @@ struct DataDirectoryTests {
   }
 
   @Test(
-    "an installed node is neither moved to another directory nor wiped",
+    "refuses to restart or reset a node whose data-dir differs from the inventory",
     arguments: [("", "/var/lib/rancher/k3s"), ("data-dir /mnt/k3s\n", "/mnt/k3s")], ["", "reset"])
   func changedDirectory(host: (state: String, path: String), command: String) throws {
     let plan = try scenario("server", state: host.state, command).plan()
@@ -108,7 +108,7 @@ struct DataDirectoryTests {
     #expect(plan.graph.steps.isEmpty)
   }
 
-  @Test("the subcommands of k3s get the directory as a flag, unless it is the default one")
+  @Test("passes --data-dir to k3s subcommands only for a custom directory")
   func subcommands() throws {
     let host = try ShellHost()
     try host.program("systemctl", "true")

@@ -6,7 +6,7 @@ import Testing
 @Suite("servers that respond but deny access")
 struct DeniedAccessTests {
   @Test(
-    "a refusal gives the fix for the password, and does not treat the server as lost",
+    "suggests correcting the password instead of marking the server as lost",
     arguments: [
       "ssh-upgrade-while-a-server-is-silent", "server-unreachable-before-the-first-start",
       "quorum-lost-servers-unreachable", "restore-while-a-server-is-silent",

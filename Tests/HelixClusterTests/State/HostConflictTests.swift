@@ -36,7 +36,7 @@ struct HostConflictTests {
   }
 
   @Test(
-    "status reports a node-ip that the host does not have",
+    "status reports a node-ip that is not assigned to the host",
     arguments: [
       ("192.0.2.99", [Diagnostic.Severity.error]), ("192.0.2.11,fd00::2", [.warning]),
       ("192.0.2.11,FD00:0::1", []), ("0.0.0.0", []), ("127.0.0.1", []),

@@ -22,7 +22,9 @@ struct NodeNameTests {
     host-config 192.0.2.21 node-name w
     """
 
-  /// Returns three servers and an agent that the inventory lists by address; `third` is the last server's profile.
+  /// Returns a scenario with three servers and an agent, all listed by IP address in the inventory.
+  ///
+  /// `third` is the host profile of the third server.
   private func scenario(third: String = "server", _ lines: String...) throws -> K3sScenario {
     try K3sScenario(
       Self.settings, "server 192.0.2.11 server as=a", "server 192.0.2.12 server as=b",
@@ -37,7 +39,7 @@ struct NodeNameTests {
 
   private func titles(_ plan: Plan) -> [String] { plan.graph.steps.map(\.title) }
 
-  @Test("with node-name, a running cluster needs no change")
+  @Test("plans no changes if node-name matches the registered names")
   func unchanged() throws {
     let plan = try scenario(Self.names).plan()
     #expect(plan.changedAddresses == [])
@@ -51,7 +53,7 @@ struct NodeNameTests {
     #expect(SnapshotList.pathPrefix("daily", of: cluster, on: "192.0.2.12").hasSuffix("/daily-b-"))
   }
 
-  @Test("without node-name, the plan suggests setting it instead of removing the node")
+  @Test("suggests setting node-name instead of removing a misnamed node")
   func missingName() throws {
     let plan = try scenario().plan()
     let remedies = (plan.refusals + plan.warnings).compactMap(\.remedy)
@@ -59,7 +61,9 @@ struct NodeNameTests {
     #expect(!remedies.contains { $0.contains("node remove") })
   }
 
-  @Test("node remove accepts either name", arguments: ["c", "192.0.2.13", "c 192.0.2.13"])
+  @Test(
+    "node remove accepts the host name or the node name",
+    arguments: ["c", "192.0.2.13", "c 192.0.2.13"])
   func removal(_ names: String) throws {
     let plan = try scenario(Self.names, "remove \(names)").plan()
     #expect(plan.refusals == [])
@@ -67,7 +71,7 @@ struct NodeNameTests {
     #expect(titles(plan).contains("uninstall k3s on 192.0.2.13"))
   }
 
-  @Test("--lost accepts either name", arguments: ["c", "192.0.2.13"])
+  @Test("--lost accepts the host name or the node name", arguments: ["c", "192.0.2.13"])
   func lost(_ name: String) throws {
     let scenario = try scenario(third: "silent", Self.names, "node c voter", "lost \(name)")
     #expect(scenario.cluster.inventory.lost.names == ["c"])
@@ -78,7 +82,7 @@ struct NodeNameTests {
   }
 
   @Test(
-    "without node-name, a removal is refused",
+    "refuses to remove a misnamed node until node-name is set",
     arguments: ["remove c", "remove 192.0.2.13", "lost c", "lost 192.0.2.13"])
   func removalWithoutName(_ command: String) throws {
     let plan = try scenario(command).plan()
@@ -86,7 +90,7 @@ struct NodeNameTests {
       plan.refusals.map(\.remedy) == ["set node-name: c in the k3s_config variable of 192.0.2.13"])
   }
 
-  @Test("a host name that is also the name of another node is refused")
+  @Test("refuses an ambiguous name that matches both a host and a different node")
   func ambiguous() throws {
     let plan = try scenario(Self.names, "node 192.0.2.21 ready", "remove 192.0.2.21").plan()
     #expect(plan.refusals.map(\.summary) == ["\"192.0.2.21\" is ambiguous"])

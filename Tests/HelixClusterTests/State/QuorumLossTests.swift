@@ -12,7 +12,7 @@ struct QuorumLossTests {
   private static let etcd = component("etcd").map { "\($0)/etcd" }
 
   @Test(
-    "the plan has no steps, and its refusal ends with the command that recovers the cluster",
+    "refuses the plan and suggests the recovery command",
     arguments: ["unreachable", "not-in-inventory", "reinstalled"])
   func refuses(_ state: String) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "quorum-lost-servers-\(state)" })
@@ -24,7 +24,7 @@ struct QuorumLossTests {
   }
 
   @Test(
-    "a real etcd that restarted without quorum lists its voting members",
+    "lists the voting members of a real etcd that restarted without quorum",
     .needsComponent("etcd"))
   func peers() throws {
     let library = ScriptLibrary.etcdPeers.description.replacing("2380", with: "$1").replacing(
@@ -75,7 +75,7 @@ struct QuorumLossTests {
     #expect(EtcdStatus(result.output)?.peers == ["a-0123abcd", "b-0123abcd"], "\(result.all)")
   }
 
-  @Test("without the peer port the members come from the JSON API, and learners are skipped")
+  @Test("lists voting members through the JSON API if the peer port is unavailable")
   func jsonAPIFallback() throws {
     let host = try ShellHost()
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/snap/db")

@@ -60,7 +60,7 @@ struct UnsupportedLayoutTests {
       properties: environmentFile, origin: "k3s.env"),
   ]
 
-  /// Returns three servers and an agent; `host` has no data in the default directory.
+  /// Returns a scenario with three servers and an agent, in which `host` has no data in the default directory.
   private func scenario(
     _ source: Source, on host: String = "master-2", activity: String = "active",
     _ extraLines: String = ""
@@ -77,7 +77,8 @@ struct UnsupportedLayoutTests {
     return scenario
   }
 
-  @Test("refuses a server with an unsupported setting from any source", arguments: sources)
+  @Test(
+    "refuses a server with an unsupported setting, wherever it is configured", arguments: sources)
   func refused(source: Source) throws {
     var scenario = try scenario(source)
     let state = try #require(scenario.answers["master-2/k3s-state"])
@@ -101,7 +102,7 @@ struct UnsupportedLayoutTests {
   }
 
   @Test(
-    "settings that change nothing are accepted",
+    "accepts settings that do not change the layout",
     arguments: [
       inConfig("", "disable-etcd: false\ndatastore-endpoint: ''\n# data-dir: /srv/k3s\n"),
       inConfig("", "data-dir: $ROOT/var/lib/rancher/k3s/\netcd-arg:\n  - data-dir=/srv\n"),
@@ -133,7 +134,7 @@ struct UnsupportedLayoutTests {
     #expect(try scenario.plan().refusals == [])
   }
 
-  @Test("an agent is refused for its data-dir, but not for settings that only servers read")
+  @Test("refuses an undeclared data-dir on an agent, but ignores server-only settings")
   func agents() throws {
     let plan = try scenario(Self.inConfig("", "data-dir: /srv/k3s\n"), on: "worker-1").plan()
     #expect(plan.refusals.count == 1 && plan.graph.steps.isEmpty)
@@ -155,14 +156,14 @@ struct UnsupportedLayoutTests {
     #expect(plan.refusals.contains { $0.summary.contains("data-dir") }, "\(plan.refusals)")
   }
 
-  @Test("a supported agent can still be removed")
+  @Test("allows removing an agent even if a server has an unsupported layout")
   func harmlessRemoval() throws {
     let source = Self.inConfig("", "disable-etcd: true\n")
     #expect(try scenario(source, "remove worker-1").plan().refusals == [])
   }
 
   @Test(
-    "the Node of a host that runs k3s is never deleted, even if its data is not found",
+    "never deletes the Node of a running host, even if no k3s data is found",
     arguments: ["master-2", "worker-1"], ["active", "activating"])
   func runningHost(host: String, activity: String) throws {
     let plan = try scenario(Source(key: "", origin: ""), on: host, activity: activity).plan()

@@ -1,19 +1,19 @@
-/// Finds credentials in text by their form or by the name in front of them, without knowing their values.
+/// Detects unknown credentials in text by their format or by a preceding name such as `password`.
 ///
-/// It scans bytes in one pass, because Swift's regular expressions are too slow for the journals of a cluster.
+/// The scanner makes one pass over the bytes, because Swift's regular expressions are too slow for large journals.
 package struct CredentialPatterns {
   /// The prefix of a fingerprint that replaces a secret.
   package static let fingerprintPrefix = "helix-hidden:"
 
   private let text: [UInt8]
   private var found: [Range<Int>] = []
-  /// The end of the first line of a private key whose last line has not been seen.
+  /// The position after the BEGIN line of the current private key, or nil if the scanner is not inside a key.
   private var keyStart: Int?
 
-  /// An upper limit for the length of a private key, with a journal's prefix on each line.
+  /// The maximum length of a private key, allowing for a journal prefix on each line.
   private static let maximumKeyLength = 8192
 
-  /// The endings of credentials' names, without separators.
+  /// The name suffixes that indicate a credential, written without separators.
   private static let nameSuffixes = [
     "password", "passwd", "passphrase", "secret", "token", "auth", "authorization", "credential",
     "credentials", "signature", "accesskey", "accesskeyid", "secretkey", "apikey", "privatekey",
@@ -87,7 +87,9 @@ package struct CredentialPatterns {
       && text[word].contains { $0 >= 0x30 && $0 <= 0x39 }
   }
 
-  /// Finds the part of a URL before its last `@`; a password may contain `/` and `@`.
+  /// Finds the `USER:PASSWORD` part of a URL.
+  ///
+  /// The part ends at the last `@`, because a password may contain `/` and `@`.
   private mutating func findUserInfo(from start: Int) {
     let rest = start..<end(from: start) { $0 > 0x20 && $0 != UInt8(ascii: "\"") }
     guard let at = rest.last(where: { has("@", at: $0) && !has("@sha256:", at: $0) }),
@@ -147,7 +149,7 @@ package struct CredentialPatterns {
     return has(":", at: colon) ? quotedValue(from: end(from: colon + 1) { $0 == 0x20 }) : nil
   }
 
-  /// Whether a value only continues a sentence, as in `invalid token: connection refused`.
+  /// Whether a value looks like ordinary text instead of a credential, as in `invalid token: connection refused`.
   private func isProse(_ value: Range<Int>) -> Bool {
     let bytes = text[value]
     return bytes.count < 6 || "/{[".utf8.contains(text[value.lowerBound])
@@ -157,12 +159,14 @@ package struct CredentialPatterns {
   private func unquotedValue(from start: Int) -> Range<Int> {
     let start = min(start, text.count)
     var end = self.end(from: start) { $0 > 0x20 && !Self.isQuote($0) }
-    // The backslash belongs to an escaped quote.
+    // Exclude trailing backslashes, which escape the following quote.
     while end > start, text[end - 1] == 0x5C { end -= 1 }
     return start..<end
   }
 
-  /// Returns the text up to the closing quote, which is escaped like the opening one, or to the end of the line.
+  /// Returns the range of a quoted value, which ends at the closing quote or at the end of the line.
+  ///
+  /// The closing quote must be preceded by as many backslashes as the opening quote.
   private func quotedValue(from start: Int) -> Range<Int>? {
     let quote = end(from: start) { $0 == 0x5C }
     guard quote < text.count, Self.isQuote(text[quote]) else { return nil }

@@ -2,11 +2,13 @@ package import HelixModel
 import HelixSpec
 import HelixYAML
 
-/// Collects the credentials that are written in plain text in configuration, so that they can be redacted in logs.
+/// Collects plain-text credentials from configuration, so that they can be redacted in logs.
 package struct LiteralCredentials: Sendable {
   package private(set) var values: [SecretValue] = []
 
-  /// The variables, besides the settings of k3s, whose values are public except for credentials in URLs.
+  /// Environment variables that are not k3s settings and are known to be public.
+  ///
+  /// URLs in their values may still contain credentials.
   private static let publicVariables: Set<String> = [
     "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "NO_PROXY", "PATH", "AWS_REGION",
     "AWS_DEFAULT_REGION",
@@ -14,11 +16,11 @@ package struct LiteralCredentials: Sendable {
 
   package init() {}
 
-  /// Adds a credential, and the parts of it that a program may print on their own.
+  /// Adds a credential and its components, which a program may print separately.
   mutating func add(secret: some StringProtocol) {
     let secret = secret.trimmingWhitespace
     var parts = [secret, String(secret.prefix { !",;&".unicodeScalars.contains($0) })]
-    // The password in USER:PASSWORD and in K10CA-HASH::USER:PASSWORD.
+    // Extract the password from USER:PASSWORD or K10CA-HASH::USER:PASSWORD.
     let pair = secret.firstRange(of: "::").map { secret[$0.upperBound...] } ?? secret[...]
     parts += pair.split(separator: ":", maxSplits: 1).suffix(1).map { String($0) }
     // `auth` in registries.yaml is USER:PASSWORD in base64.
@@ -30,7 +32,7 @@ package struct LiteralCredentials: Sendable {
     }
   }
 
-  /// Adds a value that is secret as a whole, and the credentials inside it, such as the password in a URL.
+  /// Adds a secret value and any credentials embedded in it, such as the password in a URL.
   package mutating func add(_ value: SecretValue) {
     let text = String(decoding: value.reveal(), as: UTF8.self)
     values.append(value)
@@ -47,7 +49,9 @@ package struct LiteralCredentials: Sendable {
     }
   }
 
-  /// Adds the value of a key, flag or variable if its name is a credential's, and otherwise searches the value.
+  /// Adds the credentials in the value of a key, flag or variable.
+  ///
+  /// If the name indicates a credential, the whole value is added.
   package mutating func add(_ value: String, named name: String) {
     let key = String(name.dropLast { $0 == "+" })
     if K3sFlags[key]?.secrecy == .always || CredentialPatterns.isCredentialName(key.utf8) {
@@ -57,7 +61,7 @@ package struct LiteralCredentials: Sendable {
     }
   }
 
-  /// Adds the credentials at any depth of a value; `{ secret: NAME }` is a reference, not a credential.
+  /// Recursively adds the credentials in a YAML node, skipping `{ secret: NAME }` references.
   package mutating func add(_ node: YAMLNode, named name: String = "") {
     guard node.namedSecret == nil else { return }
     for entry in node.mapping?.entries ?? [] { add(entry.value, named: entry.key) }
@@ -84,7 +88,9 @@ package struct LiteralCredentials: Sendable {
     }
   }
 
-  /// Adds a variable of the k3s service; the value of an unknown one is secret unless it is a path or a number.
+  /// Adds the credentials in an environment variable of the k3s service.
+  ///
+  /// The value of an unknown variable is treated as secret unless it is a path or a number.
   package mutating func add(_ value: String, ofVariable name: String) {
     if let key = K3sFlags.variables[name] { return add(value, named: key) }
     let bare = name.uppercased().replacing("CONTAINERD_", with: "")

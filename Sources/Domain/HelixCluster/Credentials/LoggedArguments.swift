@@ -1,15 +1,18 @@
 import HelixModel
 
-/// Finds the values on the command lines that k3s logs for its components (k3s pkg/daemons/control/server.go).
+/// Finds argument values in the component command lines logged by k3s (k3s pkg/daemons/control/server.go).
 ///
-/// Any argument can be a secret, and the journal keeps it after it has left the inventory and config.yaml.
+/// Any argument can be a secret. The journal may still contain secrets that were removed from the inventory and
+/// config.yaml.
 enum LoggedArguments {
   private static let components: [String] = [
     "kube", "cloud-controller-manager ", "helm-controller ",
   ]
   private static let directories: [String] = ["/etc/", "/run/", "/var/", "unix:///run/"]
 
-  /// Returns the values in the rest of a line after `Running `, except for numbers, addresses and k3s's own paths.
+  /// Returns the ranges of the argument values in a log line, except for numbers, addresses and k3s paths.
+  ///
+  /// `line` is the text after `Running `.
   static func ranges(in line: ArraySlice<UInt8>) -> [Range<Int>] {
     guard components.contains(where: { line.starts(with: $0.utf8) }) else { return [] }
     let starts = line.indices.filter { line[$0] == 0x20 && line[$0...].starts(with: " --".utf8) }

@@ -1,4 +1,4 @@
-/// Finds application data in the objects that the kubelet and kine log, where no name marks a credential.
+/// Finds application data, which may contain unlabelled credentials, in objects logged by the kubelet and kine.
 ///
 /// Kubelets log the whole container when it fails to start (Kubernetes pkg/kubelet/kuberuntime/kuberuntime_manager.go),
 /// and kine logs the arguments of slow statements, which include Secrets (kine `ObserveSQL`). Go does not quote these
@@ -10,7 +10,7 @@ package struct LoggedObjects {
     /// The delimiter between the name and the value; empty if the field has no name.
     let separator: [UInt8]
     let closings: [[UInt8]]
-    /// Whether only this field has these closings, so that they also identify a value that began on another line.
+    /// Whether the value is tracked across lines, which requires closing delimiters that are unique to this field.
     let isMultiline: Bool
 
     init(
@@ -46,22 +46,22 @@ package struct LoggedObjects {
     Field(" : [[", until: "]]"),
   ]
 
-  /// Linux limits a variable or an argument to this length.
+  /// The maximum length of an environment variable or a command-line argument on Linux.
   package static let maximumValueLength: Int = 128 * 1024
-  /// The minimum length of a list of numbers that is treated as a Go byte slice.
+  /// The minimum number of consecutive numbers to treat as a Go byte slice.
   private static let minimumByteListLength = 8
 
-  /// The first bytes of log records, with 0 for any digit.
+  /// The prefixes that start a log record, where `0` matches any digit.
   private static let recordPrefixes: [String] = [
     "time=\"0000-", "{\"level\":", "I0000 00:", "W0000 00:", "E0000 00:", "F0000 00:", "panic: ",
     "fatal error: ", "k3s.service: ", "k3s-agent.service: ",
   ]
 
   private let text: [UInt8]
-  /// The ascending positions of each opening, each closing and the line feed.
+  /// The positions in the text of each delimiter and of line feeds, in ascending order.
   private var positions: [[UInt8]: [Int]] = [:]
 
-  /// The texts to locate, by their first byte.
+  /// The delimiters to search for, indexed by their first byte.
   private static let markers: [[[UInt8]]] = {
     let all = Set(fields.flatMap { [$0.opening] + $0.closings } + [[0x0A]])
     return (0...UInt8.max).map { byte in all.filter { $0[0] == byte } }
@@ -77,13 +77,13 @@ package struct LoggedObjects {
     }
   }
 
-  /// Returns the byte ranges of the data; they may overlap or be empty.
+  /// Returns the byte ranges of the application data, which may overlap or be empty.
   static func ranges(in text: [UInt8]) -> [Range<Int>] {
     let objects = LoggedObjects(text: text)
     return fields.flatMap { objects.values(of: $0) } + objects.byteLists
   }
 
-  /// Returns the byte ranges of the values that begin before an excerpt of a journal, or end after it.
+  /// Returns the byte ranges of values that are cut off at the start or end of a journal excerpt.
   package static func truncatedValues(in excerpt: [UInt8]) -> [Range<Int>] {
     let lines = excerpt.split(separator: 0x0A)
     let firstRecord = lines.first { startsRecord($0) }?.startIndex ?? excerpt.count
@@ -102,7 +102,7 @@ package struct LoggedObjects {
     return values.filter { !$0.isEmpty }
   }
 
-  /// Returns whether a line starts a record of k3s, Go or systemd, also after a journal's time and source.
+  /// Returns whether a line starts a k3s, Go or systemd log record, ignoring the journal's time and source prefix.
   package static func startsRecord(_ line: some Collection<UInt8>) -> Bool {
     func matches(_ byte: UInt8, _ pattern: UInt8) -> Bool {
       pattern == 0x30 ? (0x30...0x39).contains(byte) : byte == pattern
@@ -130,7 +130,7 @@ package struct LoggedObjects {
       var end = line(at: start).upperBound
       let limit = min(next, field.isMultiline ? max(end, start + Self.maximumValueLength) : end)
       if let first = rest.first, first < limit {
-        // The last closing counts, because the value may contain one.
+        // Use the last closing delimiter on the line, because the value itself may contain the delimiter.
         let last = min(next, line(at: first).upperBound)
         while let closing = rest.first, closing < last { end = rest.removeFirst() }
       }

@@ -2,13 +2,15 @@ package import HelixModel
 package import HelixSpec
 
 extension K3sCluster {
-  /// Returns the nodes among the hosts of a role, servers first.
+  /// Returns the cluster nodes to which a role is applied, servers first.
   package func nodes(of call: RoleCall) -> [K3sNode] {
     let hosts = Set(call.hosts)
     return nodes(at: call.location).filter { hosts.contains($0.host) }
   }
 
-  /// Refuses hosts that are not nodes: skipping them would hide a mistake in the play or the cluster.
+  /// Throws if the role is applied to a host that is not a cluster node.
+  ///
+  /// Skipping the host would hide a mistake in the play or in the cluster definition.
   package func refuseNonMembers(_ call: RoleCall) throws(Diagnostics) {
     let members = Set(members.map(\.host))
     let nonMembers = call.hosts.filter { !members.contains($0) }

@@ -142,7 +142,7 @@ extension K3sCluster {
     return settings
   }
 
-  /// Copies the cluster-wide settings that all servers have in `k3s_config` to `server`, and returns their keys.
+  /// Copies cluster-wide settings from `k3s_config` to `server` if all servers agree, and returns the copied keys.
   ///
   /// Servers may use different S3 buckets; the other cluster-wide settings must not differ.
   private static func promoteSharedSettings(
@@ -168,7 +168,7 @@ extension K3sCluster {
       }
       shared.append(key)
       server[key] = effective[0][key]
-      // Otherwise `key+` would append to a list that already has its items.
+      // Replace each host's `key+` with the full value, so that its items are not appended twice.
       for (host, settings) in zip(spec.servers, effective) {
         hostSettings[host, default: K3sSettings()][key] = settings[key]
         hostSettings[host]?["\(key)+"] = nil
@@ -227,11 +227,11 @@ extension K3sCluster {
     _ node: YAMLNode, of key: String, _ problems: inout [Diagnostic]
   ) -> String? {
     switch node.value {
-    // k3s does not accept `yes` for Boolean flags, but a region or a directory may have that name.
+    // Normalize `yes` to `true` for Boolean flags, as k3s requires. Elsewhere, `yes` may name a region or directory.
     case .bool(let flag):
       let written = K3sFlags.type(of: key) == .flag ? nil : node.written
       return written ?? (flag ? "true" : "false")
-    // Keep the original spelling: k3s reads a mode as octal, and a directory 1.10 is not 1.1.
+    // Keep the original spelling, because k3s parses file modes as octal and a name like 1.10 must not become 1.1.
     case .text(let text): return node.written ?? text
     case .integer(let number): return node.written ?? String(number)
     case .number(let number): return node.written ?? number.description

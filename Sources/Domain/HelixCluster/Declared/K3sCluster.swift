@@ -8,7 +8,7 @@ package struct K3sCluster: Sendable {
     package var host: HostName
     /// The host's connection address: a DNS name or an IP address.
     package var address: String
-    /// The name of its Node object, which may differ from the host's name.
+    /// The Kubernetes node name, which may differ from the host name.
     package var nodeName: String
 
     package init(host: HostName, address: String, nodeName: String? = nil) {
@@ -33,14 +33,14 @@ package struct K3sCluster: Sendable {
   package var agents: [Member]
   /// The hosts whose addresses must not appear in messages.
   package var hostsWithSecretAddress: Set<HostName> = []
-  /// The hosts that this plan may change; the others are only read.
+  /// The hosts that this plan may change; all other hosts are read-only.
   package var managed: Set<HostName>
-  /// The servers' settings from cluster.yaml, and the cluster-wide ones from their `k3s_config`.
+  /// The server settings from cluster.yaml, merged with the cluster-wide settings from `k3s_config`.
   package var serverSettings: K3sSettings
   package var agentSettings: K3sSettings
   /// Per-host overrides from the `k3s_config` variable.
   var hostSettings: [HostName: K3sSettings] = [:]
-  /// The cloud's ID of each host that has `helix_provider_id` in the hosts file of a failover target.
+  /// The cloud provider ID of each host, from `helix_provider_id` in the hosts file of a failover target.
   var providerIDs: [HostName: String] = [:]
   /// The keys of `serverSettings` that come from `k3s_config`, sorted.
   package var keysFromHosts: [String] = []
@@ -51,27 +51,29 @@ package struct K3sCluster: Sendable {
   /// The canary period and the hooks of rollouts.
   package var rollout = RolloutSpec()
   package var kubeconfig: KubeconfigSpec?
-  /// Image archives in addition to those of k3s; nil if nodes get none.
+  /// The image archives to preload in addition to the k3s images, or nil if preloading is disabled.
   package var images: [String]?
   /// The contents of every node's registries.yaml; nil if the file is not managed.
   package var registries: RegistriesFile?
-  /// The variables of the k3s service; nil if there are none.
+  /// The environment variables of the k3s service; nil if there are none.
   package var environment: EnvironmentFile?
-  /// Every role that the run applies to any host.
+  /// The names of all roles applied in this run.
   package var rolesInRun: Set<String> = []
   /// The rotation that this run performs, if any.
   package var rotation: (any KeyRotation)?
-  /// Whether the cluster is restored from another site's snapshot, so existing data on its servers is ignored.
+  /// Whether the cluster is being restored from another site's snapshot.
+  ///
+  /// If true, existing data on the servers is ignored.
   package var startsFromSnapshot = false
   /// Nodes that are marked as permanently lost.
   package var lost = LostNodes()
   package var facts: Facts
 
-  /// The facts whose commands depend on the cluster.
+  /// The facts whose shell commands are built from the cluster's settings.
   package struct Facts: Sendable {
     package var endpointProbes: Fact<[String: EndpointProbe]>
     package var ports: [K3sNodeRole: Fact<[PortInUse]>]
-    /// The queries on all servers from which `ClusterState` is computed.
+    /// The queries to run on the servers to compute `ClusterState`.
     package var clusterState: [FactQuery]
     /// The subset of `clusterState` that reads the custom data directories.
     package var directories: [FactQuery] = []
@@ -99,7 +101,7 @@ package struct K3sCluster: Sendable {
     ([endpoint].compactMap(\.self) + servers.map(\.address)).map(hostAndPort).uniqued()
   }
 
-  /// Servers, then agents.
+  /// All cluster members, servers first.
   package var members: [Member] { servers + agents }
 
   /// Returns the node name of a member, or of a host that is marked as lost.
@@ -123,34 +125,38 @@ package struct K3sCluster: Sendable {
   /// The servers that the plan may change, in order.
   package var managedServers: [Member] { servers.filter { managed.contains($0.host) } }
 
-  /// Returns a node's settings as the inventory has them.
+  /// Returns a node's settings exactly as declared in the inventory.
   package func inventorySettings(of host: HostName, _ role: K3sNodeRole) -> K3sSettings {
     (role == .server ? serverSettings : agentSettings)
       .overlaid(by: hostSettings[host] ?? K3sSettings())
   }
 
-  /// Returns the declared settings of a node's config, without those that depend on how it joins the cluster.
+  /// Returns the declared settings for a node's config file, excluding the settings for joining the cluster.
   package func settings(of host: HostName, _ role: K3sNodeRole) -> K3sSettings {
     var settings = inventorySettings(of: host, role).withoutRoleLabels.withSplitLabelsAndTaints
     if let id = providerIDs[host] { settings.append(["provider-id=\(id)"], to: "kubelet-arg") }
     return settings
   }
 
-  /// Returns a node's declared data directory; a host that uses another one is refused.
+  /// Returns a node's declared data directory.
+  ///
+  /// Planning refuses a host that uses a different directory.
   package func dataDirectory(of host: HostName, _ role: K3sNodeRole) -> K3sDataDirectory {
     let declared = settings(of: host, role)[K3sDataDirectory.key]?.texts.last
     return declared.map { K3sDataDirectory($0) } ?? .standard
   }
 
-  /// The secret that agents join with, if it is not the cluster's token.
+  /// The secret that holds the agent token, or nil if agents join with the cluster token.
   package var agentToken: SecretName? {
     if case .secret(let name) = serverSettings["agent-token"]?.words.first { name } else { nil }
   }
 
-  /// Whether k3s provides the network plugin; otherwise nodes are not ready until one is installed.
+  /// Whether k3s provides the network plugin.
+  ///
+  /// If false, nodes are not ready until a plugin is installed.
   package var providesNetwork: Bool { serverSettings["flannel-backend"]?.texts != ["none"] }
 
-  /// The check that counts etcd's voting members just before a step that may stop one.
+  /// The quorum check to run before any step that may stop an etcd voting member.
   var quorumCheck: QuorumCheck {
     QuorumCheck(
       seats: servers.map { QuorumCheck.Server(host: $0.host, node: $0.nodeName) },
@@ -161,7 +167,9 @@ package struct K3sCluster: Sendable {
 // MARK: - Upgrades
 
 extension K3sCluster {
-  /// Whether helix-infra upgrades nodes itself; without an `upgrade` section it restarts each in place.
+  /// Whether helix-infra upgrades the nodes directly over SSH.
+  ///
+  /// Without an `upgrade` section, this is true and each node is restarted in place.
   package var upgradesOverSSH: Bool { upgrade.map { $0.strategy == .ssh } ?? true }
 }
 

@@ -2,7 +2,7 @@ package import HelixPlan
 package import HelixModel
 package import HelixSpec
 
-/// One node of the cluster, from which every k3s resource is built.
+/// A cluster node, used as the input of every k3s resource.
 package struct K3sNode: Sendable {
   package var cluster: K3sCluster
   package var member: K3sCluster.Member
@@ -36,7 +36,7 @@ extension K3sNode {
 }
 
 extension K3sNodeRole {
-  /// The advice to uninstall k3s, which names the data that is lost.
+  /// Instructions for uninstalling k3s, with a warning about the data that will be deleted.
   package var uninstallAdvice: String {
     let data =
       self == .server

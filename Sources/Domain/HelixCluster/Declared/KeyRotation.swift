@@ -10,7 +10,7 @@ package protocol KeyRotation: ClusterOperation {
   func phases(of cluster: K3sCluster, restart: [any Resource]) -> [any Resource]
   /// Returns the facts that `restartReason` reads.
   func requiredFacts(of node: K3sNode) -> [FactQuery]
-  /// Returns why a node restarts although none of its files changes; nil if it does not.
+  /// Returns the reason to restart a node whose files are unchanged, or nil if no restart is needed.
   func restartReason(of node: K3sNode, _ facts: inout FactReader) throws(Diagnostic) -> String?
   /// Returns whether this run creates new certificate authorities.
   func createsAuthorities(of cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic)

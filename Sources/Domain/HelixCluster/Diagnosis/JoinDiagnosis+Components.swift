@@ -1,9 +1,11 @@
 import HelixPlan
 
-// When a Kubernetes component returns an error, k3s logs "NAME exited: ERROR" and exits: older versions as a fatal
-// message, and newer ones after "Shutdown request received" (k3s pkg/executor/embed/embed.go).
+// When a Kubernetes component fails, k3s logs "NAME exited: ERROR" and exits. Older versions log it as a fatal
+// message. Newer versions log it after "Shutdown request received" (k3s pkg/executor/embed/embed.go).
 extension JoinDiagnosis {
-  /// The cloud controller manager comes first, because its name ends with that of the controller manager.
+  /// The Kubernetes components and the k3s settings that hold their arguments.
+  ///
+  /// `cloud-controller-manager` must precede `controller-manager`, whose patterns match both names.
   private static let components: [(name: String, key: String)] = [
     ("apiserver", "kube-apiserver-arg"),
     ("cloud-controller-manager", "kube-cloud-controller-manager-arg"),
@@ -11,7 +13,7 @@ extension JoinDiagnosis {
     ("kube-proxy", "kube-proxy-arg"), ("kubelet", "kubelet-arg"),
   ]
 
-  /// The errors of a component's flag parser.
+  /// The errors logged when a component rejects a flag.
   static let rejectedFlags: [[TimeoutDiagnosis.KnownError]] = components.map { name, key in
     errors(
       "\(name) exited: unknown flag", "\(name) exited: invalid argument",
@@ -19,10 +21,12 @@ extension JoinDiagnosis {
       fatal: true)
   }
 
-  /// All other exits, which are permanent unless the component timed out or k3s was already shutting down.
+  /// The errors logged when a component exits for a reason other than a rejected flag.
+  ///
+  /// They are fatal unless the component timed out or k3s was already shutting down.
   static let componentExits: [[TimeoutDiagnosis.KnownError]] =
     [
-      // A controller manager may start before its permissions exist (k3s issue 7328).
+      // These exits are transient: a controller manager may start before its permissions exist (k3s issue 7328).
       errors(
         " exited: context ", " exited: timed out", " exited: <nil>",
         " exited: finished without leader elect", " exited: unable to load configmap",

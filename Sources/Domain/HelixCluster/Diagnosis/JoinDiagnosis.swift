@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// Diagnoses from the journal why k3s on a node fails to start or join.
+/// Uses the journal to diagnose why k3s fails to start or to join the cluster.
 package enum JoinDiagnosis {
   package static let name = "k3s-join"
 
@@ -11,9 +11,9 @@ package enum JoinDiagnosis {
     knownErrors: knownErrors + crashLoop(CrashLoop.marker, fatal: false),
     urgentPrefix: CrashLoop.marker)
 
-  /// The diagnosis after a restart, which treats a crash loop as fatal.
+  /// The diagnosis to use after a restart, when a crash loop is fatal.
   ///
-  /// A crash loop can recover if k3s is waiting for another server, but not if only its files have changed.
+  /// During a join, k3s may crash until another server is available. A crash loop caused by changed files is permanent.
   package static let afterRestart = TimeoutDiagnosis(
     name: "k3s-upgraded", script: script,
     knownErrors: knownErrors
@@ -23,7 +23,7 @@ package enum JoinDiagnosis {
   private static let script =
     "\(ScriptLibrary.hostSettings)\n\(ScriptLibrary.k3sJournal)\nhelix_k3s_evidence"
 
-  /// The marker in plans that older versions saved, and in their records of a rollback on hosts.
+  /// The crash loop marker that older versions wrote to saved plans and to rollback records on hosts.
   private static let legacyMarker = "helix-infra: k3s has ended again and again"
 
   private static let host = TimeoutDiagnosis.KnownError.host
@@ -34,8 +34,8 @@ package enum JoinDiagnosis {
       remedy: "check the logs: \(FixCommand.logs(of: host))", fatal: fatal)
   }
 
-  // Specific patterns precede general ones, because a line with a specific cause often quotes a general one too. A
-  // pattern is fatal only if k3s exits or retries indefinitely, and logs that text only about its own node.
+  // List specific patterns first, because a log line often matches a general pattern too.
+  // Mark a pattern as fatal only if it always refers to the local node and k3s then exits or retries indefinitely.
   static let knownErrors: [TimeoutDiagnosis.KnownError] = Array(
     [
       identityErrors, datastoreErrors, configErrors, kubeletErrors, rejectedFlags, hostErrors,
@@ -85,13 +85,15 @@ package enum JoinDiagnosis {
     ),
   ]
 
-  /// The fix for a malformed token; `k3s token generate` prints a join token, which cannot initialize a server.
+  /// The fix for a malformed token.
+  ///
+  /// `k3s token generate` is unsuitable because it prints a join token, which cannot initialize a server.
   private static let tokenFormatRemedy =
     "set the secret to a single word without \"::\"; generate it with openssl rand -hex 32, not with k3s token generate"
 
   private static let dataDirectory = "the data-dir (by default \(K3sDataDirectory.standard.path))"
 
-  /// The fix for a server with unusable data: it rejoins, and the other servers' data is not touched.
+  /// Instructions for rejoining a server with unusable data, without changing the data on other servers.
   private static let rejoinRemedy =
     "stop k3s on this server, move server/db/etcd in \(dataDirectory) aside and run helix-infra apply"
     + " (only if the other servers have quorum; otherwise this is the cluster's only data)"
@@ -105,7 +107,7 @@ package enum JoinDiagnosis {
         "move the files named in the log aside and start k3s, which recreates them; the"
         + " cluster's data is intact, so do not uninstall k3s",
       fatal: true),
-    // The start of this message differs between versions (k3s commit cc1c20fdc).
+    // Match only the end of the message, because its start differs between versions (k3s commit cc1c20fdc).
     errors(
       "not a member of the etcd cluster. Found",
       cause: "this server's current address differs from the one registered in etcd",
@@ -115,7 +117,7 @@ package enum JoinDiagnosis {
         + " k3s server --cluster-reset as root on \(host) while k3s is stopped, which keeps the data. Never run it while other"
         + " servers are running: it splits this server from them",
       fatal: true),
-    // Up to v1.32 a restart is enough, and systemd performs it (k3s issue 13498).
+    // Not fatal: up to v1.32, the server rejoins when systemd restarts k3s (k3s issue 13498).
     errors(
       "his node has been removed from the cluster",
       "the member has been permanently removed from the cluster",
@@ -184,8 +186,8 @@ package enum JoinDiagnosis {
     ),
   ]
 
-  // k3s pkg/cgroups/cgroups_linux.go and cmd/k3s/main.go. systemd capitalizes "Exec format error"; the error for a
-  // container that cannot run is lowercase.
+  // Sources: k3s pkg/cgroups/cgroups_linux.go and cmd/k3s/main.go.
+  // Case matters: systemd logs "Exec format error", while a failing container logs the same text in lowercase.
   private static let hostErrors: [[TimeoutDiagnosis.KnownError]] = [
     errors(
       "certificate has expired or is not yet valid",
@@ -243,10 +245,10 @@ package enum JoinDiagnosis {
       "failed to get default interface", "no default routes found",
       "unable to select an IP from default routes", cause: noDefaultRoute,
       remedy: defaultRouteRemedy, fatal: true),
-    // k3s pkg/util/net.go, which waits for a minute.
+    // Not fatal: k3s waits up to a minute for the route (k3s pkg/util/net.go).
     errors("Waiting for default network route", cause: noDefaultRoute, remedy: defaultRouteRemedy),
     errors("etcdserver: no leader", cause: "etcd has lost quorum", remedy: quorumRemedy),
-    // A member without a leader requests votes from the others, which also happens during a normal join.
+    // Not fatal: an etcd member requests votes whenever it has no leader, including during a normal join.
     errors(
       "sent MsgPreVote request to", cause: "etcd on this server has not found a leader yet",
       remedy: "if this lasts, check that the other servers are running and that 2380/tcp is open"),
@@ -274,7 +276,7 @@ package enum JoinDiagnosis {
     errors(
       "no route to host", cause: "a server is unreachable from this node",
       remedy: "check that 6443/tcp, 2379-2380/tcp and 10250/tcp are open between the nodes"),
-    // A Unix socket. k3s logs this in a normal start while it waits for containerd (pkg/agent/cri/cri.go).
+    // k3s also logs this Unix socket error during a normal start, while waiting for containerd (pkg/agent/cri/cri.go).
     errors(
       ".sock: connect: connection refused",
       cause: "a service on this node, such as containerd, has not started yet",
@@ -286,14 +288,14 @@ package enum JoinDiagnosis {
     errors(
       "i/o timeout", cause: "a server that this node needs is not responding",
       remedy: "check that 6443/tcp and 2379-2380/tcp are open between the nodes"),
-    // k3s pkg/clientaccess/token.go, `getCACerts`. It also wraps the errors above, and is not fatal.
+    // Not fatal: this message also wraps the network errors above (k3s pkg/clientaccess/token.go, `getCACerts`).
     errors(
       "CA cert validation failed",
       cause: "the server's certificate does not include the join address",
       remedy:
         "add the address shown in the log to tls-san in k3s.server-config, then run helix-infra apply"
     ),
-    // k3s pkg/agent/run.go, `configureNode`. It also wraps temporary errors, so it is not fatal.
+    // Not fatal: this message also wraps temporary errors (k3s pkg/agent/run.go, `configureNode`).
     errors(
       "Failed to set annotations and labels",
       cause: "k3s cannot label its node, and starts no pod network until it can",

@@ -1,7 +1,7 @@
 package import HelixModel
 
 extension CIDR {
-  /// The network without the host's bits, so that a new DHCP lease in the same subnet changes nothing.
+  /// The CIDR with its host bits cleared, which stays the same after a new DHCP lease in the subnet.
   package var subnet: String {
     let bytes = base.bytes.enumerated().map { index, byte in
       byte & ~(UInt8.max >> min(max(length - index * 8, 0), 8))

@@ -35,7 +35,9 @@ package struct CertificateExpiries: Sendable, Hashable {
     parse: parse,
     summary: { $0.earliest.map { "\($0.file) expires first" } ?? "none" })
 
-  /// A sample of the certificates, which is enough for a plan because k3s renews all of them together.
+  /// The fact that reads only a sample of the certificates.
+  ///
+  /// A sample is enough for planning, because k3s renews all certificates together.
   package static let sampleFact = Fact<CertificateExpiries>(
     "k3s-certificates",
     command: command([
@@ -79,8 +81,8 @@ package struct CertificateExpiries: Sendable, Hashable {
 
   /// Removes obsolete certificate files, which k3s neither renews nor reads.
   private mutating func removeObsoleteFiles() {
-    // Unused from v1.29.13 on, and deleted only since k3s commit db778faaf. Older versions copy them to
-    // agent/, which is checked.
+    // These files are unused since v1.29.13, but k3s did not delete them before commit db778faaf.
+    // Older versions copy them to agent/, and those copies are still checked.
     let unused = ["server/tls/client-kube-proxy.crt", "server/tls/client-k3s-controller.crt"]
     entries.removeAll { unused.contains($0.file) }
     let names = [

@@ -1,10 +1,10 @@
 import HelixModel
 package import HelixPlan
 
-/// A host's clock, and the local times between which it was read, in seconds since 1970.
+/// A host's clock time and the local time interval of the query, in seconds since 1970.
 ///
-/// A login, sudo or another fact can take any part of that interval. A reading therefore gives a range of possible
-/// offsets, and skew is measured as the distance from that range.
+/// The interval also covers the login, sudo and other facts, so the exact moment of the reading is unknown.
+/// A reading therefore gives a range of possible offsets, and skew is measured as the distance from that range.
 package struct ClockReading: Sendable, Hashable {
   package var host: Int
   /// The local time interval from sending the query to receiving the response; nil if unknown.
@@ -17,15 +17,15 @@ package struct ClockReading: Sendable, Hashable {
     "k3s-clock", command: #"printf '%s %s\n' "$(date +%s)" "${\#(FactPrelude.nowVariable):-}""#,
     parse: parse, summary: \.summary)
 
-  /// The seconds by which the host's clock may be ahead of the local one.
+  /// The range of possible offsets from the local clock, in seconds; positive if the host is ahead.
   private var offsets: ClosedRange<Int> {
     (host - (local?.upperBound ?? 0))...(host - (local?.lowerBound ?? 0))
   }
 
-  /// Returns the possible offset from the local clock that is closest to `expected`.
+  /// Returns `expected` clamped to the range of possible clock offsets.
   package func offset(closestTo expected: Int = 0) -> Int { offsets.closest(to: expected) }
 
-  /// Returns the offset with the least total distance from all readings, which for exact readings is their median.
+  /// Returns the median clock offset, defined as the offset with the least total distance from all readings.
   ///
   /// If several offsets qualify, the one closest to the local clock is returned.
   package static func medianOffset(of readings: [ClockReading]) -> Int? {
@@ -40,7 +40,7 @@ package struct ClockReading: Sendable, Hashable {
     guard let first = numbers.first, let host = first else {
       throw Diagnostic("cannot read the host's clock", reason: "date +%s printed no number")
     }
-    // The local clock may have been set back during the query.
+    // Sort the times, because the local clock may have been set back during the query.
     let times = numbers.dropFirst().compactMap(\.self).sorted()
     guard let sent = times.first, let received = times.last else { return ClockReading(host: host) }
     return ClockReading(host: host, local: sent...received)

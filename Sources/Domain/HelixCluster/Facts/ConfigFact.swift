@@ -2,15 +2,17 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The config files on a host, with their secrets replaced by fingerprints before the transfer.
+/// The k3s config files on a host, with secrets replaced by fingerprints before they leave the host.
 package struct InstalledConfig: Sendable, Hashable {
   /// The entries of config.yaml; nil if there is no file.
   private var text: String?
-  /// The entries of the files of config.yaml.d by name.
+  /// The text of each file in config.yaml.d, keyed by file name.
   private var dropInTexts: [String: String] = [:]
   /// The settings of config.yaml: empty if there is no file, and nil if it cannot be parsed.
   package private(set) var settings: K3sSettings? = K3sSettings()
-  /// The files of config.yaml.d in the order in which k3s reads them; the entries are nil if they cannot be parsed.
+  /// The files in config.yaml.d, in the order k3s reads them.
+  ///
+  /// `entries` is nil for a file that cannot be parsed.
   private(set) var dropIns: [DropIn] = []
   /// The mode and owner of config.yaml; nil if the file does not exist.
   package private(set) var access: InstalledConfigAccess?
@@ -18,7 +20,7 @@ package struct InstalledConfig: Sendable, Hashable {
   private var invalidLine: String?
   /// Whether an unindented entry can be appended to config.yaml.
   package private(set) var isAppendable: Bool = true
-  /// The fingerprints of the values that the host would also hide if the inventory did not declare them.
+  /// The fingerprints of values that the host recognizes as secrets without help from the inventory.
   package private(set) var recognizedSecrets: Set<String> = []
 
   struct DropIn: Sendable, Hashable {
@@ -28,7 +30,7 @@ package struct InstalledConfig: Sendable, Hashable {
 
   package var exists: Bool { text != nil }
 
-  /// The files that exist, by path.
+  /// The redacted text of each existing config file, keyed by path.
   package var redactedFiles: [String: RedactedText] {
     var files: [String: RedactedText] = [:]
     files[K3sPaths.config] = text.map(RedactedText.init)
@@ -56,10 +58,10 @@ package struct InstalledConfig: Sendable, Hashable {
 }
 
 extension InstalledConfig {
-  /// Parses the answer to the request in `K3sNode.settingsQueries`.
+  /// The fact used to parse the config query in `K3sNode.settingsQueries`.
   package static let fact: Fact<InstalledConfig> = fact(.standard)
 
-  /// The unredacted variant of `fact`, which only the `init` command reads to import secrets.
+  /// The unredacted variant of `fact`, used only by the `init` command to import secrets.
   package static let withSecrets = Fact<InstalledConfig>(
     "k3s-config-with-secrets", command: command(.disabled), parse: parse, summary: { _ in "read" })
 
@@ -98,7 +100,7 @@ extension InstalledConfig {
     return config.decoded(by: K3sConfigReader.entries)
   }
 
-  /// Returns a copy with the settings that a reader finds in the text of each file.
+  /// Returns a copy whose settings are parsed from each file's text with `read`.
   package func decoded(by read: (String) -> K3sSettings?) -> InstalledConfig {
     var config = self
     config.dropIns = dropInTexts.sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }

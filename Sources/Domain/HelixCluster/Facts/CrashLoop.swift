@@ -1,11 +1,11 @@
 package import HelixModel
 
-/// A k3s service that keeps exiting; crash-loop.awk has the definition.
+/// A k3s service that keeps exiting, as detected by crash-loop.awk.
 package struct CrashLoop: Sendable, Hashable {
-  /// The start of the line with which a script reports a crash loop while apply waits.
+  /// The line prefix that scripts print to report a crash loop during an apply.
   static let marker = "k3s is in a crash loop"
 
-  /// The log line that explains the last exit, without the secrets that the host recognizes.
+  /// The log line that explains the last exit, with known secrets redacted by the host.
   let fatalLine: String
 }
 

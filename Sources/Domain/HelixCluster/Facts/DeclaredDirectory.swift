@@ -2,13 +2,15 @@ import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The state of a declared custom data directory, which the settings of a new host do not select yet.
+/// The state of the custom data directory declared in the inventory.
+///
+/// The directory is read separately because a new host is not yet configured to use it.
 package struct DeclaredDirectory: Sendable, Hashable {
-  /// Whether it contains the identity or the datastore of a node.
+  /// Whether the directory contains a node identity or a datastore.
   var hasData: Bool
   package var space: MachineFacts.DiskSpace
 
-  /// Returns the fact for a directory; nil for the default one, which the other facts cover.
+  /// Returns the fact for a custom directory, or nil for the default directory, which other facts already cover.
   package static func fact(_ data: K3sDataDirectory) -> Fact<DeclaredDirectory>? {
     guard data != .standard else { return nil }
     return Fact<DeclaredDirectory>(

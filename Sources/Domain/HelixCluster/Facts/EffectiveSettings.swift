@@ -1,11 +1,11 @@
 package import HelixModel
 package import HelixSpec
 
-/// The settings that k3s starts with on a host, and where each comes from.
+/// The effective k3s settings on a host, and the source of each setting.
 ///
-/// k3s reads config.yaml and then the files of config.yaml.d in the order of their names; a key replaces an earlier one,
-/// and `key+` appends to it. It inserts the result before the flags of its command line, so a flag appends to a list and
-/// overrides any other value (pkg/configfilearg/parser.go). The environment only applies to keys that are still unset.
+/// k3s reads config.yaml, then the files in config.yaml.d in name order. A repeated key replaces the earlier value, and
+/// `key+` appends to it. Command-line flags come last: they append to lists and override all other values
+/// (pkg/configfilearg/parser.go). Environment variables apply only to keys that are still unset.
 package struct EffectiveSettings: Sendable {
   private var environment = K3sSettings()
   private var file = K3sSettings()
@@ -16,7 +16,7 @@ package struct EffectiveSettings: Sendable {
 
   /// Creates the settings of a host without config files.
   package init(_ unit: InstalledUnit, _ role: K3sNodeRole) {
-    // A helix-infra unit has flags only if a user's drop-in adds them, and those flags are never migrated.
+    // Ignore flags in a unit written by helix-infra. They can only come from a user's drop-in and are never migrated.
     command = K3sCommandLine(command: unit.isAdopted ? unit.arguments : [])
     flags = command.flags
     self.role = role
@@ -48,7 +48,7 @@ package struct EffectiveSettings: Sendable {
 
   /// The settings that cluster.yaml must declare for this node.
   ///
-  /// Values that helix-infra derives are omitted, as are items that config.yaml.d appends and k3s would duplicate.
+  /// Values derived by helix-infra are omitted. Items appended by config.yaml.d are also omitted, to avoid duplicates.
   package var declarable: K3sSettings {
     let replacing = dropIns.map { K3sSettings($0.entries.values.filter { !$0.key.hasSuffix("+") }) }
     let files = replacing.reduce(file) { $0.overlaid(by: $1) }
@@ -62,10 +62,12 @@ package struct EffectiveSettings: Sendable {
   /// Whether k3s reads the token file of helix-infra.
   package var usesTokenFile: Bool { all["token-file"]?.texts == [K3sPaths.token] }
 
-  /// Whether k3s reads the token file of helix-infra and has no flags.
+  /// Whether k3s uses the helix-infra token file and has no command-line flags.
   package var isMigrated: Bool { usesTokenFile && flags.values.isEmpty }
 
-  /// Whether k3s can rejoin after a restart: an agent needs a server URL and a token, and a server uses its datastore.
+  /// Whether k3s can rejoin the cluster after a restart.
+  ///
+  /// An agent needs a server URL and a token. A server needs only its datastore.
   package func canRejoin(as role: K3sNodeRole) -> Bool {
     let all = all
     return role == .server || all["server"] != nil && (all["token"] ?? all["token-file"]) != nil
@@ -84,7 +86,7 @@ package struct EffectiveSettings: Sendable {
     return migrated
   }
 
-  /// The keys by which a node finds its cluster and authenticates.
+  /// The config keys that a node uses to find its cluster and authenticate.
   package static let joinKeys: Set<String> = ["cluster-init", "server", "token", "token-file"]
 
   private var arguments: K3sSettings {
@@ -95,28 +97,30 @@ package struct EffectiveSettings: Sendable {
 // MARK: - The running process
 
 extension EffectiveSettings {
-  /// Returns the keys for which the annotation `k3s.io/node-args` of the Node has other values than the files.
+  /// Returns the keys whose values differ between the host's files and the Node's `k3s.io/node-args` annotation.
   ///
-  /// Secrets are redacted there, and the process hides its arguments. Without the annotation, the result is empty.
-  /// `fingerprints` is needed unless both sides were read with their secrets.
+  /// Keys that are always secret are skipped, because the annotation redacts them and the process hides its arguments.
+  /// Without the annotation, the result is empty. Pass `fingerprints` unless both sides were read unredacted.
   package func differences(from annotation: String?, _ fingerprints: (any Fingerprinter)? = nil)
     -> [String]
   {
     guard let words = annotation.flatMap({ try? JSONReader.read($0) })?.list else { return [] }
     let running = K3sCommandLine(annotation: words.compactMap(\.text)).flags.normalized
     let installed = arguments.normalized
-    // helix-infra rewrites these without a restart.
+    // Ignore the keys that helix-infra rewrites without restarting k3s.
     let ignored = Self.joinKeys.union(K3sFlags.names { $0.secrecy == .always }).union([
       "node-label", "node-taint",
     ])
     return Set(running.values.keys).union(installed.values.keys).subtracting(ignored).filter {
       key in
-      // A server skips unknown keys of its config files.
+      // Ignore unknown keys, which a server skips when it reads its config files.
       K3sFlags.type(of: key) != nil && !Self.matches(running, installed, key, fingerprints)
     }.sorted()
   }
 
-  /// A value that redact.awk has masked without a fingerprint matches any other.
+  /// Returns whether a key has the same value in the running and the installed settings.
+  ///
+  /// If redact.awk masked a running value without a fingerprint, the value counts as a match.
   private static func matches(
     _ running: K3sSettings, _ installed: K3sSettings, _ key: String,
     _ fingerprints: (any Fingerprinter)?
@@ -146,7 +150,7 @@ extension K3sSettings {
     return settings
   }
 
-  /// The settings normalized by flag type: a list keeps all values, and any other flag keeps the last.
+  /// The settings normalized by flag type: list flags keep all values, and other flags keep only the last value.
   fileprivate var normalized: K3sSettings {
     var settings = K3sSettings()
     for (key, value) in values {
@@ -156,7 +160,7 @@ extension K3sSettings {
       case .list: settings[key] = K3sConfigValue(words: words, isList: true)
       case nil: settings[key] = K3sConfigValue(words: words, isList: words.count > 1)
       case .flag:
-        // Go's strconv.ParseBool.
+        // Accept the same spellings of true as Go's strconv.ParseBool.
         let isSet = ["1", "t", "T", "true", "True", "TRUE"].contains { .text($0) == last }
         settings[key] = .text(String(isSet))
       case .text, .number:
@@ -166,7 +170,9 @@ extension K3sSettings {
     return settings
   }
 
-  /// The settings without the default paths and port, which installers set explicitly.
+  /// The settings without paths and ports that equal their defaults.
+  ///
+  /// Installers often set these defaults explicitly.
   package var withoutDefaults: K3sSettings {
     K3sSettings(
       values.filter { key, value in

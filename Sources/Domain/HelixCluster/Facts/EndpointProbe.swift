@@ -10,7 +10,7 @@ package enum EndpointProbe: Sendable, Hashable {
   /// The host has no tool that can send the request.
   case unknown
 
-  /// Returns a fact that probes each `address:port` in parallel, so that unreachable ones share one timeout.
+  /// Returns a fact that probes all `address:port` targets in parallel, so that their timeouts do not add up.
   package static func fact(
     _ targets: [String], id: String = "k3s-served"
   ) -> Fact<[String: EndpointProbe]> {

@@ -1,9 +1,9 @@
 import HelixModel
 package import HelixPlan
 
-/// Changes to etcd through the JSON API of a server's own member, with k3s's client certificate.
+/// Scripts that modify etcd through the local member's JSON API, using the k3s client certificate.
 package enum EtcdAPI {
-  /// Returns a script that removes the member of a node, unless it is a learner or still responds.
+  /// Returns a script that removes a node's etcd member, unless the member is a learner or still responds.
   package static func removalScript(ofMember node: String) -> String {
     "# remove the member \(node) from etcd\n"
       + renderScript(
@@ -14,19 +14,23 @@ package enum EtcdAPI {
 
 /// Transfers etcd leadership away from a server before it stops.
 ///
-/// Otherwise another server's k3s may lose its leases during the election and exit about ten seconds later: two of
-/// three servers would be down at once.
+/// Without the transfer, k3s on a second server may lose its leases during the election and exit about ten seconds
+/// later. Two of three servers would then be down at once.
 package enum EtcdLeadership {
   /// A file that exists after a failed transfer.
   private static let failureMarker = "/run/helix-infra-etcd-leader"
 
-  /// Transfers leadership if this server is the leader; a failed transfer does not prevent the stop.
+  /// The script that transfers leadership if this server is the leader.
+  ///
+  /// The server is stopped even if the transfer fails.
   package static let transferScript =
     "# transfer etcd leadership to another server\n"
     + renderScript(
       PackageResources.transfer_etcd_leadership_sh, using: [.etcdMembers, .etcdLeadership])
 
-  /// After a failed transfer, waits longer than k3s takes to exit on a server that has lost its leases.
+  /// The delay after a failed leadership transfer.
+  ///
+  /// The delay is long enough for k3s to exit on any server that lost its leases during the election.
   package static let electionWait = Wait(
     "the other servers are stable after the etcd leader election",
     script: """

@@ -1,23 +1,23 @@
 import HelixModel
 
-/// A node's etcd membership, as k3s's leader writes it to the node condition `EtcdIsVoter` every 15 s.
+/// A node's etcd membership, read from the node condition `EtcdIsVoter`.
 ///
-/// Source: k3s pkg/etcd/etcd.go, `manageLearners` and `setEtcdStatusCondition`. Since v1.28.6 and v1.29.1 an
-/// unresponsive member is `False` with the reason `Unhealthy`, whether it votes or is a learner. It may still count
-/// towards the majority, so it is treated as a voting member.
+/// The k3s leader updates the condition every 15 s (k3s pkg/etcd/etcd.go, `manageLearners`, `setEtcdStatusCondition`).
+/// Since v1.28.6 and v1.29.1, unresponsive voting members and learners both appear as `False` with the reason
+/// `Unhealthy`. An unresponsive member is treated as a voting member, because it may still count towards quorum.
 package enum EtcdMember: Sendable, Hashable {
-  /// A voting member, and whether its etcd responded to the leader.
+  /// A voting member, where `answers` is true if the member responded to the leader.
   ///
   /// A crashed server may be reported as responding for a while, or indefinitely in some versions.
   case voter(answers: Bool)
   case learner
 
-  /// The status and reason of a node's condition, as `kubectl -o jsonpath` prints them.
+  /// The JSONPath template that prints the status and reason of a node's `EtcdIsVoter` condition.
   package static let jsonPath =
     #"{.status.conditions[?(@.type=="EtcdIsVoter")].status}:"#
     + #"{.status.conditions[?(@.type=="EtcdIsVoter")].reason}"#
 
-  /// Parses `jsonPath`; nil for a node that is not an etcd member.
+  /// Parses the output of `jsonPath`, and returns nil if the node is not an etcd member.
   package init?(cell: some StringProtocol) {
     let words = cell.split(separator: ":", omittingEmptySubsequences: false)
     switch (words[0], words.count > 1 ? words[1] : "") {

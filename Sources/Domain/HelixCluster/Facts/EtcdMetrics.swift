@@ -4,11 +4,11 @@ import HelixSpec
 
 /// The metrics of a server's etcd, read from its plain HTTP listener on the loopback address.
 package struct EtcdMetrics: Sendable, Hashable {
-  /// Whether the member has a leader; without one, writes fail.
+  /// Whether the member has a leader, which is required for writes.
   package var hasLeader: Bool?
   package var isLeader: Bool
   package var isLearner: Bool
-  /// The number of leader changes; like all counters here, it resets when the process starts.
+  /// The number of leader changes since the process started.
   package var leaderChanges: Int?
   package var databaseBytes: Int?
   package var usedBytes: Int?
@@ -60,9 +60,9 @@ package struct EtcdMetrics: Sendable, Hashable {
   }
 }
 
-/// The samples of a page in the Prometheus text format, as etcd writes it: one per line, without timestamps.
+/// A parsed etcd metrics page in the Prometheus text format, with one sample per line and no timestamps.
 private struct MetricsPage {
-  /// `name{le="0.001"}` and its value.
+  /// A series, such as `name{le="0.001"}`, and its value.
   private typealias Sample = (series: Substring, value: Double)
   private let samples: [Sample]
 
@@ -81,7 +81,7 @@ private struct MetricsPage {
 
   /// Returns a quantile of the histogram `name`, in seconds, or nil if it has no observations.
   ///
-  /// Values are interpolated linearly within a bucket. Those above the highest finite bound count as that bound.
+  /// The result is interpolated linearly within a bucket, and capped at the highest finite bucket bound.
   func quantile(_ part: Double, of name: String) -> Double? {
     // Buckets are cumulative.
     let bucketPrefix = "\(name)_bucket{le=\""

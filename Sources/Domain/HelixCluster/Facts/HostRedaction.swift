@@ -4,14 +4,16 @@ import HelixSpec
 
 /// The inputs of redact.awk, which redacts k3s settings before they leave a host.
 struct HostRedaction: Sendable {
-  /// Hides the secrets that are recognizable without the inventory, and the arguments that another tool has installed.
+  /// The default redaction, which needs no inventory.
+  ///
+  /// It hides recognizable secrets and any arguments installed by another tool.
   static let standard = HostRedaction(form: "settings", declared: [])
-  /// Hides nothing; only `init` uses it, to import the credentials.
+  /// No redaction, used only by the `init` command to import credentials.
   static let disabled = HostRedaction(form: "everything", declared: [])
 
   private let form: String
   private let declared: Set<String>
-  /// The lines of config.yaml whose keys are always secret, with the names of the secrets as values.
+  /// The config.yaml lines for keys that are always secret, with each value replaced by the secret's name.
   private(set) var secretLines: String = ""
 
   /// The `declared` input of redact.awk.

@@ -2,15 +2,15 @@ import HelixModel
 import HelixPlan
 package import HelixSpec
 
-/// The effective values of some k3s settings on a host, whether or not k3s runs.
+/// The effective values of selected k3s settings on a host, available even if k3s is stopped.
 ///
-/// In ascending precedence they come from the unit's environment and environment files, config.yaml,
+/// The sources, from lowest to highest precedence, are the unit's environment and environment files, config.yaml,
 /// config.yaml.d and the unit's flags (k3s pkg/configfilearg/parser.go, pkg/cli/cmds/server.go).
 package struct HostSettings: Sendable, Hashable {
   struct Setting: Sendable, Hashable {
-    /// The items of a list are joined by commas; a secret's value is not reported.
+    /// The value, with list items joined by commas and secrets omitted.
     var value: String
-    /// The path of a file, or the name of the unit.
+    /// The source of the setting: a file path or the unit name.
     var origin: String
   }
 
@@ -25,10 +25,10 @@ package struct HostSettings: Sendable, Hashable {
 
   private var settings: [K3sNodeRole: [String: Setting]] = [:]
 
-  /// The setting, unless it is absent, false, empty or names the default path.
+  /// Returns a setting, or nil if its value is absent, false, empty or the default path.
   subscript(role: K3sNodeRole, key: String) -> Setting? { settings[role]?[key] }
 
-  /// The value of a setting that stays in effect when helix-infra rewrites config.yaml.
+  /// Returns a setting's value if it is set outside config.yaml, and therefore survives a rewrite of that file.
   package func outsideConfig(_ role: K3sNodeRole, _ key: String) -> String? {
     self[role, key].flatMap { $0.origin.hasSuffix(K3sPaths.config) ? nil : $0.value }
   }

@@ -3,13 +3,17 @@ import HelixPlan
 
 /// The mode and owner of config.yaml on a host.
 package struct InstalledConfigAccess: Sendable, Hashable, CustomStringConvertible {
-  /// The header of a config.yaml whose mode is preserved; without it, mode 0600 was set by an earlier version.
+  /// The header line that marks the mode and owner of config.yaml as preserved.
+  ///
+  /// If the line is missing, a mode of 0600 is assumed to come from an earlier helix-infra version.
   package static let adoptedLine = "# helix-infra keeps the mode and owner of this file."
 
   package let mode: String
   package let owner: String
   package let ownerID: String
-  /// The ID and the name of the file's group, and those of the kubeconfig's group.
+  /// The ID and name of the file's group.
+  ///
+  /// `kubeconfigGroup` has the same format.
   package let group: [String]
   package let kubeconfigGroup: [String]
   package let hasAdoptedLine: Bool

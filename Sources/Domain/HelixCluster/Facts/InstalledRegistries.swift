@@ -9,7 +9,7 @@ package struct InstalledRegistries: Sendable, Hashable {
   /// The lines without comments; values are redacted except for a few keys.
   package var redactedText: RedactedText
 
-  /// Parses the answer to the request in `SettingsFacts`.
+  /// The fact used to parse the response to `SettingsFacts.registries`.
   package static let fact: Fact<InstalledRegistries?> = fact(.standard)
 
   static func fact(_ redaction: HostRedaction) -> Fact<InstalledRegistries?> {

@@ -3,15 +3,15 @@ package import HelixPlan
 
 /// The state of the site check on a server, and its last result.
 package struct InstalledSiteCheck: Sendable, Hashable {
-  /// The fingerprint of all its files; nil if it is not installed.
+  /// The combined fingerprint of the site check's files, or nil if the check is not installed.
   package var fingerprint: String?
   /// The reason the last check could not read the cluster record.
   package var failure: String?
-  /// Whether this curl can sign a request to S3.
+  /// Whether the host's curl can sign S3 requests.
   package var canSign: Bool
   /// The highest generation of the cluster record that the server has seen.
   package var generation: Int?
-  /// Whether the installed script is an old version that acts on a missing or outdated cluster record.
+  /// Whether the installed script is an old version, which acts even if the cluster record is missing or outdated.
   package var isOutdated: Bool
 
   // Before 7.87 curl does not sign the headers that S3 requires (curl's CHANGES, aws_sigv4).
@@ -36,13 +36,13 @@ package struct InstalledSiteCheck: Sendable, Hashable {
     }, summary: { $0.fingerprint.map(abbreviatedHash) ?? "absent" })
 }
 
-/// The files of the check with which a server detects that its site is not the active one.
+/// The file paths of the site check, which lets a server detect that its site is no longer active.
 package enum SiteCheckFiles {
   package static let script = "\(HostPaths.state)/place-check"
   package static let request = "\(HostPaths.state)/place-request"
-  /// The result of the last check: `here`, `moved SITE`, or `unknown REASON`.
+  /// The file with the result of the last check: `here`, `moved SITE`, or `unknown REASON`.
   package static let resultFile = "\(HostPaths.state)/place"
-  /// The highest generation of the cluster record that this server has seen.
+  /// The file with the highest cluster record generation that this server has seen.
   package static let generation = "\(HostPaths.state)/place-generation"
   package static let dropIn = "/etc/systemd/system/k3s.service.d/helix-place.conf"
   package static let service = "/etc/systemd/system/helix-place.service"

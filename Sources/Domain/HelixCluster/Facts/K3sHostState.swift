@@ -7,12 +7,14 @@ package struct K3sHostState: Sendable, Hashable {
   package enum Datastore: String, Sendable { case etcd, sqlite }
 
   package struct Unit: Sendable, Hashable {
-    /// The name without `.service`; another installer may have chosen it.
+    /// The unit name without `.service`, which another installer may have customized.
     package var name: String
     /// The systemd state, such as `active`, `activating`, `inactive` or `failed`.
     package var activeState: String
     package var isEnabled: Bool
-    /// Set if k3s keeps exiting; the unit may then be active, activating or failed.
+    /// The crash loop, if k3s keeps exiting.
+    ///
+    /// During a crash loop, the unit may be active, activating or failed.
     package var crashLoop: CrashLoop?
 
     package var isActive: Bool { activeState == "active" }
@@ -20,7 +22,7 @@ package struct K3sHostState: Sendable, Hashable {
     package var isRunning: Bool { isActive || isStarting }
   }
 
-  /// The units by the role on their command line.
+  /// The k3s systemd units, keyed by the role (server or agent) on their command line.
   package var units: [K3sNodeRole: Unit]
   package var datastore: Datastore?
   /// The hash of the CA in the server's data, which identifies its cluster.
@@ -31,14 +33,16 @@ package struct K3sHostState: Sendable, Hashable {
   var caHistory: [String] = []
   /// The keyed fingerprint of the token password that the server uses.
   package var tokenPassword: String?
-  /// Whether the password was verified against etcd, which is done only after a token rotation.
+  /// Whether the token password was verified against etcd.
+  ///
+  /// The password is verified only after a token rotation.
   package var isTokenVerified = false
   var hasNodePassword: Bool
-  /// The etcd status that the server reports, without the nodes that its API lists.
+  /// The server's local etcd status, without any node information from the Kubernetes API.
   package var etcdStatus: EtcdStatus
-  /// Whether the API of the running server reports that it is ready; true if no server runs.
+  /// Whether the local API server is ready; also true if no server is running on the host.
   package var apiIsReady: Bool
-  /// Whether the running k3s reports that the cluster has a different password for its node.
+  /// Whether the running k3s reports that the cluster rejected its node password.
   package var passwordIsRejected: Bool
   /// The start time of the running process, in seconds since 1970.
   package var startTime: Int?
@@ -46,41 +50,41 @@ package struct K3sHostState: Sendable, Hashable {
   package var newerFiles: [String]
   /// Whether k3s was restarted with changed files and has not passed a health check since.
   package var hasUnverifiedFiles = false
-  /// Whether the packaged components have not passed their check since the server's upgrade began.
+  /// Whether the packaged components still need to pass their post-upgrade check.
   package var hasPendingComponentCheck = false
-  /// Whether an upgrade was kept although workloads failed, and no run has completed its checks since.
+  /// Whether an upgrade was kept despite failing workloads, and still needs to pass its checks.
   package var hasKeptFailedUpgrade = false
   /// The latest change that was rolled back.
   package var rolledBack: RolledBackChange?
   /// The active site, if a failover has stopped k3s on this host.
   package var movedTo: String?
   package var settings = HostSettings()
-  /// The data directory that the host's settings select.
+  /// The data directory configured on the host.
   package var dataDirectory = K3sDataDirectory.standard
   /// Whether a link or a mount makes a custom data directory available at the default path.
   var dataIsAtDefaultPath = false
-  /// The keyed fingerprint of the password that a server requires of agents, if it has one for them.
+  /// The keyed fingerprint of the server's agent token password, or nil if there is no separate agent token.
   package var agentPassword: String?
-  /// The checks that fail in the API's `/readyz`; empty if it is ready or does not respond.
+  /// The failing `/readyz` checks; empty if the API is ready or does not respond.
   package var failingChecks: [String] = []
-  /// Further units of a role that are running or enabled.
+  /// The names of additional running or enabled units for the same k3s role.
   var duplicateServices: [String] = []
-  /// The patterns of the environment files and drop-ins of the running k3s.
+  /// The path patterns that match the environment files and drop-ins of the running k3s.
   package var watchedFiles: [String] = []
   /// The name of the running unit, if the recorded checksums of `watchedFiles` are missing or outdated.
   package var unrecordedUnit: String?
-  /// The files of `K3sEnvironment` that exist.
+  /// The `K3sEnvironment` files present on the host.
   package var environmentFiles: [String] = []
   /// Whether k3s has moved the data from SQLite to etcd (k3s pkg/etcd/etcd.go, `migrateFromSQLite`).
   package var hadSQLite: Bool = false
   /// The time of the last snapshot restore, in seconds since 1970; see restore-record.sh.
   package var restoreTime: Int?
-  /// The earliest time at which a running container can have started; nil if k3s has never run on the host.
+  /// A lower bound for the start time of the running containers; nil if k3s has never run on the host.
   ///
-  /// This is the latest of the boot, the first start of k3s, and the last restore that restarted the containers.
+  /// The bound is the latest of the boot, the first k3s start, and the last container restart by a restore.
   package var containersSince: Int?
 
-  /// Whether etcd reports on its local listener that it is healthy; nil on a host without etcd.
+  /// Whether etcd's local listener reports a healthy status; nil on a host without etcd.
   package var etcdIsHealthy: Bool? { datastore == .etcd ? etcdStatus.etcd == .healthy : nil }
   package var etcdIsLearner: Bool { etcdStatus.isLearner }
   /// The nodes on which a system-upgrade-controller job is running, according to this server.
@@ -96,7 +100,9 @@ extension K3sHostState {
     "k3s-state", command: command(listingUpgrades: true), setup: unitCache,
     parse: parse, summary: \.summary)
 
-  /// The same fact without `upgradingNodes`, which saves a kubectl call; not for plans, which restart servers.
+  /// A variant of the request that omits `upgradingNodes` to save a kubectl call.
+  ///
+  /// Do not use it for plans, which must know about upgrade jobs before they restart a server.
   package static let requestWithoutUpgrades = FactRequest(
     id: fact.request.id, command: command(listingUpgrades: false), setup: unitCache)
 

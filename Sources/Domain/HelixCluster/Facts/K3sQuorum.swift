@@ -1,8 +1,8 @@
 import HelixModel
 
-/// The check of etcd's quorum that a server runs while a plan is applied.
+/// The etcd quorum check that runs on servers during an apply.
 package enum K3sQuorum {
-  /// The script whose output `EtcdStatus` parses.
+  /// The script that prints the status parsed by `EtcdStatus`.
   static let script = renderScript(
     PackageResources.quorum_status_sh, ["helix_voter_cell": EtcdMember.jsonPath],
     using: [.etcdStatus, .upgradeJobs])

@@ -14,7 +14,9 @@ package struct MachineFacts: Sendable, Hashable {
   package var memoryKiB: Int?
   var hasSwap: Bool
   package var hasMemoryController: Bool
-  /// Whether the host uses cgroup v1, on which the kubelet of Kubernetes 1.35 and later does not start by default.
+  /// Whether the host uses cgroup v1.
+  ///
+  /// Since Kubernetes 1.35, the kubelet does not start on cgroup v1 by default.
   package var usesCgroupV1: Bool
   package var data: DiskSpace
   package var binary: DiskSpace
@@ -26,31 +28,31 @@ package struct MachineFacts: Sendable, Hashable {
   package var familiesWithoutDefaultRoute: Set<IPFamily>
   /// The path of cmdline.txt on a Raspberry Pi.
   package var kernelCommandLineFile: String?
-  /// Nil if SELinux is disabled.
+  /// The SELinux state, or nil if SELinux is disabled.
   package var selinux: SELinuxState?
-  /// The drop-ins of `UnitMigration` that are regular files, although the file systems allow a link.
+  /// The `UnitMigration` drop-ins that are still regular files but could be replaced by links.
   package var unlinkedDropIns: [String] = []
 
-  /// An address of a network interface, with the length of its subnet.
+  /// A network interface address and its prefix length.
   package struct Interface: Sendable, Hashable {
     package var name: String
     package var network: CIDR
   }
 
-  /// A directory that k3s writes to.
+  /// The disk space and mount options of a directory that k3s writes to.
   package struct DiskSpace: Sendable, Hashable {
     package var path: String
     /// The free space, in KiB.
     package var free: Int?
     /// The capacity of the file system, in KiB.
     package var size: Int?
-    /// Whether a drop-in on the host may set other eviction thresholds than the inventory.
+    /// Whether a drop-in on the host may override the eviction thresholds from the inventory.
     package var hasEvictionOverride: Bool
     var isReadOnly: Bool
     package var isNoexec: Bool
     package var mountPoint: String
 
-    /// Reads the lines of machine-resources.awk whose names end in `suffix`.
+    /// Parses the output of machine-resources.awk, using the keys that end in `suffix`.
     init(path: String, _ lines: FactLines, suffix: String) {
       self.path = path
       free = lines.number("free-\(suffix)")
@@ -62,7 +64,7 @@ package struct MachineFacts: Sendable, Hashable {
     }
   }
 
-  /// An operation that needs disk space for data and binaries, measured in KiB.
+  /// An operation with disk space requirements, in KiB, for data and binaries.
   package enum Purpose {
     /// Needs space for unpacked binaries, images and the datastore, and for the current, previous and uploaded binary.
     case install
@@ -80,7 +82,7 @@ package struct MachineFacts: Sendable, Hashable {
     }
   }
 
-  /// The problem with the first directory that is read-only or lacks space, and a script that shows its cause.
+  /// Returns the first disk problem (read-only or low on space), including a script to investigate it.
   ///
   /// `threshold` is the free space in the data directory, in KiB, below which the kubelet evicts pods.
   package func diskProblem(
@@ -144,7 +146,7 @@ package struct MachineFacts: Sendable, Hashable {
       binary: DiskSpace(path: binaryDirectory, lines, suffix: "binary"),
       addresses: words(of: lines["addresses"] ?? ""),
       interfaces: lines.all("interface").map(words).compactMap { words in
-        // The local address of a point-to-point link has no length.
+        // Also accept a bare address, because point-to-point links have no prefix length.
         guard words.count == 2, let network = CIDR(addressOrNetwork: words[1]) else { return nil }
         return Interface(name: words[0], network: network)
       },

@@ -1,6 +1,6 @@
 import HelixModel
 
-/// The annotation that records that helix-infra has cordoned a node; its value is the reason.
+/// The annotation that marks a node as cordoned by helix-infra, with the reason as its value.
 package enum CordonAnnotation {
   package static let key: String = "helix.infra/cordoned"
   /// The key, escaped for JSONPath.
@@ -9,7 +9,7 @@ package enum CordonAnnotation {
 
 /// The annotations that record a pending hook on nodes.
 package enum HookAnnotation: String {
-  /// Set on a node between its before and after hooks; the value is the type of change.
+  /// Marks a node whose `after` hooks are pending, with the type of change as its value.
   case node = "helix.infra/turn"
   /// Set on servers between the before-all and after-all hooks.
   case all = "helix.infra/after-all"

@@ -1,11 +1,12 @@
 import HelixKubernetes
 import HelixModel
 
-/// Answers all facts about the cluster's nodes with one `kubectl get nodes`.
+/// Gathers all facts about the cluster's nodes with a single `kubectl get nodes` call.
 package enum NodeQuery {
-  /// The `together` program of facts whose command is a JSONPath template for the list of nodes.
+  /// The script that evaluates the JSONPath templates of several facts against one node list.
   ///
-  /// An answer is the template's lines followed by `answered`, or `silent` if the API does not return the list.
+  /// Facts pass it as their `together` argument. For each fact, it prints the template's output followed by `answered`.
+  /// If the API does not return the list, it prints `silent`.
   package static let program: String = program(redacts: true)
 
   static func program(redacts: Bool) -> String {

@@ -6,7 +6,7 @@ package struct LiveNode: Sendable, Hashable {
   package var machineID: String
   package var version: K3sVersion?
   package var isReady: Bool
-  /// Whether its kubelet reports to the cluster, as it also does while the node waits for a network plugin.
+  /// Whether the kubelet is reporting its status, even if the node is still waiting for a network plugin.
   package var isReporting: Bool
   /// The etcd membership; nil if the node is not a member.
   package var etcd: EtcdMember?
@@ -19,11 +19,11 @@ package struct LiveNode: Sendable, Hashable {
   package var pool: String?
   /// The cloud provider's ID of the machine, such as `linode://123`.
   package var providerID: String?
-  /// The type of change for which the before hooks have run; nil once the after hooks have finished.
+  /// The type of change whose `after` hooks are still pending, or nil if no hooks are pending.
   package var pendingHooks: String?
   /// Whether the after-all hooks of an earlier run are still pending.
   package var hasPendingAfterAll = false
-  /// A server's stage in the rotation of the Secrets encryption key, and a hash of its keys: `rotate-2c26b4…`.
+  /// A server's Secrets encryption key rotation stage and key hash, such as `rotate-2c26b4…`.
   package var encryptionConfigHash: String?
   /// The node's InternalIP addresses.
   package var addresses: [String] = []
@@ -40,7 +40,9 @@ package struct NodeList: Sendable, Hashable {
     "k3s-nodes", command: template, together: NodeQuery.program,
     parse: parse, summary: { $0.map(\.summary) ?? "no response" })
 
-  /// The request with unredacted node arguments, which the `init` command compares with the imported settings.
+  /// A variant of the request that returns unredacted node arguments.
+  ///
+  /// The `init` command compares the arguments with the imported settings.
   package static let requestWithSecrets = FactRequest(
     id: fact.request.id, command: template, together: NodeQuery.program(redacts: false))
 
@@ -85,7 +87,9 @@ package struct NodeList: Sendable, Hashable {
     }
   }
 
-  /// Returns a cell, or nil if it is empty or missing, as it may be in recordings.
+  /// Returns the text of a column, or nil if the column is empty or missing.
+  ///
+  /// Recorded output may have fewer columns.
   private static func text(_ cells: [Substring], _ index: Int) -> String? {
     cells.count > index && !cells[index].isEmpty ? String(cells[index]) : nil
   }

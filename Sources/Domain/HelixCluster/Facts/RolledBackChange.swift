@@ -1,9 +1,11 @@
 import HelixModel
 
-/// A change that was rolled back on a host, as the restart script records it there.
+/// The record of a rolled-back change, written on the host by the restart script.
 package struct RolledBackChange: Sendable, Hashable {
   package let digest: String
-  /// The pattern of the known error that k3s logged, or else the check that failed; older versions may record neither.
+  /// The cause of the rollback: a known error pattern from the k3s log, or else the failed check.
+  ///
+  /// It may be empty in records written by older versions.
   package let error: String
 
   init?(_ line: String) {

@@ -5,7 +5,7 @@ import HelixPlan
 package struct SELinuxState: Sendable, Hashable {
   package let isEnforcing: Bool
   package let hasPolicy: Bool
-  /// Nil if k3s publishes no policy for the distribution.
+  /// The policy package, or nil if k3s publishes no policy for the distribution.
   package let policyPackage: SELinuxPolicyPackage?
 
   /// Reads the output of selinux-state.sh; returns nil if SELinux is disabled.
@@ -23,7 +23,7 @@ package struct SELinuxPolicyPackage: Sendable, Hashable {
   private let distribution: String
   private var repositories = "/etc/yum.repos.d"
   private let install: String
-  /// Whether the package is installed into the system's next snapshot.
+  /// Whether a reboot is needed, because the package is installed into the next snapshot of an immutable OS.
   package private(set) var needsReboot = false
 
   fileprivate init?(_ lines: FactLines) {

@@ -3,9 +3,9 @@ package import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The shell functions that facts and steps of k3s share; each file documents its functions.
+/// The shell libraries shared by k3s facts and steps; each file documents its functions.
 extension ScriptLibrary {
-  /// The only HTTP client on hosts.
+  /// The HTTP client used by all scripts that run on hosts.
   package static let request = ScriptLibrary("request.sh", PackageResources.request_sh)
   package static let http = ScriptLibrary("http.sh", PackageResources.http_sh, using: [.request])
   package static let https = ScriptLibrary("https.sh", PackageResources.https_sh, using: [.request])
@@ -62,7 +62,7 @@ extension ScriptLibrary {
     "s3-snapshots.sh", PackageResources.s3_snapshots_sh, using: [.kubectl])
 }
 
-/// The `FactRequest.setup` of the facts that read the units or the data directory of k3s.
+/// The setup scripts (`FactRequest.setup`) shared by facts that read the k3s units or data directory.
 package let unitCache: [String] =
   [ScriptLibrary.k3sUnits, .hostSettings, .redact].map(\.description) + [
     renderScript(PackageResources.unit_cache_sh)

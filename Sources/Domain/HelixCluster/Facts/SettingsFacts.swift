@@ -1,7 +1,7 @@
 package import HelixPlan
 package import HelixSpec
 
-/// The requests that read a node's settings without the secrets of its cluster.
+/// The requests that read a node's settings, with the cluster's secrets redacted.
 package struct SettingsFacts: Sendable {
   private let config: FactRequest
   private let serverUnit: FactRequest

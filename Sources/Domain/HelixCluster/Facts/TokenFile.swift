@@ -2,7 +2,9 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The token file that the config points to; its value stays on the host.
+/// The metadata of the token file referenced by the k3s config.
+///
+/// The token itself never leaves the host.
 package struct TokenFile: Sendable, Hashable {
   package var mode: String
   /// The CA hash of a token in the secure format; nil for the short format.

@@ -8,7 +8,7 @@ enum X509 {
     guard var certificate = outer.enter(0x30), var body = certificate.enter(0x30) else {
       return nil
     }
-    _ = body.enter(0xA0)  // The version, which v1 certificates omit.
+    _ = body.enter(0xA0)  // Skip the version, which v1 certificates omit.
     // The serial number, algorithm and issuer precede the validity period.
     guard body.enter(0x02) != nil, body.enter(0x30) != nil, body.enter(0x30) != nil,
       var validity = body.enter(0x30), validity.time() != nil

@@ -1,12 +1,14 @@
 import HelixModel
 
-/// An item of a setting such as `kubelet-arg`, which k3s passes to a Kubernetes component.
+/// An argument that k3s passes to a Kubernetes component, such as an item of `kubelet-arg`.
 package enum ComponentArgument {
-  /// The arguments whose installed values `ComponentArguments` checks.
+  /// The names of the arguments whose installed values are checked by `ComponentArguments`.
   static let inspectedNames: [String] =
     ["service-account-issuer", "encryption-provider-config"] + policyStateFiles.keys.sorted()
 
-  /// Policies for which the kubelet keeps a state file, and fails to start if it belongs to another policy
+  /// The kubelet's state file for each policy argument.
+  ///
+  /// The kubelet fails to start if the file was written under a different policy
   /// (kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies).
   package static let policyStateFiles = [
     "cpu-manager-policy": "/var/lib/kubelet/cpu_manager_state",
@@ -17,7 +19,7 @@ package enum ComponentArgument {
   package static func parse(_ word: String) -> (name: String, value: String) {
     let word = word.drop { $0 == "-" }
     let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-    // `name+=value` appends to the value that k3s sets.
+    // Strip the `+` from `name+=value`, the syntax for appending to a k3s default.
     let name = parts[0].hasSuffix("+") ? parts[0].dropLast() : parts[0]
     return (String(name), parts.count > 1 ? String(parts[1]) : "")
   }

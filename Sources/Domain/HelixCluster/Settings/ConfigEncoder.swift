@@ -41,10 +41,11 @@ enum ConfigEncoder {
 }
 
 extension K3sSettings {
-  /// The content of config.yaml: keys sorted, and every word quoted that could be misread.
+  /// The content of config.yaml, with keys sorted and ambiguous values quoted.
   ///
-  /// redact.awk recognizes a secret by its comment, even if the inventory no longer declares it. It also hides
-  /// single-quoted values, which earlier versions used for secrets, so keys that may be secret use double quotes.
+  /// Secrets get a `# secret` comment, so that redact.awk still recognizes them after they leave the inventory.
+  /// redact.awk also hides single-quoted values, because earlier versions wrote secrets that way. Plain values of
+  /// potentially secret keys therefore use double quotes.
   package var rendered: TemplateText {
     encoded { key, word in
       switch word {

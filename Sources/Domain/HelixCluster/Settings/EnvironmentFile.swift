@@ -2,7 +2,7 @@ package import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The variables that `k3s.environment` declares for the k3s service.
+/// The environment variables of the k3s service, declared in `k3s.environment`.
 package struct EnvironmentFile: Sendable {
   package var variables: [String: TemplateText] = [:]
   package let location: SourceLocation
@@ -21,10 +21,10 @@ package struct EnvironmentFile: Sendable {
     }
   }
 
-  /// The text of the file, sorted by name so that reordering cluster.yaml restarts nothing.
+  /// The file content, sorted by variable name so that reordering cluster.yaml does not restart k3s.
   ///
-  /// systemd joins adjacent quoted strings and expands nothing in them, as a shell does (systemd src/basic/env-file.c,
-  /// `parse_env_file_internal`).
+  /// Shell quoting works here, because systemd also joins adjacent quoted strings without expanding them
+  /// (systemd src/basic/env-file.c, `parse_env_file_internal`).
   package var content: TemplateText {
     let lines = variables.sorted { $0.key < $1.key }.flatMap { name, value in
       [.literal("\(name)=")] + (value.coded(.quotedForShell)?.parts ?? []) + [.literal("\n")]
@@ -48,7 +48,7 @@ package struct EnvironmentFile: Sendable {
 // MARK: - Validation
 
 extension EnvironmentFile {
-  /// Variables that k3s reads as settings and that `K3sFlags.variables` lacks (k3s pkg/cli/cmds).
+  /// Environment variables that configure k3s but are not listed in `K3sFlags.variables` (k3s pkg/cli/cmds).
   private static let otherSettings: Set<String> = [
     "K3S_APISERVER_BIND_ADDRESS", "K3S_APISERVER_PORT", "K3S_DATASTORE_CAFILE",
     "K3S_DATASTORE_CERTFILE", "K3S_DATASTORE_KEYFILE", "K3S_SUPERVISOR_PORT",
@@ -86,7 +86,7 @@ extension EnvironmentFile {
 
   private static func valueProblem(_ entry: Mapping.Entry, _ value: TemplateText) -> Diagnostic? {
     guard let text = value.plain else { return nil }
-    // Go also accepts a proxy without a scheme.
+    // Treat any `@` in a proxy variable as a credential, because Go accepts proxy URLs without a scheme.
     let isProxy = entry.key.uppercased().hasSuffix("_PROXY")
     if text.contains(#/://[^/\s]*:[^/\s]*@/#) || isProxy && text.contains("@") {
       return Diagnostic.plainTextSecret(entry)

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// Compares the settings on a host, some of which are only fingerprints, with the declared ones.
+/// Compares installed settings with declared settings, using fingerprints for redacted values.
 extension Fingerprinter {
   /// Returns whether the installed values equal the desired values, comparing secrets by fingerprint.
   package func areSame(_ installed: [K3sConfigValue.Word], _ wanted: [K3sConfigValue.Word])
@@ -13,7 +13,7 @@ extension Fingerprinter {
     return true
   }
 
-  /// Returns the installed settings with each value replaced by its declared form if their fingerprints match.
+  /// Returns the installed settings, substituting the declared value wherever the fingerprints match.
   package func resolve(_ installed: K3sSettings, against wanted: K3sSettings) throws(Diagnostic)
     -> K3sSettings
   {
@@ -29,7 +29,9 @@ extension Fingerprinter {
     return resolved
   }
 
-  /// Returns the values of one of `ComponentArgument.inspectedNames`, with fingerprints in place of the secret ones.
+  /// Returns the values of a component argument, with secrets replaced by fingerprints.
+  ///
+  /// `name` must be in `ComponentArgument.inspectedNames`.
   package func values(ofArgument name: String, in list: K3sConfigValue?) throws(Diagnostic)
     -> [K3sConfigValue.Word]
   {
@@ -52,7 +54,7 @@ extension Fingerprinter {
     return values
   }
 
-  /// Returns the fingerprints of a word as it is written, and as k3s trims it (pkg/configfilearg, `ToString`).
+  /// Returns the fingerprints of a value before and after k3s trims its whitespace (pkg/configfilearg, `ToString`).
   package func fingerprints(of word: K3sConfigValue.Word) throws(Diagnostic) -> Set<String> {
     let text: TemplateText
     switch word {

@@ -3,18 +3,20 @@ package import HelixSpec
 
 /// The arguments of `k3s server` or `k3s agent`, parsed as k3s parses them (pkg/cli/cmds; Go's flag package).
 package struct K3sCommandLine: Sendable {
-  /// The subcommand; nil if the words do not start a server or an agent.
+  /// The subcommand, or nil if the command is neither `k3s server` nor `k3s agent`.
   package private(set) var role: K3sNodeRole?
-  /// Every value of every flag, in order, under the flag's long name.
+  /// The values of each flag in command-line order, keyed by the flag's long name.
   package private(set) var flags = K3sSettings()
-  /// Words that belong to no flag; depending on its version, k3s ignores them or also all later flags.
+  /// The arguments that do not belong to a flag.
+  ///
+  /// k3s ignores them. Some versions also ignore all flags that follow them.
   package private(set) var positionalArguments: [String] = []
 
-  /// Parses the command of a unit, which starts with the path of k3s.
+  /// Parses a unit's start command, including the leading path of the k3s binary.
   ///
-  /// `systemctl show` does not quote, so the words that follow a value are taken as parts of that value.
+  /// `systemctl show` does not quote arguments, so extra words after a flag's value are joined to the value.
   init(command: [String]) {
-    // A release file or a versioned copy is k3s too, but a script such as k3s-start.sh is not.
+    // Accept binary names such as k3s-arm64 and k3s-v1.31, but not scripts such as k3s-start.sh.
     let program = command.first?.split(separator: "/").last ?? ""
     guard program == "k3s" || program.hasPrefix("k3s-v1.") || program.hasPrefix("k3s-arm") else {
       return
@@ -40,7 +42,7 @@ package struct K3sCommandLine: Sendable {
       let hasValue = !isSubcommand && rest.first?.hasPrefix("-") == false
       var value =
         inline ?? (hasValue || Self.takesValue(key, rest.first) ? rest.popFirst() ?? "" : "true")
-      // `--kubelet-arg --name=value` has become three words.
+      // Rejoin the value of `--kubelet-arg --name=value`, which k3s also splits at the equals sign.
       if value.hasPrefix("-"), let next = rest.first, !next.hasPrefix("-") {
         value += "=" + rest.removeFirst()
       }
@@ -66,14 +68,16 @@ package struct K3sCommandLine: Sendable {
     return nil
   }
 
-  /// Returns whether a flag consumes the next word; an unknown flag does unless that word starts with a dash.
+  /// Returns whether a flag takes the next word as its value.
+  ///
+  /// An unknown flag is assumed to take a value unless the next word starts with a dash.
   private static func takesValue(_ key: String, _ next: String?) -> Bool {
     K3sFlags.type(of: key).map { $0 != .flag } ?? (next?.hasPrefix("-") == false)
   }
 
   private mutating func add(_ value: String, to key: String) {
-    // Before the subcommand, `--data-dir` only selects where k3s extracts its binaries (cmd/k3s/main.go,
-    // `findDataDir`): the subcommand's own flag resets the value (urfave/cli, `StringFlag.Apply`).
+    // Ignore `--data-dir` before the subcommand. There it only sets where k3s extracts its binaries (cmd/k3s/main.go,
+    // `findDataDir`), because the subcommand resets the value (urfave/cli, `StringFlag.Apply`).
     guard role != nil || key != K3sDataDirectory.key else { return }
     flags.values[key, default: .list([])].words.append(.init(reported: value))
   }

@@ -2,15 +2,17 @@ import HelixModel
 import HelixSpec
 import HelixYAML
 
-/// Decodes a config file as config-fact.sh reports it: unique keys with a scalar or a list of scalars.
+/// Parses a k3s config file printed by config-fact.sh.
+///
+/// Keys are unique, and each value is a scalar or a list of scalars.
 package enum K3sConfigReader {
-  /// Returns the entries of a file as they are written, including `key+`; nil if it has any other structure.
+  /// Returns a file's entries without merging `key+`, or nil if the file has an unsupported structure.
   package static func entries(_ text: String) -> K3sSettings? {
-    // Like kubectl, k3s parses with go-yaml v2 (pkg/configfilearg/parser.go).
+    // Use the manifest parser, because k3s and kubectl both use go-yaml v2 (pkg/configfilearg/parser.go).
     entries(try? YAMLReader.readManifests(text, file: "config.yaml").documents, scalar: argument)
   }
 
-  /// Returns the entries as `init` of earlier versions imported them, with Ansible's rules for scalars.
+  /// Parses the entries with Ansible's rules for scalars, as earlier versions of the `init` command did.
   package static func legacyEntries(_ text: String) -> K3sSettings? {
     entries(try? YAMLReader.read(text, file: "config.yaml", keepingTimes: true)) { node, _ in
       switch node.value {
@@ -32,7 +34,7 @@ package enum K3sConfigReader {
     var settings = K3sSettings()
     for entry in mapping.entries {
       settings[entry.key] = value(entry.value) { scalar($0, entry.key) }
-      // A server skips unknown keys, whatever their values (k3s pkg/configfilearg/parser.go, `stripInvalidFlags`).
+      // Allow any value for an unknown key, which servers skip (k3s pkg/configfilearg/parser.go, `stripInvalidFlags`).
       if settings[entry.key] == nil, K3sFlags[entry.key] != nil { return nil }
     }
     return settings
@@ -46,17 +48,17 @@ package enum K3sConfigReader {
     return K3sConfigValue(words: words, isList: node.list != nil)
   }
 
-  /// Returns the argument to which k3s converts a scalar (pkg/configfilearg, `ToString`).
+  /// Converts a YAML scalar to an argument string, as k3s does (pkg/configfilearg, `ToString`).
   private static func argument(_ node: YAMLNode, of key: String) -> String? {
     let digits = (node.written ?? "").replacing("_", with: "")
-    // A possible secret keeps its blanks and digits, because the host computes its fingerprint as written.
+    // Do not normalize a value that may be secret, because the host fingerprints the original text.
     let isVerbatim = SettingCredentials.canBeSecret(key)
     switch node.value {
     case .text(let text): return isVerbatim ? text : text.trimmingWhitespace
     case .integer where isVerbatim, .number where isVerbatim: return node.written
     case .bool(let flag): return String(flag)
     case .null: return ""
-    // `readManifests` converts a float such as 1e6 to an integer, and an unsigned integer to a float.
+    // Restore Go's number type: `readManifests` reads 1e6 as an integer, and a large unsigned integer as a float.
     case .integer(let number):
       return GoNumber.integer(digits) == nil ? GoNumber.formatted(Double(number)) : String(number)
     case .number(let number):

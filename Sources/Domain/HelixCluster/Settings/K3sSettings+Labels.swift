@@ -3,10 +3,10 @@ import HelixSpec
 
 /// Converts the declared labels and taints to the form that k3s accepts in its config.
 extension K3sSettings {
-  /// The settings with one label or taint per item.
+  /// The settings with comma-separated labels and taints split into separate items.
   ///
-  /// At every start, k3s reads an item as one label, and starts no pod network until the API has accepted it
-  /// (pkg/agent/run.go, `updateMutableLabels`). It parses an item as one taint (pkg/daemons/agent/agent.go).
+  /// k3s parses each item as a single label or taint (pkg/daemons/agent/agent.go). At every start, it also delays the
+  /// pod network until the API accepts the labels (pkg/agent/run.go, `updateMutableLabels`).
   package var withSplitLabelsAndTaints: K3sSettings {
     var settings = self
     for key in ["node-label", "node-taint"] {
@@ -15,7 +15,7 @@ extension K3sSettings {
     return settings
   }
 
-  /// The settings without the labels that only `K3sLabelsAndTaints` can set.
+  /// The settings without custom role labels, which only `K3sLabelsAndTaints` can set.
   package var withoutRoleLabels: K3sSettings {
     guard let labels = self["node-label"]?.items, labels.contains(where: RoleLabel.isCustom) else {
       return self

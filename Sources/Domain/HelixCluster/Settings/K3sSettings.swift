@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// A value in k3s's config file, stored as words because k3s converts each value to flag arguments.
+/// A value in the k3s config file, stored as the command-line words that k3s converts it to.
 package struct K3sConfigValue: Sendable, Hashable {
   package enum Word: Sendable, Hashable {
     case text(String)
@@ -25,7 +25,7 @@ package struct K3sConfigValue: Sendable, Hashable {
     }
   }
 
-  /// One of `ComponentArgument.inspectedNames`, with the fingerprint of its value.
+  /// A redacted component argument: a name from `ComponentArgument.inspectedNames` and its value's fingerprint.
   package struct HiddenArgument: Sendable, Hashable {
     let name: String
     let value: String
@@ -67,13 +67,13 @@ package struct K3sConfigValue: Sendable, Hashable {
     words.compactMap { if case .text(let text) = $0 { text } else { nil } }
   }
 
-  /// The items of a list of addresses, which k3s also splits at commas.
+  /// The values split at commas, as k3s does for lists of addresses.
   package var items: [String] {
     texts.flatMap { $0.split(separator: ",") }.map { String($0).trimmingWhitespace }
   }
 }
 
-/// The settings of k3s's config file by key.
+/// The key-value settings of a k3s config file.
 package struct K3sSettings: Sendable, Hashable {
   package var values: [String: K3sConfigValue]
 

@@ -1,10 +1,10 @@
 import HelixModel
 package import HelixPlan
 
-/// Text about k3s's settings that may appear in a diff, a file or a message.
+/// Text from k3s settings that is safe to show in a diff, a file or a message.
 ///
-/// The host has replaced its secrets by fingerprints (`HostRedaction`). This type replaces those by a placeholder, and
-/// also hides credentials that the inventory has in plain text.
+/// The host has already replaced secrets with fingerprints (`HostRedaction`). This type replaces the fingerprints with
+/// a placeholder, and also hides plain-text credentials from the inventory.
 package struct RedactedText: Sendable, Hashable, CustomStringConvertible {
   package static let placeholder = "‹redacted›"
 
@@ -35,7 +35,7 @@ package struct RedactedText: Sendable, Hashable, CustomStringConvertible {
 }
 
 extension FieldChange {
-  /// Creates the diff of a file of k3s.
+  /// Creates the redacted diff of a k3s file.
   package init(_ path: String, from old: RedactedText?, to new: RedactedText) {
     self.init(path, diff: unifiedDiff(from: old?.description ?? "", to: new.description))
   }

@@ -2,11 +2,11 @@ package import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The registries.yaml that cluster.yaml declares, rendered once for all nodes.
+/// The content of registries.yaml, declared in cluster.yaml and rendered once for all nodes.
 package struct RegistriesFile: Sendable, Hashable {
   package let content: TemplateText
   let location: SourceLocation
-  /// The innermost keys whose values have a secret.
+  /// The leaf keys whose values contain a secret.
   let keysWithSecrets: [String]
   /// The registries that have a mirror.
   package let mirrored: [String]

@@ -1,15 +1,16 @@
 import HelixModel
 import HelixSpec
 
-/// Recognizes credentials in settings that the workstation has in plain text: those of the inventory, and those that
-/// `init` imports.
+/// Detects plain-text credentials in settings from the inventory and in settings imported by the `init` command.
 package enum SettingCredentials {
-  /// Returns whether cluster.yaml accepts `{ secret: NAME }` for a key, as it does for the flags of a newer k3s.
+  /// Returns whether cluster.yaml accepts `{ secret: NAME }` for a key.
+  ///
+  /// Unknown keys accept secrets, because they may be flags of a newer k3s version.
   package static func canBeSecret(_ key: String) -> Bool {
     K3sFlags[key]?.secrecy != .never
   }
 
-  /// Returns whether a value of a key contains a credential, judging by names and by its form.
+  /// Returns whether a setting contains a credential, based on its name and the format of its value.
   package static func isCredential(_ text: String, of key: String) -> Bool {
     if text.contains("@"), hasPassword(text) || text.contains(/:\/\/[^\/]+@/) { return true }
     guard canBeSecret(key), !text.drop(while: { $0 == "-" }).hasPrefix("feature-gates") else {
@@ -23,7 +24,9 @@ package enum SettingCredentials {
     return !CredentialPatterns.ranges(in: Array(text.utf8)).isEmpty
   }
 
-  /// Returns whether a value has `USER:PASSWORD@`, with or without a scheme; `IMAGE:TAG@sha256:…` does not.
+  /// Returns whether a value contains `USER:PASSWORD@`, with or without a URL scheme.
+  ///
+  /// An image reference such as `IMAGE:TAG@sha256:…` does not match.
   package static func hasPassword(_ text: String) -> Bool {
     let pattern = /(?s)(^|=|:\/\/)[^\/:=]*:(?!\/\/).*@(?!sha(256|512):)/
     return text.contains(pattern.matchingSemantics(.unicodeScalar))
@@ -31,7 +34,7 @@ package enum SettingCredentials {
 }
 
 extension K3sSettings {
-  /// The settings with a hidden word in place of each credential in plain text.
+  /// The settings with each plain-text credential replaced by `.hidden`.
   package var hidingCredentials: K3sSettings {
     var settings = self
     for (key, value) in values {
@@ -43,7 +46,7 @@ extension K3sSettings {
     return settings
   }
 
-  /// The sorted keys that have a secret or a hidden word.
+  /// The keys with a secret or redacted value, sorted.
   package var keysWithSecrets: [String] {
     values.filter { $0.value.texts.count < $0.value.words.count }.keys.sorted()
   }

@@ -3,10 +3,12 @@ import HelixSpec
 
 /// The rules for settings that all servers must agree on.
 package enum SharedSetting {
-  /// The one packaged component that all servers must agree on.
+  /// The only packaged component that must be enabled or disabled on all servers alike.
   package static let sharedComponent = "servicelb"
 
-  /// Returns the part of a shared setting that must be equal for a server to join, with the default for an unset key.
+  /// Returns the part of a setting that must match on all servers.
+  ///
+  /// If the key is unset, its default value is used.
   package static func comparableValue(_ value: K3sConfigValue?, of key: String) -> String? {
     guard key != "disable" else { return value?.items.first { $0 == sharedComponent } }
     return value?.plain ?? K3sFlags[key]?.defaultValue

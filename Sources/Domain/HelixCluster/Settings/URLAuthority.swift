@@ -1,6 +1,6 @@
 import HelixModel
 
-/// Returns the host of a URL in lower case and without brackets, and its port.
+/// Returns the host and port of a URL, with the host lowercased and IPv6 brackets removed.
 package func urlAuthority(of url: String) -> (host: String, port: String?) {
   let rest = url.firstRange(of: "://").map { url[$0.upperBound...] } ?? url[...]
   let authority = (rest.split(separator: "@").last ?? "").prefix { $0 != "/" }

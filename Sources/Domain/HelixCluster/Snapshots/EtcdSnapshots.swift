@@ -6,9 +6,10 @@ package import HelixSpec
 package struct EtcdSnapshot: Sendable, Hashable {
   /// Whether the current token decrypts the snapshot.
   ///
-  /// A snapshot holds the cluster's keys, encrypted with the token of its time, under the key `/bootstrap/` plus the
-  /// first twelve digits of the SHA-256 of the token's password (k3s pkg/cluster/encrypt.go). That key cannot be read
-  /// from a compressed snapshot; for one in S3, k3s records the digits (pkg/etcd/s3/s3.go).
+  /// A snapshot contains the cluster's keys, encrypted with the token in use when it was saved. They are stored under
+  /// `/bootstrap/HASH`, where HASH is the first twelve digits of the token password's SHA-256
+  /// (k3s pkg/cluster/encrypt.go). The hash cannot be read from a compressed snapshot. For snapshots in S3, k3s records
+  /// the hash separately (pkg/etcd/s3/s3.go).
   package enum Token: String, Sendable { case matches, other, unknown }
 
   package var name: String
@@ -63,7 +64,7 @@ package struct SnapshotList: Sendable, Hashable {
       ], using: [.tokenKey, .s3Snapshots, .etcdSnapshot])
   }
 
-  /// Returns a script that saves a snapshot, and fails if k3s has not written one.
+  /// Returns a script that saves a snapshot and verifies that k3s wrote the file.
   package static func saveScript(_ name: String, of cluster: K3sCluster, on host: HostName)
     -> String
   {
@@ -85,7 +86,7 @@ package struct SnapshotList: Sendable, Hashable {
     return Step(id, title: "save an etcd snapshot on \(host)", on: host, [.launch(script)])
   }
 
-  /// Returns a script that prints the path of the newest snapshot of a name.
+  /// Returns a script that prints the path of the newest snapshot with the given name.
   package static func newestPathScript(_ name: String, of cluster: K3sCluster, on host: HostName)
     -> String
   {
@@ -93,7 +94,9 @@ package struct SnapshotList: Sendable, Hashable {
     return "\(ScriptLibrary.newestSnapshot)\nhelix_newest_snapshot \(shellQuoted(prefix))"
   }
 
-  /// Returns the path prefix of the snapshots with a given name; k3s appends the node name and the time to that name.
+  /// Returns the path prefix of the snapshots with the given name.
+  ///
+  /// k3s names each snapshot file `NAME-NODE-TIME`.
   package static func pathPrefix(_ name: String, of cluster: K3sCluster, on host: HostName)
     -> String
   {
@@ -129,7 +132,7 @@ extension EtcdSnapshot {
       uniquingKeysWith: { first, _ in first })
   }
 
-  /// Returns all reported snapshots, those in S3 only once, and whether any server listed S3.
+  /// Returns the snapshots from all servers without duplicates, and whether the list covers S3.
   package static func read(
     _ observation: Observation, _ spec: ClusterSpec, _ inventory: Inventory
   ) throws(Diagnostics) -> (snapshots: [EtcdSnapshot], includesS3: Bool) {

@@ -4,7 +4,7 @@ import HelixSpec
 
 /// Reads the ETCDSnapshotFile objects in which k3s records its uploads to S3.
 package enum S3Snapshots {
-  /// Fails unless the newest snapshot of a name is in S3.
+  /// Returns an instruction to verify that the newest snapshot with the given name was uploaded to S3.
   package static func verifyUpload(
     _ name: String, of cluster: K3sCluster, on host: HostName
   ) -> Instruction {
@@ -17,7 +17,9 @@ package enum S3Snapshots {
   }
 }
 
-/// The newest snapshot in S3 that the current token decrypts, and the newest failed upload, as k3s records them.
+/// The latest successful and failed snapshot uploads to S3, as recorded by k3s.
+///
+/// A successful upload counts only if the current token can decrypt the snapshot.
 package struct SnapshotUploadStatus: Sendable, Hashable {
   package struct Failure: Sendable, Hashable {
     /// The time of the failure, in seconds since 1970.
@@ -28,7 +30,7 @@ package struct SnapshotUploadStatus: Sendable, Hashable {
   /// The snapshot's creation time, in seconds since 1970; nil if there is no snapshot.
   package var savedAt: Int?
   package var failure: Failure?
-  /// False if the API did not return the list.
+  /// Whether the API returned the snapshot list.
   package var isListed = true
 
   package static let fact = Fact<SnapshotUploadStatus>(

@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixSpec
 
-/// The S3 bucket and key prefix to which k3s uploads snapshots, as its settings declare them.
+/// The S3 bucket and key prefix configured for k3s snapshot uploads.
 package struct SnapshotBucket: Sendable, Hashable {
   package var name: String
   package var folder: String
@@ -14,7 +14,7 @@ package struct SnapshotBucket: Sendable, Hashable {
   package var accessKey: TemplateText
   package var secretKey: TemplateText
 
-  /// Whether cluster.yaml names both keys.
+  /// Whether cluster.yaml sets both the access key and the secret key.
   package var hasKeys: Bool { !accessKey.parts.isEmpty && !secretKey.parts.isEmpty }
 
   /// Reads the bucket from the server settings; nil if k3s does not upload snapshots.
@@ -45,9 +45,10 @@ package struct SnapshotBucket: Sendable, Hashable {
     secretKey = key("secret-key")
   }
 
-  /// Returns a config for `curl -K` that signs a GET of one object with k3s's keys, keeping them out of argv.
+  /// Returns a `curl -K` config for a signed GET request for one object.
   ///
-  /// The hash is that of an empty body: S3 requires it, and curl adds it only from 8.1.
+  /// Using a config keeps the S3 keys out of argv. The config includes the hash of the empty body, because S3 requires
+  /// that header and curl before 8.1 does not add it.
   package func curlConfig(for key: String, options: [String]) -> TemplateText {
     let region = region ?? "us-east-1"
     let address = endpoint ?? "s3.\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")"
@@ -61,7 +62,7 @@ package struct SnapshotBucket: Sendable, Hashable {
       show-error
       \(skipsVerification ? "insecure" : "")
       """
-    // curl's config has the same escape sequences for quotes and backslashes as YAML.
+    // Use YAML quoting, because curl's config escapes quotes and backslashes in the same way.
     let user: TemplateText = "\(accessKey):\(secretKey)"
     return "\(head)\nuser = \(user.coded(.quotedForYAML) ?? user)\n"
   }

@@ -4,7 +4,9 @@ import HelixSpec
 
 /// Access to the Kubernetes API through the kubectl of a server.
 package struct ClusterAPI: Sendable {
-  /// The cluster, whose managed hosts are those that the plan installs as nodes.
+  /// The declared cluster.
+  ///
+  /// Its `managed` property lists the hosts that the plan installs as nodes.
   package let cluster: K3sCluster
 
   package init(cluster: K3sCluster) {
@@ -22,14 +24,14 @@ package struct ClusterAPI: Sendable {
 
   package var requiredFacts: [FactQuery] { cluster.facts.clusterState }
 
-  /// The server restarts that must finish first, because the API may be briefly unavailable during one.
+  /// The server services to wait for before using the API, which may be briefly unavailable during a restart.
   package var serverServices: [ResourceAddress] {
     cluster.managedServers.map { ClusterState.service($0.host) }
   }
 
   /// The dependencies of a change to Kubernetes objects: server restarts, and container restarts after a restore.
   ///
-  /// Until their containers restart, webhooks, operators and DNS may use stale data.
+  /// After a restore, webhooks, operators and DNS may use stale data until their containers restart.
   package var writeDependencies: [Dependency] {
     let containers = cluster.members.map {
       ResourceAddress(host: $0.host, kind: K3sResourceType.containers)

@@ -3,11 +3,11 @@ package import HelixPlan
 import HelixSpec
 
 extension ClusterState {
-  /// The error for a cluster whose etcd cannot regain quorum from the servers that can be started.
+  /// The error to report if too few servers can be started for etcd to regain quorum.
   package var quorumLoss: Diagnostic? {
     guard isStopped else { return nil }
     let voters = knownVoters
-    // A server that denies access is running, and may well have its data.
+    // Do not count a server that denies access as missing. The host is up and probably still has its data.
     let denying = cluster.servers.filter { unreachableServers[$0.host]?.isAccessDenied == true }
     let missing = voters.subtracting((serversWithData + denying).map(\.nodeName)).sorted()
     let remaining = voters.count - missing.count
@@ -16,7 +16,7 @@ extension ClusterState {
     let undeclared = missing.filter { name in
       !declared.contains { cluster.nodeName(of: $0) == name }
     }
-    // The recovery needs their addresses, to check that they do not run a second cluster.
+    // Ask for removed servers to be added back. Recovery needs their addresses to rule out a second cluster.
     let preparation =
       undeclared.isEmpty
       ? "" : "add \(undeclared.joined(separator: ", ")) back to the inventory, then "

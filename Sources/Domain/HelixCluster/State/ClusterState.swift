@@ -5,11 +5,11 @@ package import HelixSpec
 /// The state of the cluster as all servers report it; computed once, shared by every k3s resource.
 package struct ClusterState: Sendable {
   package enum Status: Sendable {
-    /// Every server is reachable, and none stores or serves a cluster.
+    /// All servers are reachable, and no cluster exists yet.
     case new
-    /// One cluster exists, and at least one server serves it.
+    /// One cluster exists, and at least one of its servers is serving the API.
     case running(ca: String)
-    /// One cluster exists on disk, and no server serves it.
+    /// One cluster exists on disk, but no server is serving the API.
     case stopped(ca: String)
     /// A server is unreachable, and the others have no cluster data.
     case undetermined(Diagnostic)
@@ -24,15 +24,15 @@ package struct ClusterState: Sendable {
   package let unreachableServers: [HostName: Diagnostic]
   /// The nodes whose hosts are unreachable, regardless of their status in the cluster.
   package let unreachableNodes: Set<String>
-  /// The servers that serve the running cluster, in inventory order.
+  /// The servers that are serving the cluster's API, in inventory order.
   package let runningServers: [K3sCluster.Member]
   /// Servers with the cluster's data on disk, in inventory order.
   package let serversWithData: [K3sCluster.Member]
-  /// The etcd votes, counted in the same way as before a step that may stop a member.
+  /// The etcd quorum state, computed in the same way as in the quorum checks during an apply.
   package let tracker: QuorumTracker
   /// The nodes, as a running server lists them.
   package let nodes: [String: LiveNode]
-  /// The nodes that belong to an inventory host but do not have the name that it declares.
+  /// The inventory hosts registered under an unexpected node name, keyed by the registered name.
   package let misnamedNodes: [String: K3sCluster.Member]
   package let isEndpointServing: Bool
   /// Versions installed on the servers.
@@ -42,7 +42,7 @@ package struct ClusterState: Sendable {
   /// The custom data directories of the reachable servers.
   let declaredDirectories: [HostName: DeclaredDirectory]
 
-  /// Returns the state that all resources of a plan share, regardless of the hosts that their play may change.
+  /// Returns the cluster state, which is cached and shared by all resources in all plays of a plan.
   package static func read(
     _ cluster: K3sCluster, _ facts: inout FactReader
   ) throws(Diagnostic) -> ClusterState {
@@ -61,7 +61,7 @@ package struct ClusterState: Sendable {
     }
   }
 
-  /// Returns whether a CA is the cluster's current CA or another one in its rotation history.
+  /// Returns whether a CA is the cluster's current CA or is in its rotation history.
   package func isClusterCA(_ ca: String) -> Bool {
     ca == self.ca || caHistory.contains(ca) && self.ca.map(caHistory.contains) == true
   }
@@ -71,14 +71,16 @@ package struct ClusterState: Sendable {
     ca.map { $0 != self.ca && isClusterCA($0) } ?? false
   }
 
-  /// The servers that still need a restart with the new CA; all of them, if it has only been generated.
+  /// The servers that still need to restart with the new CA.
+  ///
+  /// Right after the new CA is generated, this includes every server.
   package var serversWithFormerCA: [HostName] {
     cluster.servers.map(\.host).filter { host in
       states[host]?.serverCA.map { caHistory.contains($0) && $0 != caHistory.last } ?? false
     }
   }
 
-  /// The refusal for other changes while some servers use the old CA and others use, or will start with, the new one.
+  /// The error that blocks other changes until all servers use the new CA.
   package var unfinishedCARotation: Diagnostic? {
     guard !serversWithFormerCA.isEmpty else { return nil }
     let names = serversWithFormerCA.map(\.rawValue).joined(separator: ", ")
@@ -130,7 +132,9 @@ package struct ClusterState: Sendable {
 // MARK: - API servers and node health
 
 extension ClusterState {
-  /// Returns a running server for a node to use: stable across plans, with agents spread over the servers.
+  /// Returns the running server that a node should use for API access.
+  ///
+  /// The choice is stable across plans and distributes agents over the servers.
   package func apiServer(for node: K3sNode) -> K3sCluster.Member? {
     let others = runningServers.filter { $0.nodeName != node.name }
     guard !others.isEmpty else { return nil }
@@ -166,7 +170,7 @@ package struct MembershipError: Error {
 extension ClusterState {
   /// Returns whether a node initialises the cluster, joins it or is already a member.
   ///
-  /// - Throws: An `MembershipError` if it can do none of these now.
+  /// - Throws: A `MembershipError` if the node is not a member and cannot become a member now.
   package func membership(of node: K3sNode, _ state: K3sHostState) throws(MembershipError)
     -> NodeMembership
   {
@@ -187,12 +191,12 @@ extension ClusterState {
     }
   }
 
-  /// Returns the refusal to start a stopped server whose data would form a second cluster.
+  /// Returns an error if starting a stopped server with its existing data would create a second cluster.
   ///
-  /// This happens if its member was removed from etcd, or the cluster was restored on another server.
+  /// This happens if the server was removed from etcd, or if the cluster was restored on another server.
   private func staleDataRefusal(of node: K3sNode, _ state: K3sHostState) -> Diagnostic? {
     let unit = state.unit(.server)
-    // A member that has begun to join has no name in the list yet.
+    // Allow the start if etcd lists an unnamed member, which may be this server in the middle of joining.
     guard node.role == .server, !runningServers.isEmpty, !unit.isActive, !unit.isStarting,
       let member = state.etcdStatus.member, let members = tracker.votes.members,
       members.isDisjoint(with: [node.name, EtcdStatus.unnamedMember])
@@ -240,8 +244,8 @@ extension ClusterState {
       throw MembershipError(outcome: noRunningServerOutcome)
     }
     try refuseSQLiteDatastore(for: node)
-    // If only the first server has data, the cluster's initialisation was interrupted. Otherwise this server may have
-    // been a member, and removing its old member first needs quorum.
+    // Defer a server's join, because it may have an old etcd member that cannot be removed without quorum.
+    // The exception is an interrupted initialisation, where only the first server has data.
     if node.role == .server, serversWithData.map(\.host) != cluster.servers.prefix(1).map(\.host) {
       throw MembershipError(outcome: .deferred(joinDeferral(node)))
     }
@@ -251,8 +255,8 @@ extension ClusterState {
 
   /// Returns the URL through which a node joins.
   ///
-  /// Agents use the registration address if it reaches the cluster. A server must not depend on an address that it may
-  /// hold itself later.
+  /// Agents use the registration address if it reaches the cluster. Servers always use another server's address,
+  /// because the registration address may later point to the joining server itself.
   private func joinURL(of server: K3sCluster.Member, for node: K3sNode) -> String {
     guard node.role == .agent, isEndpointServing, let url = cluster.endpointURL else {
       return cluster.url(server)
@@ -266,7 +270,7 @@ extension ClusterState {
       let server = apiServer(for: node) ?? serversWithData.first ?? cluster.servers.first
       return server.map { .server(url: joinURL(of: $0, for: node)) } ?? .standalone
     case .server:
-      // With `server`, k3s would leave SQLite and try to join etcd (k3s pkg/cluster/managed.go, `assignManagedDriver`).
+      // Omit `server`, or k3s would abandon SQLite to join etcd (k3s pkg/cluster/managed.go, `assignManagedDriver`).
       if state.datastore == .sqlite { return .standalone }
       let peer = apiServer(for: node) ?? cluster.servers.first { $0.host != node.host }
       if let peer { return .server(url: cluster.url(peer)) }
@@ -286,7 +290,9 @@ extension ClusterState {
           at: server.place)))
   }
 
-  /// An unreachable etcd member that is not in the inventory, so no apply will restore it.
+  /// The name of an unreachable etcd member that is missing from the inventory.
+  ///
+  /// An apply cannot restore such a member.
   private var undeclaredUnreachableServer: String? {
     let known = cluster.lost.names.union(cluster.members.map(\.nodeName)).union(misnamedNodes.keys)
     return nodes.filter {
@@ -325,7 +331,9 @@ extension ClusterState {
 // MARK: - Whether a node may be changed
 
 extension ClusterState {
-  /// Returns the reason a node may not be changed now; with quorum, an unreachable server blocks only servers.
+  /// Returns an error if nodes with this role cannot be changed now.
+  ///
+  /// As long as etcd has quorum, an unreachable server does not block changes to agents.
   package func changeRefusal(to role: K3sNodeRole) -> Diagnostic? {
     if let quorumLoss { return quorumLoss }
     guard role == .server, !unreachableServers.isEmpty else { return nil }
@@ -341,7 +349,7 @@ extension ClusterState {
       at: hosts.first.map { .host($0, address: address(of: $0)) })
   }
 
-  /// The refusal while servers respond but reject the login or sudo.
+  /// The error to report if a server responds but rejects the login or sudo.
   private var accessDeniedRefusal: Diagnostic? {
     let denied = unreachableServers.filter(\.value.isAccessDenied).sorted { $0.key < $1.key }
     guard let (host, failure) = denied.first else { return nil }
@@ -352,7 +360,7 @@ extension ClusterState {
       remedy: failure.remedy, at: .host(host, address: address(of: host)))
   }
 
-  /// Returns the reason not to restart k3s on a node that has a running system-upgrade-controller job.
+  /// Returns an error if a system-upgrade-controller job is running on the node, which makes a restart unsafe.
   ///
   /// The job restarts k3s at an unknown time, possibly during later steps.
   package func runningUpgradeJob(on node: K3sNode) -> Diagnostic? {

@@ -38,7 +38,7 @@ struct ClusterStateReader {
       declaredDirectories[host] = try facts.read(fact, on: host)
     }
     for (target, answer) in try facts.read(cluster.facts.endpointProbes, on: host) {
-      // One successful probe proves that a cluster exists; failed probes prove nothing.
+      // Keep the most informative result. A single successful probe proves that a cluster exists.
       switch (probes[target], answer) {
       case (.cluster, .noCluster), (.cluster, .unknown), (.noCluster, .unknown): break
       default: probes[target] = answer
@@ -77,7 +77,7 @@ struct ClusterStateReader {
     return tracker
   }
 
-  /// Returns the status that a server would report to the quorum check before a step.
+  /// Builds a server's etcd status from its facts, in the form used by the quorum check.
   private func etcdStatus(of server: K3sCluster.Member) -> EtcdStatus? {
     guard var votes = states[server.host]?.etcdStatus else { return nil }
     let voters = nodeLists[server.host]?.nodes.filter { $0.value.isVoter == true }
@@ -91,7 +91,9 @@ struct ClusterStateReader {
     return isSameCluster(other, ca)
   }
 
-  /// The cluster's successive CAs, oldest first; during a rotation, hosts may have different ones.
+  /// The cluster's CA history, oldest first.
+  ///
+  /// Hosts may report different histories during a rotation, so the longest history is used.
   private var caHistory: [String] {
     states.values.map(\.caHistory).max { $0.count < $1.count } ?? []
   }
@@ -100,7 +102,7 @@ struct ClusterStateReader {
     ca == other || ca.map { caHistory.contains($0) && caHistory.contains(other) } ?? false
   }
 
-  /// Returns the servers of a cluster whose API responds and whose etcd has quorum.
+  /// Returns the servers that belong to the cluster with this CA and have a responding API and etcd quorum.
   private func runningServers(_ ca: String) -> [K3sCluster.Member] {
     cluster.servers.filter { server in
       guard let state = states[server.host], nodeLists[server.host] != nil else { return false }
@@ -141,7 +143,9 @@ extension ClusterStateReader {
     return .inconsistent(foreignClusterError(ca, by: claims[ca] ?? []))
   }
 
-  /// Returns the refusal after a failover: an apply here would start stale data alongside the active site.
+  /// Returns the error for a site that the cluster has failed over from.
+  ///
+  /// Applying to this site would start a second cluster with stale data.
   private func failedOverError(_ server: K3sCluster.Member) -> Diagnostic {
     let site = states[server.host]?.movedTo ?? ""
     return Diagnostic(
@@ -153,7 +157,9 @@ extension ClusterStateReader {
         + " helix-infra failover back \(shellQuoted(site))", at: server.place)
   }
 
-  /// The servers and URLs that indicate a cluster, by the hash of its CA; a CA on disk counts even without data.
+  /// The servers and URLs where a cluster CA was found, keyed by CA hash.
+  ///
+  /// A server with a CA on disk is included even if it has no datastore.
   private var sourcesByCA: [String: [String]] {
     var claims: [String: [String]] = [:]
     for server in cluster.servers {
@@ -164,7 +170,7 @@ extension ClusterStateReader {
       guard case .cluster(let ca) = probes[target] else { continue }
       claims[ca, default: []].append("https://\(target)")
     }
-    // The newest CA of a rotation history represents all of them.
+    // Keep only the newest CA from the rotation history, because all of those CAs identify the same cluster.
     let latest = caHistory.last { claims[$0] != nil }
     for former in caHistory where former != latest { claims[former] = nil }
     return claims
@@ -218,7 +224,7 @@ extension ClusterStateReader {
     return "stop k3s on that host, move \(data.server) aside and run apply again"
   }
 
-  /// Returns a path in the data directory of each server, as alternatives if they differ.
+  /// Returns the distinct values of a data directory path across all servers, joined by "or".
   private func serverPaths(_ path: (K3sDataDirectory) -> String) -> String {
     cluster.servers.map { path(cluster.dataDirectory(of: $0.host, .server)) }.uniqued()
       .joined(separator: " or ")
@@ -249,10 +255,10 @@ extension ClusterStateReader {
         + " \(serverPaths { $0.database }) aside, then run apply again to rejoin them")
   }
 
-  /// Returns the refusal for a server with SQLite next to servers with etcd.
+  /// Returns an error if one server uses SQLite while other servers use etcd.
   ///
-  /// Without etcd data, `cluster-init` and `server`, k3s creates a SQLite datastore and serves it with the cluster's CA
-  /// (pkg/cluster/managed.go, `assignManagedDriver`).
+  /// If k3s has no etcd data and neither `cluster-init` nor `server` is set, it creates a SQLite datastore and serves
+  /// it with the cluster's CA (pkg/cluster/managed.go, `assignManagedDriver`).
   private func mixedDatastores(_ servers: [K3sCluster.Member]) -> Diagnostic? {
     let etcd = servers.filter { states[$0.host]?.datastore == .etcd }
     guard let member = etcd.first,

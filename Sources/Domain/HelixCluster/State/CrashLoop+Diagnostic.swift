@@ -5,7 +5,7 @@ package import HelixSpec
 extension CrashLoop {
   private static let maximumLineLength = 400
 
-  /// Returns the report for plan and status, with the cause if it is a known one.
+  /// Returns the crash loop diagnostic shown by `plan` and `status`, including the cause if known.
   package func diagnostic(
     on member: K3sCluster.Member, _ role: K3sNodeRole, in cluster: K3sCluster
   ) -> Diagnostic {
@@ -20,7 +20,9 @@ extension CrashLoop {
       at: member.place)
   }
 
-  /// Returns the fatal log line, unless it may quote part of a secret argument; the host redacts only whole values.
+  /// Returns the fatal log line, or a notice if the line may contain part of a secret argument.
+  ///
+  /// The host redacts only complete values.
   private func lastExit(with settings: K3sSettings) -> String {
     let keys = settings.keysWithSecrets.filter { K3sFlags[$0]?.secrecy != .always }
     guard keys.isEmpty else {

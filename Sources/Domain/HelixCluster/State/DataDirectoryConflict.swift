@@ -2,9 +2,9 @@ package import HelixModel
 package import HelixSpec
 
 extension K3sHostState {
-  /// Returns the refusal for a host whose data is not in the declared directory, or not where its settings point.
+  /// Returns an error if the inventory, the host's settings and the data on disk disagree about the data directory.
   ///
-  /// Such a host would be restarted without its data, or mistaken for an empty one.
+  /// Such a host would be restarted without its data, or mistaken for an empty host.
   package func dataDirectoryConflict(
     of member: K3sCluster.Member, _ role: K3sNodeRole, declared: K3sDataDirectory,
     _ found: DeclaredDirectory?
@@ -40,7 +40,7 @@ extension K3sHostState {
         reason: "k3s would start without its data", remedy: dataDirectoryRemedy(member),
         at: member.place)
     }
-    // Without the entry, k3s would start with an empty directory after a reboot.
+    // Suggest an fstab entry, because k3s would otherwise start with an empty directory after a reboot.
     let standard = K3sDataDirectory.standard.path
     let fstab = "\(dataDirectory.path.replacing(" ", with: #"\040"#)) \(standard) none bind 0 0"
     return Diagnostic(

@@ -13,7 +13,7 @@ extension EffectiveSettings {
       try facts.read(InstalledUnit.fact(node.role), on: node.host), node.role)
   }
 
-  /// Returns why a known flag has no effect on this node; nil if it has one.
+  /// Returns the reason k3s ignores a flag on this node, or nil if the flag applies or is unknown.
   package func reasonIgnored(_ key: String) -> String? {
     guard let flag = K3sFlags[key] else { return nil }
     guard flag.applies(to: role) else { return "it is a server-only flag" }
@@ -21,12 +21,14 @@ extension EffectiveSettings {
     return isUnused ? "it applies only to an external datastore" : nil
   }
 
-  /// Returns the keys that a running member does not read again, or whose change is refused by another check.
+  /// Returns the keys to exclude when comparing settings.
+  ///
+  /// Either k3s no longer reads these keys after joining, or a separate check refuses changes to them.
   package func uncomparedKeys(for wanted: K3sSettings) -> Set<String> {
     let keys = Self.joinKeys.union(["config", "data-dir", "node-label", "node-name", "node-taint"])
-      // `init` replaces `with-node-id` with the node's full name, and omits flags that have no effect.
+      // Also exclude keys that `init` drops: ineffective flags, and `with-node-id` (replaced by the full node name).
       .union(["with-node-id"] + K3sFlags.all.map(\.name).filter { reasonIgnored($0) != nil })
-    // `ImmutableKeys` compares the declared secret with the token that the server has read from the file.
+    // Exclude the agent token if a declared secret replaces its file. `ImmutableKeys` compares the two tokens.
     let replacesFile = wanted["agent-token"] != nil && all["agent-token-file"] != nil
     return replacesFile ? keys.union(["agent-token", "agent-token-file"]) : keys
   }
@@ -40,7 +42,8 @@ extension EffectiveSettings {
     var changed: [String] = []
     let keys = Set(before.values.keys).union(after.values.keys)
     for key in keys.subtracting(uncomparedKeys(for: wanted)).sorted() {
-      // `init` does not import unknown keys, which a server skips, and earlier versions did not import hidden ones.
+      // Skip undeclared keys that `init` may have omitted: unknown keys, which servers ignore, and hidden flags,
+      // which earlier versions did not import.
       let isTooNew =
         K3sFlags.firstRelease(with: key, after: version, onAgents: role == .agent) != nil
       if wanted[key] == nil, K3sFlags[key]?.isHidden != false || isTooNew { continue }
@@ -52,11 +55,11 @@ extension EffectiveSettings {
     return changed
   }
 
-  /// Returns the refusal for a change of config.yaml that config.yaml.d would override.
+  /// Returns an error if a file in config.yaml.d would override a change to config.yaml.
   package func dropInOverrideRefusal(
     to wanted: K3sSettings, on node: K3sNode, _ fingerprints: any Fingerprinter
   ) throws(Diagnostic) -> Diagnostic? {
-    // Labels and taints are applied through the API, and a member ignores `cluster-init` and `server`.
+    // Skip labels and taints, which are applied through the API, and join settings, which existing members ignore.
     let ignored: Set<String> = ["cluster-init", "node-label", "node-taint", "server", "token-file"]
     for key in wanted.without(ignored).values.keys.sorted() {
       guard let path = dropIn(replacing: key) else { continue }

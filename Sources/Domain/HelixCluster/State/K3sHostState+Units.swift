@@ -2,7 +2,7 @@ import HelixModel
 import HelixSpec
 
 extension K3sHostState {
-  /// Returns the refusal for a host with two k3s services, or a server in a unit with another name.
+  /// Returns an error if a host has two k3s services, or runs its server under a non-standard unit name.
   func unsupportedUnit(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
     let name = unit(role).name
     if let second = duplicateServices.first {

@@ -1,6 +1,6 @@
 package import HelixModel
 
-/// The resource types of the k3s role on which resources of other modules depend.
+/// The k3s resource type names that other modules use to declare dependencies.
 package enum K3sResourceType {
   package static let service: String = "k3s-service"
   package static let uncordon: String = "k3s-uncordon"

@@ -3,9 +3,9 @@ import HelixPlan
 import HelixSpec
 
 extension K3sCluster {
-  /// Returns the inventory hosts whose registered node name differs from the declared one, keyed by registered name.
+  /// Returns the inventory hosts registered under an unexpected node name, keyed by the registered name.
   ///
-  /// It uses whichever facts the run has read, because most runs do not query every host.
+  /// Only facts that were already gathered are used, because most runs do not query every host.
   func misnamedNodes(among nodes: [String: LiveNode], _ observation: Observation) -> [String:
     Member]
   {
@@ -17,7 +17,7 @@ extension K3sCluster {
     let undeclared = nodes.filter { !declared.contains($0.key) && $0.value.pool == nil }
     guard !undeclared.isEmpty else { return [:] }
     var misnamed: [String: Member] = [:]
-    // Skip hosts that have a correctly named node or no k3s data: any other node of such a host is stale.
+    // Skip hosts that have a correctly named node or no k3s data. Any other node matching them is stale, not misnamed.
     for member in hosts where nodes[member.nodeName] == nil {
       let state = observation.value(of: K3sHostState.fact, on: member.host)
       if let state, state.agentCA == nil, state.serverCA == nil { continue }
@@ -33,7 +33,7 @@ extension K3sCluster {
     return misnamed
   }
 
-  /// Returns the error for a host whose node has another name than the inventory declares.
+  /// Returns the error for a host whose registered node name differs from its name in the inventory.
   package func nameMismatch(of member: Member, registeredAs node: String) -> Diagnostic {
     Diagnostic(
       "\(member.host) is already registered as node \"\(node)\" in cluster \(name)",
@@ -44,7 +44,9 @@ extension K3sCluster {
 }
 
 extension ClusterState {
-  /// Returns the error for a host that is registered under another name, given that name or the declared one.
+  /// Returns an error if a node's registered and declared names differ.
+  ///
+  /// `name` may be either of the two names.
   package func nameMismatch(_ name: String) -> Diagnostic? {
     misnamedNodes.filter { $0.key == name || $0.value.nodeName == name }.min { $0.key < $1.key }
       .map { cluster.nameMismatch(of: $0.value, registeredAs: $0.key) }

@@ -2,7 +2,9 @@ package import HelixModel
 package import HelixSpec
 
 extension K3sHostState {
-  /// Returns the problem of a `node-ip` that is on no interface of the host; a warning unless it is the primary address.
+  /// Returns a diagnostic if a `node-ip` address is not assigned to any of the host's interfaces.
+  ///
+  /// A missing primary address is an error. Any other missing address is a warning.
   package func missingNodeIP(
     of member: K3sCluster.Member, _ role: K3sNodeRole, _ machine: MachineFacts
   ) -> Diagnostic? {
@@ -10,7 +12,7 @@ extension K3sHostState {
     guard !hostAddresses.isEmpty, let setting = settings[role, "node-ip"] else { return nil }
     let configured = K3sConfigValue.text(setting.value).items
     let missing = configured.first { text in
-      // The host reports no loopback address, and an unspecified address only selects an IP family.
+      // Skip loopback addresses, which the host does not report, and 0.0.0.0 and ::, which only select an IP family.
       guard !isLoopback(text), let bytes = IPAddress(text)?.bytes else { return false }
       return bytes.contains { $0 != 0 } && !hostAddresses.contains(bytes)
     }

@@ -2,20 +2,20 @@ package import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A node's relation to its cluster.
+/// A node's cluster membership status.
 package enum NodeMembership: Sendable, Hashable {
-  /// The one server that initialises a new cluster.
+  /// The node is the first server, and initialises a new cluster.
   case initialise
-  /// Not in the cluster yet.
+  /// The node still has to join the cluster.
   case join(JoinPoint)
-  /// Already a member, according to the data on its disk.
+  /// The node is already a member, according to the data on its disk.
   case member(JoinConfig)
 
   /// The join setting in the config file: `cluster-init` or `server`.
   package enum JoinConfig: Sendable, Hashable {
     case clusterInit
     case server(url: String)
-    /// Neither setting, for a server whose datastore has no peers.
+    /// No join setting, used by a server whose datastore has no peers.
     case standalone
   }
 
@@ -29,7 +29,7 @@ package enum NodeMembership: Sendable, Hashable {
 
   package var isMember: Bool { if case .member = self { true } else { false } }
 
-  /// The join point of a new node, whose identity goes into the token file.
+  /// The server through which a new node joins, including the CA hash for the node's token file.
   package var joinPoint: JoinPoint? { if case .join(let point) = self { point } else { nil } }
 }
 
@@ -49,18 +49,19 @@ package struct JoinPoint: Sendable, Hashable {
 }
 
 extension ClusterState {
-  /// Returns whether a server that has lost only its etcd data, as after a restore, rejoins with its existing Node.
+  /// Returns whether a server can rejoin with its existing Node object after losing only its etcd data.
   ///
-  /// Its pods are still running. Kubernetes force-deletes the pods of a Node that is missing for 40 s
-  /// (pkg/controller/podgc), and allocates a pod network again for a new one. k3s's own restore keeps the Nodes too.
+  /// This happens after a restore, while the server's pods keep running. If the Node were deleted, Kubernetes would
+  /// force-delete its pods after 40 s (pkg/controller/podgc) and allocate a new pod network. The native k3s restore
+  /// also keeps Node objects.
   package func keepsNode(of node: K3sNode, _ state: K3sHostState, _ machine: MachineFacts) -> Bool {
     guard node.role == .server, state.serverCA.map(isClusterCA) == true, !machine.machineID.isEmpty,
       let live = nodes[node.name], live.machineID == machine.machineID,
-      // With an old address on its Node, k3s can exit in its network policy controller (k3s-io/k3s#12844).
+      // Require current addresses. A stale Node address can crash the network policy controller (k3s-io/k3s#12844).
       machine.addresses.isEmpty || live.addresses.allSatisfy(machine.addresses.contains),
       let members = tracker.votes.members
     else { return false }
-    // Only the deletion of the Node removes a learner, or a member that is not named after it.
+    // A learner, or an etcd member whose name matches no Node, can only be removed by deleting the Node.
     return members.isSubset(of: nodes.keys) && !tracker.votes.learners.contains(node.name)
   }
 }

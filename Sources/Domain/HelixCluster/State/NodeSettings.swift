@@ -2,7 +2,7 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The settings of a node's config: those of the inventory, and those that helix-infra adds.
+/// Builds a node's config from the inventory's settings and the settings added by helix-infra.
 package struct NodeSettings {
   private let node: K3sNode
   private let joinConfig: NodeMembership.JoinConfig
@@ -13,7 +13,7 @@ package struct NodeSettings {
   private let clusterState: ClusterState
   /// The host's own addresses; empty if it could not report them.
   private let addresses: [String]
-  /// Whether helix-infra installed the node, and its config file has been deleted since.
+  /// Whether the config file was deleted after helix-infra installed the node.
   private let isConfigMissing: Bool
 
   package static func facts(of node: K3sNode) -> [FactQuery] {
@@ -57,7 +57,9 @@ package struct NodeSettings {
 // MARK: - Modes
 
 extension NodeSettings {
-  /// The keys that are declared in octal but installed in decimal, as earlier versions wrote values from variables.
+  /// The keys whose file modes are declared in octal but installed in decimal.
+  ///
+  /// Earlier versions converted modes to decimal if they came from variables.
   private var keysWithDecimalModes: [String] {
     declared.values.compactMap { key, value in
       let decimal = value.texts.map { text in
@@ -89,7 +91,7 @@ extension NodeSettings {
 // MARK: - node-ip
 
 extension NodeSettings {
-  /// The address that a registered node already uses; for a new node, the inventory's.
+  /// Returns the `node-ip` to configure: a registered node's current address, or a new node's inventory address.
   private func nodeIP(_ corrections: Corrections) -> K3sConfigValue? {
     let automatic = automaticAddress.map(K3sConfigValue.text)
     let hasRegistered =
@@ -102,21 +104,22 @@ extension NodeSettings {
       if isOnHost { return current }
       return automatic ?? (state.datastore == .sqlite && corrections == .written ? nil : current)
     }
-    // Only etcd needs a fixed address. Without one, k3s follows the host to a new address.
+    // Leave `node-ip` unset with SQLite, so that k3s adapts to address changes. Only etcd needs a fixed address.
     if state.datastore == .sqlite, !isConfigMissing { return nil }
     let live = clusterState.nodes[node.name]?.addresses ?? []
     if isConfigMissing { return live.isEmpty ? automatic : .text(live.joined(separator: ",")) }
-    // k3s has chosen the address, and chooses the same again.
+    // Pin the address only if k3s already uses it. With `node-ip` unset, k3s detects the same address as before.
     return corrections == .written && live == automatic?.items ? automatic : nil
   }
 
-  /// The inventory's address, if it is an IP address of the host itself (behind NAT it is not) and k3s
-  /// can use it.
+  /// The inventory address to use as the default `node-ip`, or nil if k3s cannot use it.
+  ///
+  /// The address must be assigned to the host itself, which excludes NAT addresses.
   private var automaticAddress: String? {
     let address = node.member.address
     guard isIPAddress(address), !isLoopback(address),
       addresses.isEmpty || addresses.contains(address),
-      // k3s takes the interface's address only without node-ip (pkg/cli/agent/agent.go).
+      // Setting `node-ip` would stop k3s from using the address of `flannel-iface` (pkg/cli/agent/agent.go).
       declared["flannel-iface"] == nil,
       state.settings.outsideConfig(node.role, "flannel-iface") == nil
     else { return nil }
@@ -130,9 +133,10 @@ extension NodeSettings {
       && state.settings.outsideConfig(node.role, "node-ip") == nil
   }
 
-  /// k3s exits unless `node-ip` has every IP family of `cluster-cidr` (pkg/agent/run.go).
+  /// Returns whether an address has the same IP family as every network in `cluster-cidr`.
   ///
-  /// Without `node-ip` it finds an address of each family (pkg/util/net.go, `GetHostnameAndIPs`).
+  /// k3s exits if `node-ip` lacks an IP family used by `cluster-cidr` (pkg/agent/run.go). If `node-ip` is unset, k3s
+  /// detects an address for each family (pkg/util/net.go, `GetHostnameAndIPs`).
   private func matchesPodIPFamily(_ address: String) -> Bool {
     let onServers = node.cluster.servers.lazy.compactMap { [clusterState] server in
       clusterState.states[server.host]?.settings.outsideConfig(.server, "cluster-cidr")
@@ -146,10 +150,10 @@ extension NodeSettings {
 // MARK: - tls-san
 
 extension NodeSettings {
-  /// The declared names, the endpoint, and the address at which peers and the kubeconfig reach the server.
+  /// Returns the `tls-san` value: the declared names, the endpoint and the server's inventory address.
   ///
-  /// Other than these, k3s only certifies the names and addresses of its servers' nodes
-  /// (pkg/cluster/address_controller.go, `filterCN`).
+  /// Peers and the kubeconfig connect to the inventory address. By default, k3s adds only the servers' node names and
+  /// node addresses to its certificate (pkg/cluster/address_controller.go, `filterCN`).
   private func certificateNames(
     _ settings: K3sSettings, _ corrections: Corrections
   ) -> K3sConfigValue? {
@@ -173,7 +177,9 @@ extension NodeSettings {
 }
 
 extension K3sNode {
-  /// A server's inventory address, unless k3s always certifies it or it is only an alias for SSH.
+  /// The server's inventory address to add to `tls-san`.
+  ///
+  /// Nil if the certificate always includes the address, or if the address is only an SSH alias.
   package var tlsSANAddress: String? {
     let address = member.address.lowercased()
     guard role == .server, address != name, !isLoopback(address),
@@ -187,10 +193,10 @@ package func isLoopback(_ address: String) -> Bool {
   address.hasPrefix("127.") || address == "::1" || address == "localhost"
 }
 
-/// Whether a comparison includes corrections: values that helix-infra derives, and files that an adopted node lacks.
+/// Whether non-urgent corrections to a node are written now or postponed.
 ///
-/// Neither adoption nor a new version of helix-infra may restart a cluster, so corrections are postponed until k3s
-/// restarts for another reason.
+/// Corrections are values derived by helix-infra and files missing from an adopted node. They are postponed until k3s
+/// restarts for another reason, because adopting a cluster or upgrading helix-infra must not cause a restart.
 package enum Corrections {
   case written, postponed
 }

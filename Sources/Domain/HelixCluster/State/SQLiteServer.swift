@@ -8,7 +8,7 @@ package struct SQLiteServer: Sendable {
 
   /// The file name suffix of a SQLite snapshot.
   package static let snapshotSuffix = ".sqlite.tar"
-  /// The page that describes SQLite snapshots and the migration to etcd.
+  /// The documentation page for SQLite snapshots and the migration to etcd.
   package static let guide = "docs/guides/sqlite.md"
 }
 
@@ -22,7 +22,7 @@ extension ClusterState {
       isRunning: states[server.host]?.unit(.server).isRunning == true)
   }
 
-  /// Whether the cluster's datastore is SQLite, so that no rule of etcd applies.
+  /// Whether the cluster uses SQLite instead of etcd, in which case the etcd checks do not apply.
   package var usesSQLite: Bool {
     serversWithData.contains { states[$0.host]?.datastore == .sqlite }
   }

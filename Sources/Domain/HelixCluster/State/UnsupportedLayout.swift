@@ -14,7 +14,7 @@ extension HostSettings {
 }
 
 extension K3sHostState {
-  /// The refusal for a host with a layout that helix-infra does not support.
+  /// Returns an error if helix-infra does not support the way k3s is installed on the host.
   package func unsupportedLayout(of member: K3sCluster.Member, _ role: K3sNodeRole) -> Diagnostic? {
     if let diagnostic = unsupportedUnit(of: member, role) { return diagnostic }
     guard let (key, setting) = settings.unsupported(role).first else { return nil }
@@ -40,7 +40,9 @@ extension K3sHostState {
 }
 
 extension ClusterState {
-  /// The refusal for the first server with an unsupported layout, whose data and etcd vote are unknown.
+  /// The error for the first server with an unsupported layout.
+  ///
+  /// The data and etcd membership of such a server cannot be determined.
   package var unsupportedLayout: Diagnostic? {
     for server in cluster.servers {
       if let state = states[server.host], let refusal = hostLayoutRefusal(server, .server, state) {
@@ -50,7 +52,7 @@ extension ClusterState {
     return nil
   }
 
-  /// The refusal for a host with an unsupported layout or an unexpected data directory, regardless of the other hosts.
+  /// Checks a single host, and returns an error if it has an unsupported layout or an unexpected data directory.
   package func hostLayoutRefusal(
     _ member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
   ) -> Diagnostic? {
@@ -60,7 +62,7 @@ extension ClusterState {
         declaredDirectories[member.host])
   }
 
-  /// The refusal for a node that has an unsupported layout itself, or whose cluster has such a server.
+  /// Returns an error if the node or any server in its cluster has an unsupported layout.
   package func unsupportedLayout(
     for member: K3sCluster.Member, _ role: K3sNodeRole, _ state: K3sHostState
   ) -> Diagnostic? {

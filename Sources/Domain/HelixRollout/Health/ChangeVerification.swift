@@ -3,12 +3,12 @@ import HelixKubernetes
 package import HelixModel
 package import HelixPlan
 
-/// The comparison of a node's workloads with their state before a change, and the watch of a canary.
+/// Verifies a change by comparing a node's workloads with a baseline, and by monitoring the canary.
 ///
-/// Scripts/verify-change.sh implements both; docs/decisions/0020 has the reasons for its rules.
+/// See Scripts/verify-change.sh for the implementation and docs/decisions/0020 for the rationale.
 package struct ChangeVerification {
   let node: K3sNode
-  /// Seconds for which a canary must stay healthy; 0 on other nodes.
+  /// The time in seconds that the canary must stay healthy; 0 if the node is not the canary.
   let watch: Int
 
   package init(node: K3sNode, watch: Int) {
@@ -32,7 +32,9 @@ package struct ChangeVerification {
       using: [Self.workloads, checks.library])
   }
 
-  /// The timeout in seconds for both shell functions, including the lease and pod waits (twice with user checks).
+  /// The timeout in seconds for the shell functions in `library`.
+  ///
+  /// It includes waiting for the node lease and the pods. With user-defined checks, these waits run twice.
   package var timeout: Int { watch + 900 + (checks.isEmpty ? 0 : checks.timeout + 400) }
 
   /// Returns the instructions that run before and after the OS update of a canary.

@@ -4,18 +4,20 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The health checks that a node must pass before the next one is changed.
+/// The health checks that a node must pass before the rollout moves to the next node.
 ///
-/// The checks are in Scripts/node-health.sh. restart-k3s.sh also runs them, to decide on a rollback.
+/// The checks are defined in Scripts/node-health.sh. The restart script also uses them to decide whether to roll back.
 package struct HealthGate: Sendable {
   let node: K3sNode
-  /// The version that the node must report; nil if any is accepted.
+  /// The version that the node must report, or nil to accept any version.
   var release: K3sVersion?
   private let service: String
-  /// Whether the node is a server with SQLite, to which no check of etcd applies.
+  /// Whether the node is a SQLite server, in which case the etcd checks are skipped.
   private let usesSQLite: Bool
 
-  /// Creates the checks; `service` is the name of the unit, which for an agent may not be the default.
+  /// Creates the health checks for a node.
+  ///
+  /// Pass `service` if an agent's systemd unit has a custom name.
   package init(
     node: K3sNode, release: K3sVersion? = nil, service: String? = nil, usesSQLite: Bool = false
   ) {
@@ -34,7 +36,7 @@ package struct HealthGate: Sendable {
     wait("\(service) is running on \(node.host)", calling: ["helix_service_is_active", unit])
   }
 
-  /// The checks that run on the node itself, in the order in which they pass.
+  /// The checks that run on the node itself, in startup order.
   package var localChecks: [Wait] {
     switch role {
     case .server: [serviceRunning, apiReady] + (usesSQLite ? [] : [etcdIsHealthy]) + [serverReady]
@@ -42,7 +44,7 @@ package struct HealthGate: Sendable {
     }
   }
 
-  /// Returns a wait whose script ends with a call to a function of node-health.sh.
+  /// Returns a `Wait` that polls a function from node-health.sh.
   private func wait(
     _ condition: String, calling call: [String], using libraries: [ScriptLibrary] = []
   ) -> Wait {
@@ -66,8 +68,8 @@ extension ScriptLibrary {
 extension HealthGate {
   /// Returns the check that previously ready nodes are still ready; a failure stops the rollout.
   ///
-  /// A server checks only the nodes that already have the change. A failure of a node that the rollout has not reached
-  /// is no evidence against the change, and the quorum is checked separately.
+  /// After a server changes, only the servers earlier in the rollout are checked. Failures on unchanged nodes do not
+  /// indicate a bad change, and quorum is checked separately.
   package func otherNodesReady(_ clusterState: ClusterState) -> Wait {
     let earlier = Set(clusterState.servers(before: node).map(node.cluster.nodeName(of:)))
     let watched = clusterState.nodes.filter { name, live in
@@ -92,7 +94,7 @@ extension HealthGate {
     wait("the API on \(node.host) is ready", calling: ["helix_api_is_ready"])
   }
 
-  /// The check that etcd is healthy, which a server with SQLite always passes.
+  /// The etcd health check, which always passes on a SQLite server.
   package var etcdIsHealthy: Wait {
     wait(
       "etcd on \(node.host) is healthy", calling: ["helix_datastore_is_healthy"],
@@ -118,12 +120,12 @@ extension HealthGate {
     [node.name, node.cluster.providesNetwork.scriptText, release?.description ?? ""]
   }
 
-  /// The check on a server that the node is ready; an agent has no admin kubeconfig.
+  /// The node readiness check, which must run on a server because agents have no admin kubeconfig.
   package var nodeReady: Wait {
     var ready = wait(
       "\(node.name) is \(readyDescription)\(versionSuffix)",
       calling: ["helix_node_is_ready"] + readinessArguments, using: [.kubectl])
-    // The diagnosis would read the journal of the server, not that of the node.
+    // Disable the diagnosis, because it would read the server's journal instead of the node's journal.
     ready.diagnosis = nil
     return ready
   }
@@ -138,7 +140,9 @@ extension HealthGate {
 }
 
 extension CrashLoop {
-  /// Returns the wait for the end of a crash loop, in which health checks may pass between two exits.
+  /// Returns a `Wait` that succeeds once the service has stopped crash-looping.
+  ///
+  /// The regular health checks are not enough, because they may pass between two crashes.
   package static func recovery(of service: String, on host: HostName) -> Wait {
     Wait(
       "\(service) on \(host) has recovered from its crash loop",

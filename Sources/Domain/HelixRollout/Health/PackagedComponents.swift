@@ -5,7 +5,8 @@ package import HelixPlan
 
 /// The check that CoreDNS and the other packaged components are available again after a server's upgrade.
 ///
-/// Both upgrade strategies use it. Scripts/packaged-components.sh implements it; docs/decisions/0025 has the reasons.
+/// Both upgrade strategies use this check. See Scripts/packaged-components.sh for the implementation and
+/// docs/decisions/0025 for the rationale.
 package struct PackagedComponents {
   let server: HostName
 
@@ -18,7 +19,9 @@ package struct PackagedComponents {
         "record the available packaged components", script: Self.script("record"), timeout: 600))
   }
 
-  /// Returns the step that waits for the recorded components; it must follow the uncordon.
+  /// Returns the step that waits until the recorded components are available again.
+  ///
+  /// The step must run after the node is uncordoned.
   package func check(_ id: StepID) -> Step {
     let script = BackgroundScript(
       "check the packaged components", script: Self.script("check"), timeout: 900,

@@ -17,9 +17,9 @@ package struct RolloutChecks: Sendable {
       arguments: commands.flatMap { ["\($0.timeout)", $0.script] })
   }
 
-  /// The maximum time in seconds that the baseline and the last poll add to a script.
+  /// The extra time in seconds needed to run the checks for the baseline and the final poll.
   ///
-  /// Each check runs up to four times, with 3 seconds to stop it each time and two pauses of 5 seconds.
+  /// Each check runs up to four times. The total allows 3 seconds to kill each run, plus two 5-second pauses.
   var timeout: Int { commands.map { 4 * ($0.timeout + 3) + 10 }.reduce(0, +) }
 
   /// The lines that show the checks in the plan.
@@ -34,7 +34,7 @@ package struct RolloutChecks: Sendable {
 }
 
 extension RolloutChecks {
-  /// Selects the checks of a node; they run only while a canary is watched.
+  /// Selects the checks that apply to a node, or no checks if the node has no canary period.
   package init(on node: K3sNode, watch: Int) {
     let commands = node.cluster.rollout.checks.filter { $0.appliesTo(node.host) }
     self.init(nodeName: node.name, commands: watch > 0 ? commands : [])

@@ -3,20 +3,20 @@ import HelixKubernetes
 package import HelixModel
 package import HelixPlan
 
-/// The `ChangeVerification` of a node that system-upgrade-controller upgrades, using Scripts/verify-upgrade.sh.
+/// Runs `ChangeVerification` on a node upgraded by system-upgrade-controller, using Scripts/verify-upgrade.sh.
 package struct UpgradeVerification {
   package enum Action: String {
     case record
     /// Records the baseline of a node whose upgrade may have begun.
     case resume
     case verify
-    /// Verifies a node that an earlier run has upgraded.
+    /// Verifies a node upgraded by an earlier run.
     case repeatCheck = "repeat"
   }
 
   private let node: K3sNode
   private let version: K3sVersion?
-  /// Seconds for which a canary must stay healthy; 0 on other nodes.
+  /// The time in seconds that the canary must stay healthy; 0 if the node is not the canary.
   package let watch: Int
 
   /// Creates the verification of a node that now runs `version`.
@@ -26,7 +26,7 @@ package struct UpgradeVerification {
     self.watch = watch
   }
 
-  /// The node's version before an upgrade that has not been verified; nil if there is no such upgrade.
+  /// The fact that reads a node's previous version if its last upgrade is still unverified, and is nil otherwise.
   package static let fact = Fact<String?>(
     "k3s-unverified-upgrade",
     command: "[ ! -s \(pendingFile) ] || sed 's/^/from /' \(pendingFile)",

@@ -28,7 +28,7 @@ extension [HookCommand] {
     map { FieldChange("run \($0.locationText(nil))", after: $0.title) }
   }
 
-  /// Returns steps that run the commands in sequence, in the local working directory or on the node.
+  /// Returns steps that run the commands in sequence, either locally in the working directory or on the node.
   package func steps(
     of address: ResourceAddress, on node: K3sNode? = nil, in cluster: K3sCluster,
     after first: [StepID]
@@ -40,7 +40,7 @@ extension [HookCommand] {
       var lines = node.map { ["export HELIX_NODE=\(shellQuoted($0.name))"] } ?? []
       let step: Step
       if command.place == .node, let node {
-        // A background script completes even if the connection is lost.
+        // Run the command in the background, so that it completes even if the connection is lost.
         let script = (lines + [command.invocation]).joined(separator: "\n")
         step = Step(
           id, title: title, on: node.host, after: after,
@@ -62,7 +62,7 @@ extension [HookCommand] {
 extension K3sCluster {
   /// The script lines that point kubectl and similar tools at this cluster.
   ///
-  /// The first file that sets `current-context` wins, which overrides the operator's choice in a merged file:
+  /// With a merged kubeconfig, a temporary file overrides the user's `current-context`, because the first file wins:
   /// https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig/.
   fileprivate var kubeconfigExport: [String] {
     guard let kubeconfig else { return [] }

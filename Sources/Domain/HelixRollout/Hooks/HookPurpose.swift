@@ -1,7 +1,7 @@
 package import HelixModel
 import HelixPlan
 
-/// The type of the change that a node's hooks surround, as `HookAnnotation.node` records it.
+/// The type of change that triggers a node's hooks, stored in `HookAnnotation.node`.
 package enum HookPurpose: String, Sendable {
   case restart, update
 

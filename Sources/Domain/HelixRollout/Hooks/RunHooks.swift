@@ -4,7 +4,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The hook before the first node of a run is changed.
+/// The hook that runs once, before any node is changed.
 package struct BeforeAllHook: Resource {
   package static let address = ResourceAddress(.cluster, kind: HookStep.Phase.beforeAll.rawValue)
   fileprivate static let markStepID = HookStep.mark(of: address)
@@ -33,11 +33,13 @@ package struct BeforeAllHook: Resource {
   package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
-/// The hook after the last node of a run, successful or not, once all nodes are in service.
+/// The hook that runs once at the end of a rollout, when all nodes are back in service.
+///
+/// It also runs if the rollout failed.
 package struct AfterAllHook: Resource {
   package static let address = ResourceAddress(.cluster, kind: HookStep.Phase.afterAll.rawValue)
   let cluster: K3sCluster
-  /// The resources of the rollout in this play.
+  /// The rollout resources in this play that must finish before the hook runs.
   let follows: [ResourceAddress]
 
   package var address: ResourceAddress { Self.address }
@@ -71,7 +73,7 @@ package struct AfterAllHook: Resource {
     return .change(change)
   }
 
-  /// Fails while a node between its hooks is not ready or still cordoned.
+  /// The check that every node with pending hooks is ready and uncordoned.
   static var allNodesInService: Wait {
     let row =
       #"{range .items[*]}{.metadata.annotations.\#(HookAnnotation.node.path)} "#
@@ -95,8 +97,9 @@ extension K3sCluster {
   /// The roles that change nodes in a rollout.
   private static let rolesWithRollout = [RoleSpec.k3s.name, RoleSpec.rolloutUpdate.name]
 
-  /// Returns the phases of a role, with the before-all hook if it is the first such role of the run and
-  /// the after-all hook if it is the last.
+  /// Returns a role's resources together with the before-all and after-all hooks.
+  ///
+  /// The run's first rollout role gets the before-all hook, and its last rollout role gets the after-all hook.
   package func withRunHooks(of call: RoleCall, around phases: [[any Resource]]) -> [any Resource] {
     let resources = phases.flatMap(\.self)
     guard rollout.hasCommands else { return resources }

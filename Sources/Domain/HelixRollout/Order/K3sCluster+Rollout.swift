@@ -8,7 +8,7 @@ extension K3sCluster {
     upgrade.flatMap { $0.strategy == .ssh ? $0.plan(for: role) : nil }
   }
 
-  /// Returns the number of agents that restart at once, given the version that they run.
+  /// Returns how many agents may restart at once, based on their current version.
   func agentConcurrency(from running: K3sVersion?) -> Int {
     upgrade?.agents.concurrency ?? Self.defaultAgentConcurrency(from: running, to: version.value)
   }

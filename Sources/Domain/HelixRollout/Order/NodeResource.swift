@@ -5,7 +5,7 @@ import HelixSpec
 
 /// A resource that belongs to one node of the cluster.
 package protocol NodeResource: Resource {
-  /// The name of the resource type in addresses.
+  /// The resource type name used in resource addresses.
   static var kind: String { get }
   var node: K3sNode { get }
   /// The facts that the resource reads in addition to the host state and the cluster state.
@@ -19,7 +19,9 @@ extension NodeResource {
 
   package var dependencies: [Dependency] { dependencies(on: []) }
 
-  /// Returns dependencies on the given resources, and selects the servers that roll out earlier.
+  /// Returns dependencies on the given resources.
+  ///
+  /// The result also makes `--target` include the servers earlier in the rollout.
   package func dependencies(on required: [ResourceAddress]) -> [Dependency] {
     let servers = node.cluster.managedServers.prefix { $0.host != node.host }
     return Dependency.on(required)
@@ -35,12 +37,14 @@ extension NodeResource {
     try ClusterState.read(node.cluster, &facts).quorum
   }
 
-  /// Refuses an unreachable server, which may hold the cluster's data, and defers an unreachable agent.
+  /// Refuses the change if a server is unreachable, because the server may hold the cluster's data.
+  ///
+  /// A change to an unreachable agent is only deferred.
   package func outcome(
     whenUnreachable failure: Diagnostic, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
     guard node.role == .server else { return .deferred(failure) }
-    // Only a running cluster can remove a lost server.
+    // Suggest removing a lost server only if the cluster is running, because removal is impossible otherwise.
     guard !failure.isAccessDenied, let state = try? ClusterState.read(node.cluster, &facts),
       case .running = state.status
     else { return .refused(failure) }
@@ -49,7 +53,7 @@ extension NodeResource {
 }
 
 extension NodeResource {
-  /// Returns the server that runs kubectl for the node: another one if possible.
+  /// Returns the server on which to run kubectl, preferring a server other than the node itself.
   package func kubectlHost(_ clusterState: ClusterState) -> HostName? {
     clusterState.apiServer(for: node)?.host ?? clusterState.runningServers.first?.host
   }

@@ -17,11 +17,11 @@ extension ResourceChange {
   }
 }
 
-/// The rollout order, which preserves etcd's quorum and changes no agent before the servers.
+/// The rollout order, which preserves etcd quorum and changes servers before agents.
 extension ClusterState {
   /// Returns the position of a running node in the rollout: servers one at a time, then agents in batches.
   ///
-  /// An unreachable server is refused anyway, and agents continue without it.
+  /// Agents do not wait for an unreachable server, because changes to that server are refused anyway.
   package func rolloutDependencies(of node: K3sNode, atOnce: Int? = nil) -> RolloutDependencies {
     guard node.role == .agent else {
       let index = servers(before: node).count
@@ -34,7 +34,7 @@ extension ClusterState {
     }
     let agents = cluster.agents
     let isHealthy = isReady(node.member)
-    // Nodes that an interrupted run left unfinished come first.
+    // Order the agents: unfinished agents from an interrupted run, then healthy agents, then unhealthy agents.
     let group = hasUnfinishedRollout(node.member) ? 0 : isHealthy ? 1 : 2
     let index = agents.firstIndex { $0.host == node.host } ?? 0
     return RolloutDependencies(
@@ -69,22 +69,22 @@ extension ClusterState {
       )
     case (.agent, _): return rolloutDependencies(of: node)
     case (.server, .join):
-      // Healthy members may restart before or after the join.
+      // Wait only for servers that are not running yet. Healthy members may restart before or after the join.
       let waits = servers(before: node).filter { isNew || !isRunning($0) }
         .flatMap { cluster.lastRolloutResources(of: $0, .server) }
-      // While no server responds, a joining server requires the earlier ones to succeed.
+      // If the cluster is not running, the earlier servers must start successfully before this server can join.
       return RolloutDependencies(
         dependencies: Dependency.on(waits, isRunning ? .succeededIfChanged : .succeeded),
         position: rolloutDependencies(of: node, atOnce: .max).position)
     case (.server, .member):
-      // Stopped members start in parallel: starting one only adds a vote, and none becomes healthy without quorum.
+      // Start stopped members in parallel. Starting cannot harm quorum, and no member is healthy until quorum returns.
       return rolloutDependencies(of: node, atOnce: isStopped(node.host) ? .max : nil)
     }
   }
 
-  /// Returns the position of an agent that starts k3s without having a Node; nil for other nodes.
+  /// Returns the rollout position of an agent that has no Node object yet, or nil for any other node.
   ///
-  /// It has no pods to disrupt, so it waits only for the canary. It comes last, so that no other agent waits for it.
+  /// A new agent has no pods to disrupt, so it waits only for the canary. It goes last to avoid delaying others.
   package func firstJoinPosition(of node: K3sNode) -> RolloutPosition? {
     guard node.role == .agent, isNew || isRunning, nodes[node.name] == nil else { return nil }
     var position = rolloutDependencies(of: node, atOnce: cluster.agents.count).position
@@ -92,8 +92,9 @@ extension ClusterState {
     return position
   }
 
-  /// Returns the dependencies of a step that runs on a server for a node: that server's restart, if it precedes the
-  /// node in the rollout.
+  /// Returns the resources to wait for before running a step on `server` on behalf of `node`.
+  ///
+  /// If the server is earlier in the rollout than the node, the step waits for the server's restart.
   package func restartDependencies(of server: K3sCluster.Member, before node: K3sNode)
     -> [ResourceAddress]
   {
@@ -101,22 +102,23 @@ extension ClusterState {
       ? cluster.lastRolloutResources(of: server.host, .server) : []
   }
 
-  /// Returns servers in the order of the rollout.
+  /// Returns the servers in rollout order, with ties in inventory order.
   ///
-  /// Unhealthy servers come first, since repairing them costs no vote and allows the others to restart: first those
-  /// whose etcd does not vote, then those whose etcd still votes. Servers that an interrupted run left unfinished are
-  /// next, and etcd's leader is last, so that leadership moves once. Ties are in inventory order.
+  /// 1. Unhealthy servers, non-voting members first. Repairing them does not risk quorum and unblocks other restarts.
+  /// 2. Servers left unfinished by an interrupted run.
+  /// 3. Healthy servers.
+  /// 4. The etcd leader, so that leadership moves only once.
   package func inRolloutOrder(_ servers: [K3sCluster.Member]) -> [K3sCluster.Member] {
     guard isRunning else { return servers }
     return Health.allCases.flatMap { health in servers.filter { self.health($0) == health } }
   }
 
-  /// Returns the servers that this plan may change and that precede a node in the rollout.
+  /// Returns the managed servers that precede a node in the rollout.
   package func servers(before node: K3sNode) -> [HostName] {
     inRolloutOrder(cluster.managedServers).prefix { $0.host != node.host }.map(\.host)
   }
 
-  /// The health of a server in a running cluster, in the order of the rollout.
+  /// The health of a server in a running cluster, with cases declared in rollout order.
   private enum Health: CaseIterable {
     case notVoting, unhealthyVoter, rolloutUnfinished, healthy, leader
   }
@@ -146,7 +148,7 @@ extension ClusterState {
 // MARK: - Votes
 
 extension ClusterState {
-  /// Returns the number of voting members, and how many of them other than this node are healthy.
+  /// Returns the total number of voting members, and the number of healthy voting members excluding this node.
   package func voterCounts(around node: K3sNode) -> (voters: Int, wellOthers: Int) {
     let votes = tracker.votes
     return (votes.voters.count, votes.healthyVoters.subtracting([node.name]).count)
@@ -157,7 +159,7 @@ extension ClusterState {
     let restartsContainers = release.map { $0.from.restartsContainers(upgradingTo: $0.to) } ?? false
     let summary = "restarts k3s\(restartsContainers ? " and every container" : "") on \(node.host)"
     guard node.role == .server else { return summary }
-    // Servers that precede this one in the rollout have joined by the time it restarts.
+    // Count earlier servers in the rollout as voting members, because they will have joined before this restart.
     let joined = servers(before: node).filter { unreachableServers[$0] == nil }
     let current = tracker.votes.voters
     let voters = current.isEmpty ? 0 : Set(current + joined.map(cluster.nodeName(of:))).count

@@ -2,8 +2,9 @@ package import HelixCluster
 package import HelixModel
 package import HelixPlan
 
-/// A snapshot of the datastore before the first server changes its version: only a restore can roll back
-/// an upgrade.
+/// A datastore snapshot saved before the first server is upgraded.
+///
+/// Restoring a snapshot is the only way to roll back an upgrade.
 package struct ClusterSnapshot: Resource {
   package static let address = ResourceAddress(.cluster, kind: "snapshot")
   let cluster: K3sCluster
@@ -59,9 +60,10 @@ package struct ClusterSnapshot: Resource {
     return change(step, "\(name)-… on \(apiServer.host)")
   }
 
-  /// Returns the name of the snapshot for an upgrade to a version (nil for a channel); k3s appends the node and time.
+  /// Returns the snapshot name for an upgrade, to which k3s appends the node name and the time.
   ///
-  /// Once a server has run the version, a snapshot cannot roll it back, and its name must not suggest otherwise.
+  /// `release` is nil when following a release channel. If a server has already run the new version, the name starts
+  /// with `during` instead of `before`, because the snapshot can no longer roll back the upgrade.
   package static func name(for release: K3sVersion?, hasBegun: Bool) -> String {
     "\(hasBegun ? "during" : "before")-\(release?.imageTag ?? "upgrade")"
   }
@@ -69,9 +71,9 @@ package struct ClusterSnapshot: Resource {
   package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
-/// Defers the upgrade of a cluster in which no server responds; members start with their installed version.
+/// Defers the upgrade if no server responds, so that the nodes start with their installed version.
 ///
-/// It is a separate resource, because the dependents of a deferred resource would not be started.
+/// This is a separate resource because deferring `ClusterSnapshot` would also block the resources that start k3s.
 struct DeferredUpgrade: Resource {
   let cluster: K3sCluster
 

@@ -4,14 +4,14 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The steps that restart the containers of a node after a snapshot has replaced the datastore.
+/// The steps that restart a node's containers after a snapshot restore.
 ///
 /// See docs/decisions/0026.
 package struct ContainerRestart: Sendable {
   private let node: K3sNode
-  /// The time of the restore in seconds since 1970; nil if the step of `readRecord` provides it.
+  /// The restore time in seconds since 1970, or nil to read it during the apply with `readRecord`.
   private let time: Int?
-  /// Whether the step succeeds and leaves the restart pending if k3s on the node does not respond.
+  /// Whether to postpone the restart, instead of failing, if k3s on the node does not respond.
   private let mayDefer: Bool
 
   package init(on node: K3sNode, restoredAt time: Int? = nil, mayDefer: Bool = false) {
@@ -24,12 +24,14 @@ package struct ContainerRestart: Sendable {
   package static let reason = "programs that watch the API can miss changes after a restore"
 
   private static let record = LearnedName("restore time")
-  /// Seconds for one node; CloudNativePG's default grace period alone is half an hour.
+  /// The timeout per node, in seconds.
+  ///
+  /// It must allow for long grace periods, such as CloudNativePG's default of 30 minutes.
   private static let timeout = 3600
 
   /// Returns the step that reads the time of the last restore from a server.
   package static func readRecord(_ id: StepID, on server: HostName) -> Step {
-    // Learned values are redacted in all output, so this one must not be a bare number.
+    // Add a prefix to the time. Learned values are redacted in all output, and a bare number could match other text.
     let script = """
       \(ScriptLibrary.restoreRecord)
       restored=$(helix_read_time "$helix_restore_record") && echo "restored-at:$restored"
@@ -39,7 +41,7 @@ package struct ContainerRestart: Sendable {
       [.learn(record, script: script)])
   }
 
-  /// Returns the step that copies the record of the restore to the node and restarts its older containers.
+  /// Returns the step that records the restore time on the node and restarts containers started before that time.
   package func step(_ id: StepID) -> Step {
     var input: TemplateText = "\(learned: Self.record)\n"
     if let time { input = "restored-at:\(time)\n" }
@@ -78,7 +80,9 @@ package struct ContainerRestart: Sendable {
 }
 
 extension ClusterState {
-  /// The warning about running nodes without SSH access, such as pool machines; nil if there are none.
+  /// The warning that containers must be restarted manually on nodes without SSH access, such as pool machines.
+  ///
+  /// Nil if no such node is running.
   package var manualContainerRestart: Diagnostic? {
     let known = cluster.lost.names.union(cluster.members.map(\.nodeName))
     let names = nodes.filter { $0.value.isReporting && !known.contains($0.key) }.keys.sorted()

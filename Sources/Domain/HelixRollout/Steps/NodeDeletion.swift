@@ -2,7 +2,7 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The commands that delete a Node and its password; they run on a server.
+/// The commands, run on a server, that delete a Node object and its password Secret.
 package struct NodeDeletion {
   let name: String
 
@@ -10,7 +10,9 @@ package struct NodeDeletion {
     self.name = name
   }
 
-  /// Returns the deletion; k3s first removes the node's etcd member (pkg/etcd/member_controller.go).
+  /// Returns the instructions that delete the Node and wait until it is gone.
+  ///
+  /// k3s first removes the node's etcd member (pkg/etcd/member_controller.go).
   package func deletion(machineID: String) -> [Instruction] {
     [
       .run(script: delete(machineID)),
@@ -23,8 +25,9 @@ package struct NodeDeletion {
       + #" -o jsonpath='{.status.nodeInfo.machineID}'"#
   }
 
-  /// Returns a script that deletes only the observed Node: one that has joined since has another machine ID, or a
-  /// password that is in use.
+  /// Returns a script that deletes the Node and its password, unless the Node's machine ID has changed.
+  ///
+  /// The check protects a machine that joined under the same name after planning, and whose password is in use.
   private func delete(_ machineID: String) -> String {
     """
     set -e

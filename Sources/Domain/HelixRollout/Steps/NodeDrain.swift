@@ -6,15 +6,15 @@ package import HelixSpec
 
 /// Cordons and drains a node for maintenance, and uncordons it afterwards.
 ///
-/// The commands run on another server if there is one. An annotation records that helix-infra cordoned
-/// the node, so a node that a user cordoned stays cordoned.
+/// The commands run on another server if possible. helix-infra marks its own cordons with an annotation, so that it
+/// never removes a user's cordon.
 package struct NodeDrain: Sendable {
   let node: K3sNode
   /// The reason for the cordon, in one word: `upgrade`, `update`.
   package let purpose: String
-  /// The drain options; nil only cordons the node.
+  /// The drain options, or nil to cordon without draining.
   package let drain: UpgradeSpec.Drain?
-  /// The budgets that blocked the drain when it was planned, with their pods.
+  /// A description of the PodDisruptionBudgets and pods that blocked the drain at plan time.
   private var blockers: String?
 
   package init(node: K3sNode, purpose: String, drain: UpgradeSpec.Drain?) {
@@ -30,7 +30,9 @@ package struct NodeDrain: Sendable {
     cordonAndAwaitBudgets + (drain.map { [.launch(launch($0))] } ?? [])
   }
 
-  /// The instructions that cordon the node, and defer it if a budget continues to block its drain.
+  /// The instructions that cordon the node and wait for blocking PodDisruptionBudgets.
+  ///
+  /// If a budget still blocks the drain after the wait, the node is deferred.
   package var cordonAndAwaitBudgets: [Instruction] {
     guard let drain, let blockers else { return [cordon] }
     return [cordon, .launch(awaitBudgets(blockers, drain))]
@@ -45,8 +47,8 @@ package struct NodeDrain: Sendable {
 
   /// The instruction that uncordons the node before its health check, if no other node can run its pods.
   ///
-  /// Drained pods would stay pending, and so would CoreDNS, whose only pod an upgrade replaces (k3s
-  /// manifests/coredns.yaml). The condition is evaluated at run time, because the run cordons other nodes.
+  /// Evicted pods would otherwise stay pending. This includes CoreDNS, because an upgrade replaces its
+  /// only pod (k3s manifests/coredns.yaml). The condition is checked during the apply, which also cordons other nodes.
   package var uncordonIfOnlyNode: Instruction {
     .run(
       titled: "uncordon \(node.name), if it is the only schedulable node",
@@ -77,7 +79,7 @@ package struct NodeDrain: Sendable {
           false
         fi
         """,
-      // kubectl treats 0 as no limit, but every step needs one.
+      // Use 24 hours for kubectl's unlimited timeout (0), because every step needs a timeout.
       timeout: drain.timeout > 0 ? drain.timeout + 60 : 24 * 3600)
   }
 
@@ -96,20 +98,24 @@ package struct NodeDrain: Sendable {
 }
 
 extension UpgradeSpec.Drain {
-  /// Whether disruption budgets can block the drain; false with a pod selector, which is not evaluated.
+  /// Whether PodDisruptionBudgets are checked before the drain.
+  ///
+  /// False if eviction is disabled or a pod selector is set. helix-infra does not evaluate pod selectors.
   package var respectsBudgets: Bool { !disableEviction && podSelector == nil }
 
-  /// The seconds that an operator has to react to a cordon; kubectl treats 0 as no limit.
+  /// The time in seconds to wait for a Kubernetes operator to react to the cordon.
+  ///
+  /// A drain timeout of 0 means no limit, as in kubectl.
   fileprivate var budgetTimeout: Int { timeout > 0 ? min(timeout, 120) : 120 }
 }
 
 // MARK: - Disruption budgets
 
 extension NodeDrain {
-  /// Returns a drain that first waits for the budgets that block it now.
+  /// Returns a copy that waits for the currently blocking PodDisruptionBudgets before draining.
   ///
-  /// An operator may react to the cordon. CloudNativePG's budget never allows the eviction of a primary, but the
-  /// operator then promotes a replica on another node (cloudnative-pg internal/controller/replicas.go).
+  /// A Kubernetes operator may unblock the drain. For example, CloudNativePG never allows evicting a primary, but after
+  /// a cordon it promotes a replica on another node (cloudnative-pg internal/controller/replicas.go).
   package func awaiting(_ budgets: DisruptionBudgets?) -> NodeDrain {
     guard drain?.respectsBudgets == true, let found = budgets?.blockingBudgets(on: node.name),
       !found.isEmpty
@@ -120,7 +126,9 @@ extension NodeDrain {
     return copy
   }
 
-  /// Returns a drain that waits for the blocking budgets on a server, which are read only if the drain respects them.
+  /// Reads the PodDisruptionBudgets from a server, and returns a copy that waits for the blocking budgets.
+  ///
+  /// If the drain ignores budgets, they are not read.
   package func awaitingBudgets(on server: HostName, _ facts: inout FactReader) throws(Diagnostic)
     -> NodeDrain
   {
@@ -128,7 +136,7 @@ extension NodeDrain {
     return awaiting(try facts.read(DisruptionBudgets.fact, on: server))
   }
 
-  /// Whether a budget blocked the drain when it was planned.
+  /// Whether a PodDisruptionBudget blocked the drain at plan time.
   package var isBlocked: Bool { blockers != nil }
 
   /// The warning that the node may be deferred; empty if no budget blocks the drain.
@@ -158,7 +166,7 @@ extension NodeDrain {
 
   private func awaitBudgets(_ blockers: String, _ drain: UpgradeSpec.Drain) -> BackgroundScript {
     var dryRun = drain
-    // Without these, kubectl may reject a pod before it checks any budget. The real drain reports such pods.
+    // Set these options so that kubectl rejects no pod before checking budgets. The real drain reports such pods.
     dryRun.force = true
     dryRun.ignoreDaemonSets = true
     dryRun.deleteEmptyDirData = true

@@ -4,10 +4,10 @@ package import HelixPlan
 
 /// k3s has no snapshot command for SQLite, so sqlite.sh copies the files while k3s is stopped.
 extension SQLiteServer {
-  /// Seconds that copying the datastore may take.
+  /// The timeout for copying the datastore, in seconds.
   package static let copyTimeout = 1800
 
-  /// The outage that `save` causes; nil if k3s is already stopped.
+  /// A description of the API outage during a snapshot, or nil if k3s is already stopped.
   package var outage: String? {
     guard isRunning else { return nil }
     return "stops k3s on \(node.host) while its SQLite datastore is copied, so the API is briefly"
@@ -31,7 +31,7 @@ extension SQLiteServer {
 
   /// Returns the step that checks the free space for an upgrade, before the node is drained.
   ///
-  /// The restart saves the snapshot; sqlite-upgrade.sh explains the number of copies.
+  /// The snapshot itself is saved later, during the restart. See sqlite-upgrade.sh for why three copies must fit.
   func checkSpace(_ id: StepID) -> Step {
     let directory = SnapshotList.directory(of: node.cluster, on: node.host)
     let script = """

@@ -4,12 +4,12 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The APIs and chart values that a cluster uses and that a later version removes or replaces.
+/// The deprecated APIs and Helm chart values in use in a cluster.
 package struct DeprecatedAPIs: Sendable, Hashable {
   struct API: Sendable, Hashable {
     /// The group, version and resource, such as `policy/v1beta1 podsecuritypolicies`.
     var name: String
-    /// The version that removes it, such as `1.25`.
+    /// The Kubernetes version that removes the API, such as `1.25`.
     var removedIn: String
 
     fileprivate var minor: Int? { removedIn.split(separator: ".").last.flatMap { Int($0) } }
@@ -17,7 +17,9 @@ package struct DeprecatedAPIs: Sendable, Hashable {
 
   /// The deprecated APIs that clients have requested from the server.
   var apis: [API]
-  /// The Helm release of the Gateway API CRDs as `NAMESPACE/NAME`; `/` without Helm, and nil without the CRDs.
+  /// The Helm release that owns the Gateway API CRDs, as `NAMESPACE/NAME`.
+  ///
+  /// The value is `/` if Helm did not install the CRDs, and nil if the CRDs are absent.
   var gatewayAPIOwner: String?
   /// Whether Traefik's HelmChartConfig has the key `kubernetesIngressNginx`.
   var usesTraefikNginxProvider = false
@@ -29,8 +31,8 @@ package struct DeprecatedAPIs: Sendable, Hashable {
 
   /// Returns a fact that queries the API only if the server's version differs from `wanted`.
   ///
-  /// With a release channel the Gateway API and Traefik checks are skipped: the version usually differs, and the
-  /// plan shows no upgrade warnings.
+  /// If the cluster follows a release channel, the Gateway API and Traefik checks are skipped. They would run for
+  /// almost every plan, and such plans show no upgrade warnings.
   static func fact(_ wanted: K3sVersion, followsChannel: Bool = false) -> Fact<DeprecatedAPIs> {
     let readsGateway = !followsChannel && ReleaseFeature.gatewayAPI.isIn(wanted)
     let readsTraefik = !followsChannel && ReleaseFeature.traefikChart40.isIn(wanted)
@@ -76,7 +78,7 @@ package struct DeprecatedAPIs: Sendable, Hashable {
 // MARK: - In a plan
 
 extension DeprecatedAPIs {
-  /// Returns a query for every server, because each counts only the requests that it served.
+  /// Returns one query per server, because each API server counts only its own requests.
   package static func requiredFacts(_ cluster: K3sCluster) -> [FactQuery] {
     let shared = fact(of: cluster)
     return cluster.servers.map { FactQuery(shared, on: $0.host) }

@@ -1,9 +1,9 @@
 package import HelixModel
 
-/// The built-in table of k3s versions, which needs no network access.
+/// Built-in data about k3s versions, available offline.
 ///
-/// Add a new version to the month in which it was built (docs.k3s.io/release-notes). The second table lists the etcd
-/// version of each minor version, and of each later patch that changes it.
+/// Add each new version to `buildMonthTable` under the month it was built (docs.k3s.io/release-notes).
+/// `etcdVersionTable` lists the bundled etcd version, with a row for each k3s version that changes it.
 ///
 /// The months of v1.33.9 to v1.33.11, v1.33.13+k3s1, v1.35.7 and v1.36.5 are inferred from other minor versions.
 package enum KnownReleases {
@@ -79,15 +79,19 @@ extension KnownReleases {
     buildMonths.map(\.release).filter { $0.major == major && $0.minor == minor }.max()
   }
 
-  /// Returns the bundled etcd version; a k3s minor newer than the table is assumed to have the next etcd minor.
+  /// Returns the etcd version bundled with a k3s version.
+  ///
+  /// If the k3s minor version is newer than the table, the next etcd minor version is assumed.
   package static func etcd(of release: K3sVersion) -> EtcdVersion {
     let last = etcdVersions.last { $0.release <= release }?.etcd ?? EtcdVersion(minor: 5, patch: 0)
     let isKnown = release.minor <= buildMonths.map(\.release.minor).max() ?? 0
     return isKnown ? last : EtcdVersion(minor: last.minor + 1, patch: 0)
   }
 
-  /// Returns the version that every member must run before one starts an etcd minor; otherwise long-removed members
-  /// would vote again and quorum would be lost (etcd blog, "zombie members"; etcd upgrade guides).
+  /// Returns the minimum etcd version that all members must run before upgrading to etcd 3.`minor`.
+  ///
+  /// Upgrading from an older version can bring back removed members and break quorum
+  /// (etcd blog, "zombie members"; etcd upgrade guides).
   static func etcd(neededBefore minor: Int) -> EtcdVersion {
     switch minor {
     case 6: EtcdVersion(minor: 5, patch: 26)
@@ -96,7 +100,7 @@ extension KnownReleases {
     }
   }
 
-  /// Returns whether the etcd version of `release` can be upgraded directly to that of `next`.
+  /// Returns whether etcd supports a direct upgrade from k3s version `release` to k3s version `next`.
   static func isEtcdCompatible(_ release: K3sVersion, for next: K3sVersion) -> Bool {
     let (running, etcd) = (etcd(of: release), etcd(of: next))
     return running.minor >= etcd.minor || running >= Self.etcd(neededBefore: etcd.minor)
@@ -126,7 +130,7 @@ extension KnownReleases {
     return stops
   }
 
-  /// Returns the newest intermediate version that prepares servers for the etcd of `next`.
+  /// Returns the newest intermediate k3s version from which etcd can be upgraded to `next`.
   private static func intermediateVersion(before next: K3sVersion, _ release: K3sVersion)
     -> K3sVersion?
   {
@@ -139,8 +143,8 @@ extension KnownReleases {
 
   /// Returns whether a version was built at least two months before another; false if either is unknown.
   ///
-  /// The patches of all minors are released together each month, and one released early in a month was built in the
-  /// previous month.
+  /// A one-month gap is ignored. All minor versions are patched together each month, but a patch released early in a
+  /// month was built in the previous month.
   package static func wasBuiltEarlier(_ release: K3sVersion, than running: K3sVersion) -> Bool {
     let month = { (version: K3sVersion) in buildMonths.first { $0.release == version }?.month }
     guard let releaseMonth = month(release), let runningMonth = month(running) else { return false }

@@ -1,16 +1,18 @@
 import HelixModel
 
-/// A change in k3s, and the versions that have it (docs.k3s.io/release-notes).
+/// A k3s behavior change and the versions that introduced it (docs.k3s.io/release-notes).
 ///
 /// The cited commits are from `main` and `release-1.34`. Other branches are assumed to get a change in the same month.
 struct ReleaseFeature: Sendable {
-  /// The first patch with the change, by minor version; all later minor versions have it too.
+  /// The first patch version with the change, keyed by minor version.
+  ///
+  /// All later minor versions include the change.
   let firstPatches: [Int: Int]
 
   static let traefik3 = ReleaseFeature(firstPatches: [32: 2])
   /// Traefik's chart v40 (k3s commits 1e24944d7 and 6bd3313b3).
   static let traefikChart40 = ReleaseFeature(firstPatches: [33: 13, 34: 9, 35: 6, 36: 2])
-  /// The VACUUM at each start, since kine v0.14.15 (k3s commits 59004ba8f and e26ef1601).
+  /// The SQLite VACUUM at every start, added in kine v0.14.15 (k3s commits 59004ba8f and e26ef1601).
   static let startupVacuum = ReleaseFeature(firstPatches: [33: 11, 34: 7, 35: 4])
   /// The packaged component `gateway-api-crd`, a chart with `takeOwnership` (k3s pull request 14565).
   static let gatewayAPI = ReleaseFeature(firstPatches: [37: 0])

@@ -2,11 +2,11 @@ import HelixCluster
 package import HelixModel
 import HelixSpec
 
-/// The upgrade path from the running versions to the desired one: no downgrade, no skipped minor.
+/// Computes the upgrade path to the desired version, without downgrading or skipping a minor version.
 ///
-/// One run makes one hop. The next hop starts when every relevant node has completed this one.
+/// Each run performs one hop (one version step). The next hop starts only after all relevant nodes are upgraded.
 package enum UpgradePath {
-  /// The address of the hops that remain for later runs, with either upgrade strategy.
+  /// The resource address under which both upgrade strategies report the upgrades deferred to later runs.
   package static let address = ResourceAddress(.cluster, kind: "upgrade-ladder")
 
   /// A node and the version that its kubelet reports.
@@ -22,10 +22,10 @@ package enum UpgradePath {
 
   /// The upgrade that this run performs.
   package struct Hop: Sendable, Hashable {
-    /// The lowest version that a node runs.
+    /// The lowest version running on any node.
     var from: K3sVersion
     package var to: K3sVersion
-    /// The hops after this one, in order; the last is the desired version.
+    /// The versions to install in later runs, in order, ending with the desired version.
     package var remainingVersions: [K3sVersion]
 
     package var isLast: Bool { remainingVersions.isEmpty }
@@ -47,13 +47,15 @@ package enum UpgradePath {
     /// Every node runs the desired version.
     case upToDate
     case hop(Hop)
-    /// A downgrade, or a path that lacks a required intermediate version.
+    /// The upgrade is refused, because it is a downgrade or skips a required intermediate version.
     case refused(Diagnostic)
   }
 
   /// The origin of the desired version.
   package enum Source: Sendable {
-    /// The inventory, with its intermediate versions; nil if cluster.yaml has no `upgrade` section.
+    /// The version comes from the inventory.
+    ///
+    /// `through` lists the intermediate versions, and is nil if cluster.yaml has no `upgrade` section.
     case inventory(through: [Located<K3sVersion>]?)
     /// A release channel, which has no intermediate versions.
     case channel
@@ -98,12 +100,12 @@ package enum UpgradePath {
 // MARK: - Refusals
 
 extension UpgradePath.Source {
-  /// The clause that attributes a version to the channel.
+  /// The text appended to a version in messages if the version comes from a release channel.
   fileprivate var messageSuffix: String {
     if case .channel = self { " (from the release channel)" } else { "" }
   }
 
-  /// Returns the edit of cluster.yaml that sets the intermediate versions and changes no other behavior.
+  /// Returns instructions for adding the intermediate versions to cluster.yaml without changing other behavior.
   fileprivate func editRemedy(through versions: [K3sVersion], from: K3sVersion, to: K3sVersion)
     -> String
   {
@@ -111,7 +113,7 @@ extension UpgradePath.Source {
     guard case .inventory(nil) = self else {
       return "set \(through) in the upgrade section of cluster.yaml"
     }
-    // An `upgrade` section has other defaults for the strategy, cordons and concurrency.
+    // Spell out the strategy, cordons and concurrency, because adding an `upgrade` section changes their defaults.
     let concurrency = K3sCluster.defaultAgentConcurrency(from: from, to: to)
     return "add this line to cluster.yaml, which also keeps the current upgrade settings:"
       + " upgrade: { \(through), strategy: ssh, plans: { servers: { cordon: false },"
@@ -156,12 +158,12 @@ extension UpgradePath {
     return nil
   }
 
-  /// Returns whether all servers are already past the node's next minor version.
+  /// Returns whether all servers are more than one minor version ahead of the node.
   private static func isLeftBehind(_ node: NodeVersion, by servers: [NodeVersion]) -> Bool {
     !servers.isEmpty && servers.allSatisfy { !isOneHop(from: node.version, to: $0.version) }
   }
 
-  // Suggests the version that a server already runs, if possible, instead of one from the table.
+  // The suggested fix prefers a version already running on a server to a version from `KnownReleases`.
   private static func skippedMinorError(
     _ node: NodeVersion, from version: K3sVersion, to stop: K3sVersion, running: K3sVersion?,
     _ wanted: Located<K3sVersion>, by source: Source, usesSQLite: Bool
@@ -191,9 +193,9 @@ extension UpgradePath {
       at: wanted.location)
   }
 
-  /// Returns an error for the first hop whose etcd version requires a newer etcd on the other servers.
+  /// Returns an error for the first hop that would skip a required etcd version.
   ///
-  /// A hop is not checked if a server already runs its etcd version, because a refusal would come too late.
+  /// If a server already runs the new etcd version, the hop is allowed, because refusing it would no longer help.
   private static func etcdVersionError(
     _ servers: [NodeVersion], over stops: [K3sVersion], _ wanted: Located<K3sVersion>,
     by source: Source
@@ -229,7 +231,9 @@ extension UpgradePath {
     return nil
   }
 
-  /// Returns the error for an agent that missed a whole minor version, to which the servers cannot downgrade.
+  /// Returns the error for an agent that is more than one minor version behind the servers.
+  ///
+  /// The agent must be reinstalled, because the servers cannot downgrade to the version it missed.
   private static func outdatedAgentError(
     _ node: NodeVersion, _ stop: K3sVersion, _ wanted: Located<K3sVersion>
   ) -> Diagnostic {

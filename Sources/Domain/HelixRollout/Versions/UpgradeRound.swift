@@ -3,12 +3,12 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The version that one run installs over SSH, and the members that it upgrades; computed once.
+/// The target version of this run's SSH upgrade and the nodes to upgrade, computed once per plan.
 ///
-/// With system-upgrade-controller, it only determines the version that joining nodes install.
+/// With system-upgrade-controller, this type only determines the version to install on new nodes.
 ///
-/// It reads the observation directly: if every agent recorded a dependency on every other agent's facts, a plan would
-/// grow quadratically with the number of agents.
+/// Facts are read directly from the observation, without recording dependencies. Otherwise every agent would depend on
+/// every other agent's facts, and the plan would grow quadratically.
 package struct UpgradeRound: Sendable {
   /// The version that this run installs.
   package let target: K3sVersion
@@ -16,11 +16,11 @@ package struct UpgradeRound: Sendable {
   package let hop: UpgradePath.Hop?
   /// The reason why the upgrade is refused for all members.
   package let refusal: Diagnostic?
-  /// The members whose running k3s is upgraded, with their current versions.
+  /// The current version of each running node that will be upgraded.
   package let changes: [HostName: K3sVersion]
-  /// The members that would be upgraded if a server responded, servers first.
+  /// The hosts whose upgrade is deferred because no server responds, servers first.
   let deferredHosts: [HostName]
-  /// Whether a server has been started with the target, and so may have written to etcd.
+  /// Whether any server has started with the target version, and may therefore have written to etcd.
   package private(set) var hasBegun = false
 
   package static func read(
@@ -73,7 +73,9 @@ private struct Members {
     }.min()
   }
 
-  /// Returns whether a server runs or has installed a version; a node reports it only some time after startup.
+  /// Returns whether a version is running or installed on any server.
+  ///
+  /// The binary is also checked, because a Node reports its new version only some time after startup.
   func hasServer(with release: K3sVersion) -> Bool {
     cluster.servers.contains { server in
       clusterState.nodes[server.nodeName]?.version == release
@@ -81,7 +83,7 @@ private struct Members {
     }
   }
 
-  /// Returns each node's version as the cluster reports it, or that of its installed binary if that is older.
+  /// Returns each node's reported version or installed binary version, whichever is older.
   func nodeVersions(_ role: K3sNodeRole) -> [UpgradePath.NodeVersion] {
     cluster.members(role).compactMap { member in
       let running = clusterState.nodes[member.nodeName]?.version
@@ -103,8 +105,9 @@ private struct Members {
     return changes
   }
 
-  /// Returns the members with another version while no server responds, when neither a snapshot nor a drain is
-  /// possible.
+  /// Returns the hosts whose upgrade must be deferred because the cluster is stopped.
+  ///
+  /// Snapshots and drains need a responding server.
   func deferredHosts(without target: K3sVersion) -> [HostName] {
     guard clusterState.isStopped else { return [] }
     return K3sNodeRole.allCases.flatMap { role in
@@ -115,7 +118,7 @@ private struct Members {
     }
   }
 
-  /// Returns the version that a member runs until it restarts; nil if that is already the target.
+  /// Returns a member's running version, or nil if the member is not upgraded in this run.
   private func runningVersion(
     of member: K3sCluster.Member, _ role: K3sNodeRole, unlike target: K3sVersion
   ) -> K3sVersion? {
@@ -125,7 +128,7 @@ private struct Members {
     else { return nil }
     let running = clusterState.nodes[member.nodeName]?.version ?? installed
     if installed != target { return clusterState.isStopped ? nil : min(installed, running) }
-    // A run installed the binary and was interrupted before the node was healthy with it.
+    // Resume the upgrade if an earlier run installed the binary but was interrupted before the health check passed.
     let isNew = state.hasUnverifiedFiles || state.newerFiles.contains(K3sPaths.binary)
     return running != target && isNew ? running : nil
   }

@@ -3,16 +3,18 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The changes between two k3s versions that affect a cluster, with either upgrade strategy.
+/// Warnings about k3s changes that affect a cluster during an upgrade, used by both upgrade strategies.
 package struct UpgradeWarnings {
   let cluster: K3sCluster
   let from: K3sVersion
   let to: K3sVersion
   let usesSQLite: Bool
-  /// The report of each running server.
+  /// The deprecated API usage reported by each running server.
   let reports: [DeprecatedAPIs]
 
-  /// Returns the warnings for an upgrade of the servers; it needs `DeprecatedAPIs.requiredFacts`.
+  /// Returns the warnings for a server upgrade.
+  ///
+  /// The caller must have requested `DeprecatedAPIs.requiredFacts`.
   package static func read(
     _ cluster: K3sCluster, from: K3sVersion, to: K3sVersion, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Diagnostic] {

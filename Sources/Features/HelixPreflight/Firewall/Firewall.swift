@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// The rules with which ufw, firewalld or nftables filter a host's incoming packets.
+/// A host's inbound firewall rules from ufw, firewalld or nftables.
 struct Firewall: Sendable {
   var filters: [PacketFilter] = []
 

@@ -3,19 +3,19 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Finds the traffic of the cluster that the firewall of one node does not accept.
+/// Detects cluster traffic that a node's firewall may block.
 struct FirewallCheck {
-  /// Traffic that is not known to be accepted.
+  /// Traffic that the firewall blocks or may block.
   struct BlockedTraffic {
     var required: RequiredPort
     /// The sending node; nil for pods.
     var sender: HostName?
-    /// The address or network that a new rule has to accept.
+    /// The source address or network to allow in the suggested rule.
     var source: String
     /// The subnet that the sender shares with the host.
     var subnet: CIDR?
     var isConfirmed: Bool
-    /// The chains that the traffic passes.
+    /// The firewall chains that the traffic passes through.
     var chains: [String]
   }
 
@@ -23,7 +23,7 @@ struct FirewallCheck {
   let node: K3sNode
   let machine: MachineFacts
 
-  /// The facts that `problems` reads for a node.
+  /// Returns the facts needed to check a node's firewall.
   static func facts(of node: K3sNode) -> [FactQuery] {
     let hosts = ([node.host] + node.cluster.servers.map(\.host)).uniqued()
     return hosts.flatMap {
@@ -31,18 +31,20 @@ struct FirewallCheck {
     }
   }
 
-  /// Returns the problems with a node's own firewall and, for a new node, with those of the installed servers.
+  /// Returns the firewall problems of a node.
+  ///
+  /// For a new node, the firewalls of the existing servers are also checked.
   static func problems(
     of node: K3sNode, isNewNode: Bool, _ facts: inout FactReader
   ) throws(Diagnostic) -> [HostProblem] {
     let cluster = node.cluster
     let settings = cluster.settings(of: node.host, node.role)
-    // With a VPN, the traffic has addresses that exist only after k3s has started.
+    // Skip the check with a VPN, because the VPN addresses do not exist until k3s has started.
     guard settings["vpn-auth"] == nil, settings["vpn-auth-file"] == nil else { return [] }
     var problems = try check(node, from: nil, &facts)
     let servers = isNewNode ? try ClusterState.read(cluster, &facts).serversWithData : []
     for server in servers where server.host != node.host {
-      // A server of this run reports its own warnings.
+      // Drop warnings about servers included in this run, because their own preflight checks report them.
       problems += try check(
         cluster.node(server, .server, at: node.location), from: node.host, &facts
       )
@@ -86,7 +88,7 @@ struct FirewallCheck {
       }
       guard !isOpen else { return nil }
       let subnet = expected.lazy.compactMap { $0.flatMap(link(to:)) }.first?.network
-      // A router may translate the address of a sender in another subnet.
+      // If the sender is in another subnet, also try an unknown source address, because a router may apply NAT.
       let possible =
         expected + sender.otherAddresses.map { IPAddress($0) } + (subnet == nil ? [nil] : [])
       let traces = possible.map { trace($0, required.port) }
@@ -136,7 +138,7 @@ struct FirewallCheck {
     return all.filter { $0.family == family }
   }
 
-  /// Returns the interface whose subnet contains an address, if there is only one.
+  /// Returns the interface whose subnet contains an address, or nil unless exactly one interface matches.
   private func link(to address: IPAddress) -> MachineFacts.Interface? {
     let links = machine.interfaces.filter { $0.network.contains(address) }
     return links.allSatisfy { $0.name == links[0].name } ? links.first : nil

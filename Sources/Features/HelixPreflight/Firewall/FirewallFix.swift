@@ -3,8 +3,8 @@ import HelixModel
 
 /// The commands that open a firewall for the cluster's nodes and pods.
 ///
-/// They only add rules, ahead of any that deny the traffic. They reload nothing, because a reload drops rules that
-/// were never saved, which may include the one for SSH.
+/// The commands only insert allow rules, ahead of any deny rules. They never reload the firewall, because a reload
+/// discards unsaved rules and could block SSH.
 struct FirewallFix {
   let manager: PacketFilter.Manager
   let blockedTraffic: [FirewallCheck.BlockedTraffic]
@@ -17,7 +17,7 @@ struct FirewallFix {
     var isIPv6: Bool
   }
 
-  /// The number of nodes above which their subnet replaces their addresses.
+  /// The maximum number of node addresses to list before allowing their whole subnet instead.
   private static let maximumListedNodes = 16
 
   func remedy(on host: HostName) -> String {
@@ -53,7 +53,9 @@ struct FirewallFix {
     return groups
   }
 
-  /// firewalld names a zone's chain `filter_IN_ZONE` with nftables, and `IN_ZONE` with iptables.
+  /// Returns the firewalld zone that the chains belong to.
+  ///
+  /// A zone's chain is named `filter_IN_ZONE` with nftables, and `IN_ZONE` with iptables.
   private func zone(in chains: [String]) -> String? {
     guard manager == .firewalld else { return nil }
     return chains.map { $0.trimmingPrefix("filter_") }
@@ -72,7 +74,7 @@ struct FirewallFix {
     }
     switch manager {
     case .ufw:
-      // ufw before 0.36.2 cannot name VRRP, so the servers accept all traffic from each other.
+      // If VRRP is needed, allow all traffic between the servers, because ufw before 0.36.2 has no VRRP rules.
       let rules =
         transports.contains(.vrrp)
         ? [""] : transports.map { " to any port \(numbers($0)) proto \($0.rawValue)" }
@@ -99,7 +101,7 @@ struct FirewallFix {
     }
   }
 
-  /// Returns the command that accepts all traffic of a pod network, as docs.k3s.io/installation/requirements does.
+  /// Returns the command that allows all traffic from a pod network (see docs.k3s.io/installation/requirements).
   private func trustCommand(_ network: String) -> String {
     switch manager {
     case .ufw: "ufw prepend allow from \(network)"

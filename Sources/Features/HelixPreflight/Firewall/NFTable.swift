@@ -7,7 +7,9 @@ struct NFTable {
   /// The objects of the table; nil if the output is incomplete.
   private let objects: [Mapping]?
 
-  /// Parses a table; `sets` has separate listings of sets and maps, which take precedence because they have elements.
+  /// Parses the JSON listing of a table.
+  ///
+  /// `sets` contains separate listings of the sets and maps. These take precedence, because they include the elements.
   init(family: String, name: String, json: String, sets: [String]) {
     self.family = family
     self.name = name
@@ -44,7 +46,9 @@ struct NFTable {
 
   private func all(_ type: String) -> [Mapping] { (objects ?? []).compactMap { $0[type]?.mapping } }
 
-  /// Returns no rule for statements without a verdict, and one for each element of a verdict map.
+  /// Converts the statements of an nftables rule to filter rules.
+  ///
+  /// A verdict map produces one rule per element. Statements without a verdict produce no rules.
   private func rules(_ statements: [YAMLNode]) -> [PacketFilter.Rule] {
     var found: [PacketCondition] = []
     for statement in statements {
@@ -95,7 +99,7 @@ struct NFTable {
     return implied + [PacketCondition(field, patterns, isNegated: operation == "!=")]
   }
 
-  /// Returns the condition that a match on a header implies.
+  /// Returns the condition implied by matching a protocol header, such as "is TCP" for `tcp dport`.
   private static func impliedCondition(_ header: String) -> PacketCondition? {
     switch header {
     case "ip": PacketCondition(.family, [.init(first: "ipv4")])
@@ -116,13 +120,13 @@ struct NFTable {
     case "meta nfproto": .family
     case "meta pkttype": .constant("host")
     case "ct state": .constant("new")
-    // Status flags are set by translation or by earlier packets.
+    // Assume no status flags, because only NAT or earlier packets set them.
     case "ct status": .constant("")
     default: nil
     }
   }
 
-  /// Returns the elements of a list, or of an anonymous or named set or map; nil if they were not listed.
+  /// Returns the elements of a list, set or map, or nil if they are missing from the nft output.
   private func elements(_ node: YAMLNode) -> [YAMLNode]? {
     if let text = node.text, text.hasPrefix("@") {
       return (all("set") + all("map")).first { $0["name"]?.text == String(text.dropFirst()) }?[

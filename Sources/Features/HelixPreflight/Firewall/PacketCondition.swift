@@ -8,13 +8,13 @@ struct PacketCondition: Sendable {
     case constant(String)
   }
 
-  /// A name, number, address or network, or a range if it has a last value.
+  /// A value to match (name, number, address or network), or a range if `last` is set.
   struct Pattern: Sendable {
     var first: String
     var last: String?
   }
 
-  /// Returns nil if the condition cannot be evaluated.
+  /// Returns whether a packet matches, or nil if the condition cannot be evaluated.
   let evaluate: @Sendable (Packet) -> Bool?
   let isPortCondition: Bool
 
@@ -22,7 +22,7 @@ struct PacketCondition: Sendable {
 }
 
 extension PacketCondition {
-  /// Creates the condition that a field matches one of the patterns, or none if it is negated.
+  /// Creates a condition that tests whether a field matches any of the patterns, optionally negated.
   init(_ field: Field, _ patterns: [Pattern], isNegated: Bool = false) {
     let test = Self.predicate(field, patterns)
     evaluate = { packet in test(packet).map { $0 != isNegated } }
@@ -70,7 +70,7 @@ extension PacketCondition {
     }
   }
 
-  /// A name that ends in `+` (iptables) or `*` (nftables) is a prefix.
+  /// Returns whether an interface matches any name, treating a final `+` (iptables) or `*` (nftables) as a wildcard.
   private static func matches(interface: String?, _ names: [String]) -> Bool? {
     guard let interface else { return names == ["lo"] ? false : nil }
     return names.contains { name in

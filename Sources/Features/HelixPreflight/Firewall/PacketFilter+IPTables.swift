@@ -27,7 +27,7 @@ extension PacketFilter {
       dropsByDefault: commands.contains(["-P", "INPUT", "DROP"]))
   }
 
-  /// Splits a line at blanks; quoted text, which only comments and log prefixes have, stays one word.
+  /// Splits a line at spaces, keeping quoted comments and log prefixes together.
   private static func arguments(_ line: String) -> [String] {
     var words = [""]
     var (isQuoted, isEscaped) = (false, false)
@@ -43,12 +43,12 @@ extension PacketFilter {
     return words
   }
 
-  /// The extensions that test nothing except through their options.
+  /// The iptables match extensions (`-m NAME`) that add no condition beyond their options.
   private static let plainExtensions: Set = [
     "tcp", "udp", "multiport", "conntrack", "state", "addrtype", "comment",
   ]
 
-  /// Returns nil for a rule that does not affect the packet's path, such as one that logs it.
+  /// Parses an iptables rule, and returns nil if it cannot affect the verdict, as with a LOG rule.
   private static func rule(_ words: ArraySlice<String>, chains: Set<String>) -> Rule? {
     var words = words
     var conditions: [PacketCondition] = []

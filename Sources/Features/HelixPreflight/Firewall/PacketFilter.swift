@@ -1,16 +1,16 @@
 import HelixModel
 
-/// The first packet of a new connection to a host; a property that is not known is nil.
+/// The first packet of a new inbound connection, with nil for unknown properties.
 struct Packet: Sendable {
   var family: IPFamily
   var source: IPAddress?
-  /// The possible destination addresses, with the expected one first.
+  /// The possible destination addresses, most likely first.
   var destinations: [IPAddress]
   var interface: String?
   var port: NetworkPort
 }
 
-/// A TCP or UDP port, or VRRP, which has none.
+/// A transport protocol and port number, where the number is nil for VRRP.
 struct NetworkPort: Sendable, Hashable, CustomStringConvertible {
   enum Transport: String, Sendable, CaseIterable {
     case tcp, udp, vrrp
@@ -35,12 +35,14 @@ struct NetworkPort: Sendable, Hashable, CustomStringConvertible {
   var description: String { number.map { "\($0)/\(transport.rawValue)" } ?? "VRRP" }
 }
 
-/// One base chain of the kernel's input hook; a packet must pass all of them.
+/// A base chain attached to the kernel's input hook.
+///
+/// A packet is delivered only if every base chain accepts it.
 struct PacketFilter: Sendable {
-  /// The program with which a user changes the rules.
+  /// The firewall tool that manages the rules.
   enum Manager: Sendable, Hashable {
     case ufw, firewalld
-    /// The family, table and name of the chain.
+    /// Plain nftables, where `chain` holds the family, table and chain name.
     case nftables(chain: [String])
 
     var name: String {
@@ -80,7 +82,7 @@ struct PacketFilter: Sendable {
   var baseChain: String
   var dropsByDefault: Bool
 
-  /// Returns a filter whose rules could not be read.
+  /// Returns a placeholder for a filter whose rules could not be read.
   static func unreadable(_ manager: Manager, family: IPFamily? = nil) -> PacketFilter {
     PacketFilter(
       manager: manager, family: family, chains: ["": [Rule(action: .unknown)]], baseChain: "",
@@ -108,7 +110,8 @@ struct PacketFilter: Sendable {
       switch rule.action {
       case .accept: trace.mayAccept = true
       case .drop:
-        // A drop with an unknown condition is a blocklist or a sanity check, unless it names the port.
+        // Ignore DROP rules that cannot be evaluated, unless they test the port.
+        // They are usually blocklists or sanity checks.
         if matches == true || rule.conditions.contains(where: \.isPortCondition) {
           trace.mayDrop = true
         }
@@ -124,7 +127,7 @@ struct PacketFilter: Sendable {
 }
 
 extension PacketFilter.Rule {
-  /// Returns nil if the result depends on a condition that cannot be evaluated.
+  /// Returns whether the rule matches a packet, or nil if the result cannot be determined.
   fileprivate func matches(_ packet: Packet) -> Bool? {
     var result: Bool? = true
     for condition in conditions {

@@ -9,9 +9,9 @@ struct RequiredPort: Sendable, Hashable {
   var port: NetworkPort
   var purpose: String
   var senders = Senders.nodes
-  /// Whether the cluster certainly does not work if the firewall drops new connections to it.
+  /// Whether blocking new connections to this port is certain to break the cluster.
   var isEssential = false
-  /// Other ports, any of which makes this one unnecessary if it is open.
+  /// Ports that can be open instead of `port`.
   var alternatives: [NetworkPort] = []
 }
 
@@ -26,7 +26,7 @@ extension K3sCluster {
       ports += [2379, 2380].map {
         .init(port: .tcp($0), purpose: "etcd", senders: .servers, isEssential: true)
       }
-      // A server that has sent an advertisement receives those of its peer as replies, so a drop is not certain.
+      // VRRP is not marked essential, because connection tracking may accept a peer's advertisements as replies.
       if usesVirtualIP {
         ports.append(.init(port: .vrrp, purpose: "virtual IP", senders: .servers))
       }
@@ -42,10 +42,10 @@ extension K3sCluster {
   private func podNetworkPort(_ family: IPFamily) -> RequiredPort? {
     switch serverSettings["flannel-backend"]?.texts.last ?? "vxlan" {
     case "vxlan": .init(port: .udp(8472), purpose: "flannel VXLAN", isEssential: true)
-    // Both peers send from the port at which they listen, so connection tracking may accept the traffic.
+    // Not marked essential: both peers send from their listening port, so connection tracking may accept the traffic.
     case "wireguard-native":
       .init(port: .udp(family == .ipv4 ? 51820 : 51821), purpose: "flannel WireGuard")
-    // The plugin is not known. The alternatives are Cilium's Geneve and WireGuard, and Calico's VXLAN and BGP.
+    // The CNI plugin is unknown, so also accept the ports for Cilium (Geneve, WireGuard) and Calico (VXLAN, BGP).
     case "none":
       .init(
         port: .udp(8472), purpose: "Cilium's VXLAN; other CNI plugins use other ports",

@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A node, with the addresses from which its traffic may come.
+/// A node and its possible source addresses.
 struct TrafficSource: Sendable {
   var host: HostName
   var role: K3sNodeRole
@@ -13,9 +13,9 @@ struct TrafficSource: Sendable {
   /// Other addresses that the node may use, depending on its routes.
   var otherAddresses: [String]
 
-  /// Returns all nodes.
+  /// Returns a traffic source for every node, including hosts that were not queried.
   ///
-  /// Like `ClusterPeers` it reads the observation directly, and hosts need not have been queried.
+  /// As in `ClusterPeers`, facts are read directly from the observation.
   static func all(in cluster: K3sCluster, _ facts: inout FactReader) throws(Diagnostic)
     -> [TrafficSource]
   {
@@ -44,7 +44,7 @@ struct TrafficSource: Sendable {
     let onDevice = (reported?.interfaces ?? []).filter { $0.name == device }
       .map { String($0.network.description.prefix { $0 != "/" }) }
     let hostAddresses = reported?.addresses ?? []
-    // In descending order of precedence. Behind NAT the inventory's address is not one of the host.
+    // List the candidates by precedence. An inventory address that is not on the host (NAT) ranks lower.
     let choices = [
       settings["node-ip"]?.items ?? [], onDevice, [member.address].filter(hostAddresses.contains),
       hostAddresses,

@@ -4,8 +4,8 @@ import HelixPlan
 
 /// The machine IDs and the median clock offset of the cluster's hosts.
 ///
-/// It reads the observation directly: if every host recorded a dependency on every other host's facts, a plan would
-/// grow quadratically with the number of hosts.
+/// Facts are read directly from the observation, without recording dependencies. Otherwise every host would depend on
+/// every other host's facts, and the plan would grow quadratically.
 struct ClusterPeers: Sendable {
   var byMachineID: [String: [HostName]] = [:]
   var medianClockOffset: Int?

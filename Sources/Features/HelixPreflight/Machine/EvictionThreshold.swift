@@ -3,7 +3,9 @@ package import HelixModel
 
 /// The free disk space below which a node's kubelet evicts pods.
 struct EvictionThreshold {
-  /// The default of k3s (pkg/daemons/agent/agent.go, `defaultKubeletConfig`); `eviction-hard` replaces all of it.
+  /// The default k3s eviction thresholds (pkg/daemons/agent/agent.go, `defaultKubeletConfig`).
+  ///
+  /// Setting `eviction-hard` replaces all of the defaults.
   private static let defaultRules = "imagefs.available<5%,nodefs.available<5%"
 
   private static let units: [String: Double] = [
@@ -11,7 +13,7 @@ struct EvictionThreshold {
     "Ki": 0x1p10, "Mi": 0x1p20, "Gi": 0x1p30, "Ti": 0x1p40,
   ]
 
-  /// The hard and soft thresholds that are known, each as `SIGNAL<AMOUNT`.
+  /// The known hard and soft thresholds, each in the form `SIGNAL<AMOUNT`.
   private let rules: [Substring]
 
   init(_ settings: K3sSettings) {
@@ -30,7 +32,8 @@ struct EvictionThreshold {
   /// Returns the threshold for the data directory, or 0 if it is unknown.
   func kibibytes(on data: MachineFacts.DiskSpace) -> Int {
     guard let size = data.size, !data.hasEvictionOverride else { return 0 }
-    // The images are in the data directory, and `nodefs` is the file system of /var/lib/kubelet.
+    // `imagefs` always applies, because images are stored in the data directory.
+    // `nodefs` applies only if the data directory shares a file system with /var/lib/kubelet.
     var signals = ["imagefs.available"]
     if ["/", "/var", "/var/lib"].contains(data.mountPoint) { signals.append("nodefs.available") }
     let amounts = rules.compactMap { rule -> Int? in
@@ -41,7 +44,7 @@ struct EvictionThreshold {
     return amounts.max() ?? 0
   }
 
-  /// Converts a percentage or a quantity.
+  /// Converts a percentage or a Kubernetes quantity to KiB.
   ///
   /// `100%` disables a threshold (kubernetes pkg/kubelet/eviction/helpers.go, `parseThresholdStatement`).
   private static func kibibytes(_ amount: String, of size: Double) -> Int? {
@@ -54,12 +57,15 @@ struct EvictionThreshold {
 }
 
 extension K3sNode {
-  /// Returns an error if the node's disks cannot hold k3s; callers check this before they drain the node.
+  /// Returns an error if the node's disks are read-only or too full for k3s.
+  ///
+  /// Callers run this check before draining the node.
   package func diskError(to purpose: MachineFacts.Purpose, on machine: MachineFacts) -> Diagnostic?
   {
     var threshold = EvictionThreshold(cluster.settings(of: host, role)).kibibytes(on: machine.data)
-    // An upgrade starts no evictions on a node that is already below the threshold. A single node would lose DNS: the
-    // new CoreDNS pod does not tolerate the disk-pressure taint (k3s manifests/coredns.yaml).
+    // Ignore the threshold if the node is already below it, because the upgrade then triggers no new evictions.
+    // Keep the threshold in a single-node cluster, which would lose DNS: the new CoreDNS pod does not tolerate the
+    // disk-pressure taint (k3s manifests/coredns.yaml).
     if purpose == .upgrade, cluster.members.count > 1, (machine.data.free ?? 0) < threshold {
       threshold = 0
     }

@@ -2,26 +2,28 @@ import HelixCluster
 import HelixModel
 import HelixPlan
 
-/// A condition of a host that keeps k3s from working, and the policy that decides its effect on a plan.
+/// A host problem that prevents k3s from working, and its effect on the plan.
 ///
-/// It refuses a node that is being installed, or defers it if the plan may fix the cause first; the next plan checks
-/// again. A running node gets a warning, so that a new check never blocks an existing cluster.
+/// By default, installing a new node is refused. If an earlier task may fix the cause, the node is instead deferred
+/// and checked again by the next plan. Running nodes only get a warning, so new checks never block existing clusters.
 struct HostProblem: Sendable {
-  /// The nodes whose changes the problem blocks; all other nodes get a warning.
+  /// The nodes blocked by the problem; all other nodes get a warning.
   enum Scope: Sendable {
-    /// The problem is not certain, or k3s works in part.
+    /// No node is blocked, because the problem is unconfirmed or k3s still partly works.
     case noNode
     case newNode
-    /// k3s cannot even restart.
+    /// Running nodes are blocked too, because k3s would fail to restart.
     case everyNode
   }
 
-  /// The name in the resource's address, if the node has several problems.
+  /// The name that distinguishes this problem in resource addresses when a node has several problems.
   var name: String
   var diagnostic: Diagnostic
-  /// The host on which the cause is fixed.
+  /// The host on which the fix must be applied.
   var host: HostName
-  /// Lowercase substrings of path, package and service names; a native task that changes a match may fix the cause.
+  /// Lowercase keywords that identify native tasks that may fix the problem.
+  ///
+  /// The keywords are matched as substrings of file paths, package names and service names.
   var fixedBy: [String]
   var blocks = Scope.newNode
 
@@ -38,7 +40,9 @@ struct HostProblem: Sendable {
     return .deferred(diagnostic)
   }
 
-  /// A task that Ansible runs can change anything; a native task changes only what it names.
+  /// Returns whether an earlier task in the plan may fix the problem.
+  ///
+  /// Any task run by Ansible qualifies, because it can change anything. A native task must match a keyword.
   private func mayBeFixed(by facts: FactReader) -> Bool {
     !facts.changing("task", on: host).isEmpty
       || ["file", "package", "service"].flatMap { facts.changing($0, on: host) }.contains {
@@ -57,7 +61,7 @@ struct PreflightResult: Resource {
 
   func compare(_ facts: inout FactReader) -> ComparisonOutcome { outcome }
 
-  /// The position among the results of a node: refusals, deferrals, then warnings.
+  /// The sort order of a node's results: refusals first, then deferrals, then warnings.
   var rank: Int {
     switch outcome {
     case .refused: 0
@@ -68,7 +72,7 @@ struct PreflightResult: Resource {
 }
 
 extension K3sNode {
-  /// Returns a problem whose cause is on the node's own host.
+  /// Creates a `HostProblem` for the node's own host.
   func problem(
     _ name: String, _ summary: String, reason: String, remedy: String, fixedBy: [String],
     blocks: HostProblem.Scope = .newNode

@@ -26,7 +26,7 @@ extension MachineChecks {
   private var memoryCgroup: HostProblem? {
     guard !machine.hasMemoryController else { return nil }
     let parameters = "cgroup_memory=1 cgroup_enable=memory"
-    // The firmware reads only the first line (docs.k3s.io/installation/requirements, Raspberry Pi).
+    // Append to the first line, because Raspberry Pi firmware ignores the rest (docs.k3s.io/installation/requirements).
     let remedy = machine.kernelCommandLineFile.map { file in
       "apply playbooks/raspberry-pi.yaml first (see docs/guides/raspberry-pi.md), or run: "
         + FixCommand.asRoot("sed -i \"1s/\\$/ \(parameters)/\" \(file) && reboot", on: node.host)
@@ -64,7 +64,9 @@ extension MachineChecks {
     }
   }
 
-  /// k3s extracts its programs into the data directory and runs them there (k3s cmd/k3s/main.go, `stageAndRun`).
+  /// The problem to report if the data or binary directory is mounted `noexec`.
+  ///
+  /// k3s extracts its binaries to the data directory and runs them there (k3s cmd/k3s/main.go, `stageAndRun`).
   private var noexec: HostProblem? {
     for space in [machine.data, machine.binary] where space.isNoexec {
       let mount = space.mountPoint
@@ -82,10 +84,11 @@ extension MachineChecks {
 // MARK: - The default route
 
 extension MachineChecks {
-  /// The problem of a host without a default route that k3s needs.
+  /// The problem to report if k3s needs a default route and the host has none.
   ///
-  /// k3s needs a default route to choose the node's address (pkg/util/net.go, `GetHostnameAndIPs`), and flannel needs
-  /// one to choose its interface (pkg/agent/flannel/flannel.go, `LookupExtInterface`). `flannel-iface` replaces both.
+  /// k3s uses the route to choose the node's address (pkg/util/net.go, `GetHostnameAndIPs`). Flannel uses the route to
+  /// choose its interface (pkg/agent/flannel/flannel.go, `LookupExtInterface`).
+  /// With `flannel-iface`, no route is needed.
   private var defaultRoute: HostProblem? {
     let missing = machine.familiesWithoutDefaultRoute
     guard !missing.isEmpty, !isSet("flannel-iface"), !isSet("vpn-auth"), !isSet("vpn-auth-file")
@@ -93,7 +96,7 @@ extension MachineChecks {
     let networks = node.cluster.podNetworks
     let family: IPFamily = networks.allSatisfy { $0.base.family == .ipv6 } ? .ipv6 : .ipv4
     let address = IPAddress(node.member.address)
-    // helix-infra sets node-ip to the inventory's address under these conditions; see `NodeSettings`.
+    // Also count the `node-ip` that `NodeSettings` derives from the inventory address.
     let hasNodeIP =
       isSet("node-ip")
       || machine.addresses.contains(node.member.address)
@@ -106,7 +109,7 @@ extension MachineChecks {
     } else {
       return nil
     }
-    // A route without a gateway needs no router, and its metric lets any real default route take precedence.
+    // Suggest a route without a gateway, which needs no router. Its high metric lets a real default route win.
     let interfaces = machine.interfaces.filter { $0.network.base.family == family }
     let device =
       (interfaces.first { $0.network.base == address } ?? interfaces.first)?.name ?? "INTERFACE"
@@ -126,7 +129,9 @@ extension MachineChecks {
 }
 
 extension SELinuxState {
-  /// Returns the problem of an enforcing host that lacks the policy, on which k3s install.sh also stops.
+  /// Returns a problem if SELinux is enforcing but the k3s policy is not installed.
+  ///
+  /// The upstream install.sh also fails in this case.
   func missingPolicy(on node: K3sNode) -> HostProblem? {
     guard isEnforcing, !hasPolicy else { return nil }
     let remedy = policyPackage.map { package in
