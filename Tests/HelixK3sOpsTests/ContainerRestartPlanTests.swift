@@ -19,7 +19,7 @@ struct ContainerRestartPlanTests {
     plan.graph.steps.filter { $0.title.hasPrefix("restart the containers on") }
   }
 
-  @Test("a restore restarts one node at a time, and names the nodes that it cannot reach")
+  @Test("a restore restarts containers one node at a time and warns about unreachable nodes")
   func restore() throws {
     let plan = try K3sScenario(
       "server master-1 server", "agent worker-1 agent", "agent worker-2 silent",
@@ -32,7 +32,7 @@ struct ContainerRestartPlanTests {
     #expect(plan.warnings.contains { $0.summary.hasSuffix("next apply: worker-2") })
     #expect(plan.warnings.contains { $0.summary.hasSuffix("inventory hosts: burst-1") })
 
-    // The last line must not suggest another restore once only containers remain.
+    // If only the container restarts fail, the final message must not suggest another restore.
     let goal = try #require(plan.notes.goals.first)
     let earlyFailure = try #require(goal.notStarted)
     let boundary = plan.graph.steps.map(\.id).filter { earlyFailure.isFirstStep($0) }
@@ -40,7 +40,7 @@ struct ContainerRestartPlanTests {
     #expect(goal.incomplete?.hasPrefix("The snapshot was restored") == true)
   }
 
-  @Test("a restore of a single server names the command that updates the kubeconfig")
+  @Test("a single-server restore suggests running apply to update the kubeconfig")
   func kubeconfig() throws {
     let plan = try K3sScenario(
       "server master-1 server", "kubeconfig ~/.kube/helix.yaml",
@@ -63,7 +63,7 @@ struct ContainerRestartPlanTests {
   }
 
   @Test(
-    "apply restarts containers only on nodes where they predate the recorded restore",
+    "apply restarts only containers started before the last restore",
     arguments: [true, false])
   func pendingRestart(isRestored: Bool) throws {
     var scenario = try K3sScenario(
@@ -89,7 +89,7 @@ struct ContainerRestartPlanTests {
     #expect(steps[1].after.isEmpty && steps[1].follows.contains(steps[0].id))
   }
 
-  @Test("objects in the same play wait for the restart, because webhooks and DNS may be stale")
+  @Test("Kubernetes objects in the same play are created after the containers restart")
   func objectsWaitForRestart() throws {
     var scenario = try K3sScenario(
       Self.installedSettings, "server master-1 server", "agent worker-1 agent",
@@ -105,7 +105,7 @@ struct ContainerRestartPlanTests {
     #expect(creation.follows.contains(restart.id))
   }
 
-  @Test("the agents of a SQLite server check for a restore even if its upgrade fails")
+  @Test("agents check for a datastore restore even if the SQLite server's upgrade fails")
   func rollback() throws {
     let fixture = try K3sCase(
       folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/sqlite-upgrade"))

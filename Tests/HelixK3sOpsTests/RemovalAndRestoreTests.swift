@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 /// Runs node removal and restore steps in a real shell with stubs for systemd and k3s.
-@Suite("removals and restores, in a shell")
+@Suite("node removal and restore scripts")
 struct RemovalAndRestoreTests {
   private let host: ShellHost
 
@@ -40,7 +40,7 @@ struct RemovalAndRestoreTests {
   }
 
   @Test(
-    "a restore moves the other servers' etcd data aside so that they cannot restart the old cluster"
+    "a restore moves aside the etcd data of the other servers"
   )
   func movesOldDataAside() throws {
     let data = "var/lib/rancher/k3s/server/db"
@@ -53,7 +53,7 @@ struct RemovalAndRestoreTests {
   }
 
   @Test(
-    "a restore disables another server only if a reboot would start a new cluster there",
+    "a restore disables k3s on a peer server only if it has no join address",
     arguments: [("server: https://192.0.2.12:6443\n", false), ("cluster-init: true\n", true)])
   func withoutJoinAddress(config: String, isDisabled: Bool) throws {
     try host.write(config, to: "etc/rancher/k3s/config.yaml")
@@ -84,7 +84,7 @@ struct RemovalAndRestoreTests {
   }
 
   @Test(
-    "a server that rejoins after a restore moves aside credentials that may be newer than the snapshot",
+    "a rejoining server moves its credential files aside after a restore",
     arguments: ["encryption-config.json", "passwd"])
   func newerCredentials(file: String) throws {
     let server = "var/lib/rancher/k3s/server"
@@ -117,7 +117,7 @@ struct RemovalAndRestoreTests {
   }
 
   @Test(
-    "a restore deletes the Nodes of replaced machines and unreachable Nodes outside the inventory")
+    "a restore deletes stale Node objects")
   func staleNodes() throws {
     let etcd = "var/lib/rancher/k3s/server/db/etcd"
     try host.write("", to: "\(etcd)/helix-restored")
@@ -136,7 +136,7 @@ struct RemovalAndRestoreTests {
     #expect(try host.files(below: [etcd]).isEmpty)
   }
 
-  @Test("the reset runs with k3s.environment, which overrides the user's file")
+  @Test("the etcd reset gives k3s.environment precedence over the user's environment file")
   func resetEnvironment() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
     try host.write("HTTPS_PROXY=old\nno_proxy=own\n", to: "etc/systemd/system/k3s.service.env")
@@ -148,7 +148,7 @@ struct RemovalAndRestoreTests {
     #expect(try host.run(reset).output.contains("<a b><own>"))
   }
 
-  @Test("data that an interrupted run has restored is not restored again")
+  @Test("a resumed restore does not restore the data twice")
   func restoredOnce() throws {
     let reset = try #require(try step("reset", of: "restore-a-snapshot").instructions.last)
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/db")
@@ -156,7 +156,7 @@ struct RemovalAndRestoreTests {
     let count = { try host.calls.count { $0.hasPrefix("server ") } }
     #expect(try host.run(reset).status == 0)
     #expect(try count() == 1)
-    // An earlier version of helix-infra leaves the restored data without a record.
+    // Simulate an earlier version of helix-infra, which did not write the restore record.
     try host.remove("var/lib/helix-infra/k3s-restore")
     #expect(try host.run(reset).output.contains("an earlier run already restored the data"))
     #expect(try host.read("var/lib/helix-infra/k3s-restore").count > 10)

@@ -47,7 +47,7 @@ struct RestoreSettingsTests {
     #expect(!call.contains("https://a") && !call.contains("cluster-init"))
   }
 
-  @Test("a restore runs with the unit's environment, and without its join settings")
+  @Test("a restore uses the unit's environment but omits the join settings")
   func unitEnvironment() throws {
     let fixture = try #require(K3sCase.all.first { $0.name == "restore-a-snapshot" })
     let steps = try planCluster(fixture.cluster, fixture.observation()).graph.steps

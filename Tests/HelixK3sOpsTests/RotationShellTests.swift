@@ -8,7 +8,7 @@ import TestSupport
 import Testing
 
 /// Runs the rotation scripts with the real openssl.
-@Suite("rotation scripts in a shell")
+@Suite("rotation scripts")
 struct RotationShellTests {
   private let host: ShellHost
   private static let tls = "var/lib/rancher/k3s/server/tls"
@@ -47,7 +47,7 @@ struct RotationShellTests {
   }
 
   @Test(
-    "new CAs chain to the previous CAs, and the CA hash is the hash of the new root"
+    "new CAs chain to the previous CAs across repeated rotations"
   )
   func newCAsChainToOld() throws {
     let first = host.path("first")
@@ -84,7 +84,7 @@ struct RotationShellTests {
   }
 
   @Test(
-    "regenerates CA files truncated by a power loss, and syncs them before the completion marker")
+    "regenerates CA files truncated by a power loss")
   func powerLoss() throws {
     try generateCAs()
     try host.write("", to: "\(Self.new)/client-ca.key")
@@ -94,7 +94,7 @@ struct RotationShellTests {
     #expect(try host.read("synced").contains("tls/client-ca.key"))
   }
 
-  @Test("hashes a single certificate verbatim and returns no hash for other input")
+  @Test("hashes a single certificate verbatim and returns no hash for a non-certificate")
   func singleCertificateHash() throws {
     #expect(try hash("server-ca.crt") == shell("sha256sum <server-ca.crt | cut -c1-64").output)
     #expect(
@@ -116,7 +116,7 @@ struct RotationShellTests {
     #expect(try host.read("var/lib/helix-infra/k3s-authorities") == hash("server-ca.crt") + "new\n")
   }
 
-  @Test("keeps both tokens, and passes them to curl only on stdin")
+  @Test("saves the old and new tokens and passes them to curl only on stdin")
   func token() throws {
     try host.write("K10abc::server:old-value\n", to: "var/lib/rancher/k3s/server/token")
     try host.program("curl", #"case $* in *' -K - '*) cat >"$ROOT/request" ;; *) exit 7 ;; esac"#)

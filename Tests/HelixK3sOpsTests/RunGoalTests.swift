@@ -8,9 +8,11 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("the goals of rotations, upgrades and recoveries")
+@Suite("final status messages of rotations, upgrades and recoveries")
 struct RunGoalTests {
-  /// Plans a fixture; `answers` replaces facts on every host, and `line` is added to its cluster.txt.
+  /// Plans a fixture with `line` appended to its cluster.txt.
+  ///
+  /// `answers` overrides fact output on every host.
   private func planned(
     _ name: String, adding line: String = "", answers: [String: String] = [:]
   ) throws -> Plan {
@@ -24,7 +26,9 @@ struct RunGoalTests {
     return try planCluster(cluster, observation)
   }
 
-  /// Returns the goal messages of a run that stops before the first step that matches `isStop`.
+  /// Simulates a run and returns its final status messages.
+  ///
+  /// The run stops before the first step matching `isStop`.
   private func goalMessages(
     _ plan: Plan, stoppedAt isStop: (StepID) -> Bool = { _ in false }
   ) -> String {
@@ -73,14 +77,14 @@ struct RunGoalTests {
     #expect(stopped.hasSuffix(" is incomplete."), "\(stopped)")
   }
 
-  @Test("a run that only completes a CA rotation does not report a new one")
+  @Test("a resumed CA rotation is not reported as a new rotation")
   func resumedCA() throws {
     #expect(
       goalMessages(try planned("rotate-ca-cut-short"))
         == "The CA rotation that an earlier run started is complete.")
   }
 
-  @Test("token rotate fails without a new value, except after a recent or interrupted rotation")
+  @Test("token rotate rejects an unchanged secret unless a rotation was recent or interrupted")
   func sameToken() throws {
     let same = try planned("nothing-to-do", adding: "rotate token")
     #expect(same.notes.goals.map(\.isFailure) == [true])
@@ -97,7 +101,7 @@ struct RunGoalTests {
   }
 
   @Test(
-    "a token counts as recently rotated only if a recent rotation wrote its file",
+    "a token counts as recently rotated only if a rotation wrote it within the last hour",
     arguments: [(nil, 60, false), (120, 60, true), (60, 120, false), (7200, 60, false)]
       as [(Int?, Int, Bool)])
   func recentToken(keptAge: Int?, tokenAge: Int, isRecent: Bool) throws {
@@ -114,7 +118,7 @@ struct RunGoalTests {
     #expect(result.output == (isRecent ? "recent\n" : ""), "\(result.output)")
   }
 
-  @Test("a rotation without changes reports why")
+  @Test("a rotation with nothing to change reports the reason")
   func withoutChanges() throws {
     #expect(
       goalMessages(try planned("rotate-secrets-key-done"))
@@ -161,7 +165,7 @@ struct RunGoalTests {
     #expect(goalMessages(plan) == expected)
   }
 
-  @Test("--lost reports the restored quorum, and then the removal")
+  @Test("--lost reports the quorum recovery and then the node removal")
   func lostServers() throws {
     let recovery = try planned("lost-half-of-the-servers")
     let restored = goalMessages(recovery)

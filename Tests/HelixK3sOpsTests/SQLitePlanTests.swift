@@ -26,7 +26,7 @@ struct SQLitePlanTests {
     return scenario
   }
 
-  @Test("does not pin the server's address, and updates one that an earlier version pinned")
+  @Test("does not add node-ip, but updates an existing outdated node-ip")
   func address() throws {
     var scenario = try scenario("config debug true")
     #expect(try #require(try scenario.writtenConfig(on: "master-1"))["node-ip"] == nil)
@@ -68,7 +68,7 @@ struct SQLitePlanTests {
     #expect(kept == ["/usr/local/bin/k3s.prev"])
   }
 
-  @Test("an upgrade skips etcd constraints, can be rolled back and warns about removed APIs")
+  @Test("a SQLite upgrade has no etcd steps and can be rolled back")
   func upgrade() throws {
     let fixture = try K3sCase(
       folder: fixtureDirectory(of: "HelixK3sTests").appending(path: "k3s/sqlite-upgrade"))
@@ -84,7 +84,7 @@ struct SQLitePlanTests {
       lines.contains { $0.hasPrefix("snapshot_prefix=") && $0.contains("before-v1.34.13-k3s1-") })
   }
 
-  @Test("the fix for a skipped minor version omits intermediate versions that only etcd needs")
+  @Test("the suggested upgrade path omits versions required only for etcd")
   func skippedMinor() throws {
     let refusals = try scenario("runs v1.33.5+k3s1", "version v1.35.10+k3s1").plan().refusals
     #expect(refusals.first?.remedy?.contains("through: [v1.34.13+k3s1]") == true)
@@ -104,7 +104,7 @@ struct SQLitePlanTests {
   }
 
   @Test(
-    "the plan shows the API outage of a snapshot, including the snapshot before a reset",
+    "the plan warns that saving a snapshot briefly stops the API",
     arguments: [true, false])
   func save(isReset: Bool) throws {
     var scenario = try scenario("reset backups")
@@ -156,7 +156,7 @@ struct SQLitePlanTests {
     #expect(config["server"] == nil && config["cluster-init"] == nil)
   }
 
-  @Test("after the migration to etcd, a server joins without a restart of the first one")
+  @Test("after migrating to etcd, a second server joins without restarting the first server")
   func afterMigration() throws {
     var scenario = try scenario("server master-2 fresh", "node master-1 ready voter")
     scenario.answers["master-1/k3s-state"] = nil

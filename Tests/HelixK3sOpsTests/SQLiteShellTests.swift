@@ -10,7 +10,7 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("SQLite snapshots, upgrades and restores, in a shell")
+@Suite("SQLite snapshot, upgrade and restore scripts")
 struct SQLiteShellTests {
   private static let server = ShellHost.serverDirectory
   private static let binary = ShellHost.path(ofProgram: "k3s")
@@ -43,7 +43,9 @@ struct SQLiteShellTests {
     return try host.apply(steps.prefix(2).flatMap(\.instructions))
   }
 
-  /// Stages a new k3s, unless `starts` is nil, and restarts with it.
+  /// Stages a new k3s binary and runs the restart script.
+  ///
+  /// `starts` sets whether the new binary starts successfully. If it is nil, no binary is staged.
   private func upgrade(starts: Bool?, crossesMinor: Bool = false) throws -> ProcessResult {
     if let starts { try host.installK3s("new", as: "k3s.next", check: "\(starts)") }
     let restart = K3sRestart(
@@ -55,7 +57,7 @@ struct SQLiteShellTests {
     return try host.apply([.run(script: "export SCRIPT=$$\n\(script)")])
   }
 
-  /// Makes a program kill the script, as a power loss would, the first time that its arguments match a pattern.
+  /// Simulates a power loss by killing the script when `program` is first called with arguments matching `pattern`.
   private func interrupt(_ program: String, at pattern: String) throws {
     try host.program(
       program,
@@ -84,7 +86,7 @@ struct SQLiteShellTests {
     #expect(try host.output(of: "stat -c %a \"/\(Self.server)/db/snapshots/\"*") == "600\n")
   }
 
-  @Test("a snapshot neither contains nor overwrites an earlier one")
+  @Test("a new snapshot neither includes nor overwrites earlier snapshots")
   func savesTwice() throws {
     for _ in 1...2 { #expect(try save().status == 0) }
     let names = try host.snapshots
@@ -93,7 +95,7 @@ struct SQLiteShellTests {
     #expect(contents.contains("token\n") && !contents.contains("snapshots"))
   }
 
-  @Test("a server that was stopped stays stopped")
+  @Test("saving a snapshot does not start a stopped server")
   func savesWhileStopped() throws {
     try host.output(of: "systemctl stop")
     #expect(try save(isRunning: false).status == 0)
@@ -109,7 +111,7 @@ struct SQLiteShellTests {
     #expect(try host.rows == "old" && host.isRunning)
   }
 
-  @Test("after a failed copy, the old k3s runs again and no snapshot is left")
+  @Test("a failed copy restarts the old k3s version and leaves no partial snapshot")
   func failedCopy() throws {
     try host.program("tar", #"echo partial >"$2"; exit 2"#)
     #expect(try save().status == 1)
@@ -185,7 +187,7 @@ struct SQLiteShellTests {
     ])
   }
 
-  @Test("keeps a minor upgrade if only workloads fail, and prints a manual rollback that works")
+  @Test("keeps a minor-version upgrade if only workloads fail, and prints manual rollback steps")
   func keepsMinorUpgrade() throws {
     try host.write("", to: "var/lib/helix-infra/k3s-components")
     try host.output(of: "touch -t 200101010000 /var/lib/helix-infra/k3s-components")
@@ -232,7 +234,7 @@ struct SQLiteShellTests {
     try interrupt(program, at: pattern)
     #expect(try upgrade(starts: false, crossesMinor: true).status != 81)
     try host.output(of: "systemctl --no-block start k3s.service")
-    // The next plan stages the binary again, unless it is installed.
+    // The next plan stages the new binary again only if it is not installed yet.
     let isInstalled = try host.read(Self.binary) != old
     let isRollingBack = (try? host.read("var/lib/helix-infra/k3s-trial"))?.contains("back\n")
     let result = try upgrade(
@@ -280,7 +282,7 @@ struct SQLiteShellTests {
     #expect(try host.rows == "old stop old" && host.isRunning)
   }
 
-  @Test("a failed restore does not start a stopped k3s, which would create an empty datastore")
+  @Test("a failed restore does not start a stopped server")
   func staysStopped() throws {
     try #require(try save().status == 0)
     try host.output(of: "systemctl stop; rm \"/\(Self.server)/db/state.db\"*")

@@ -20,9 +20,10 @@ extension ShellHost {
     os._exit(0)
     """
 
-  /// Returns a server with a real SQLite database in WAL mode, whose rows exist only in state.db-wal.
+  /// Returns a fake server with a real SQLite database in WAL mode.
   ///
-  /// Each start of k3s adds a row with its name, and each stop adds `stop`. The file `running` is the unit's state.
+  /// All rows exist only in state.db-wal. Starting k3s adds a row with the stub's name, and stopping k3s adds the row
+  /// `stop`. The file `running` exists while the unit is active.
   static func withSQLite() throws -> ShellHost {
     let host = try ShellHost()
     try host.write(Self.sql, to: "sql.py")
@@ -60,7 +61,7 @@ extension ShellHost {
     return host
   }
 
-  /// Writes a k3s that adds its name to the database at each start, and then runs `check`.
+  /// Installs a k3s stub that inserts `name` into the database at each start and then runs `check`.
   func installK3s(_ name: String, as file: String, check: String = "true") throws {
     try program(
       file,

@@ -65,7 +65,7 @@ struct SnapshotCheckTests {
     #expect(config.displayText.hasSuffix(#"user = "a:b\"c\\d""# + "\n"))
   }
 
-  /// Runs the check, and expects that it leaves no file and puts no secret into an argument.
+  /// Runs the snapshot check, and asserts that no files remain and no secrets appear in command arguments.
   private func check(_ name: String) throws -> ProcessResult {
     guard case .change(let change) = try compare(name) else { throw Diagnostic("no change") }
     let result = try host.apply(change.steps.flatMap(\.instructions))
@@ -100,7 +100,7 @@ struct SnapshotCheckTests {
     #expect(result.status == 1 && result.errors.contains(message), "\(result.all)")
   }
 
-  @Test("downloads through the proxy of k3s.environment")
+  @Test("downloads the snapshot through the proxy set in k3s.environment")
   func proxy() throws {
     try host.write("HTTPS_PROXY=http://proxy.example:3128\n", to: "etc/rancher/k3s/helix-infra.env")
     try host.program("curl", #"echo "through $HTTPS_PROXY" >&2; exit 22"#)

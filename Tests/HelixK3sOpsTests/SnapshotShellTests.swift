@@ -38,12 +38,15 @@ struct SnapshotShellTests {
 
   // MARK: - Saving
 
-  /// Stubs `k3s etcd-snapshot` and `k3s kubectl`; the latter lists the contents of the file `objects`.
+  /// Stubs `k3s etcd-snapshot` and `k3s kubectl`.
   ///
-  /// Keys of the config become flags (k3s pkg/configfilearg), one flag may not have two names (urfave/cli), and
-  /// only the default directory is created (pkg/etcd/snapshot.go, `snapshotDir`).
+  /// The kubectl stub lists the contents of the file `objects`. The snapshot stub reproduces three k3s behaviors:
+  /// - Config keys become flags (k3s pkg/configfilearg).
+  /// - Using two aliases of the same flag is an error (urfave/cli).
+  /// - Only the default directory is created (pkg/etcd/snapshot.go, `snapshotDir`).
   ///
-  /// `serverFlag` is `server` since k3s commit fe465cc83, `etcd-server` since 37830fe17, and empty before both.
+  /// `serverFlag` names the flag for the server URL. k3s added it as `server` in commit fe465cc83 and renamed it to
+  /// `etcd-server` in 37830fe17. An empty string simulates a version without the flag.
   private func installK3s(serverFlag: String = "etcd-server", port: Int = 6443) throws {
     try host.write("    server: https://127.0.0.1:\(port)\n", to: "etc/rancher/k3s/k3s.yaml")
     try host.program(
@@ -124,7 +127,7 @@ struct SnapshotShellTests {
     #expect(result.status == 0, "\(result.all)")
   }
 
-  @Test("prints the errors of k3s, but not its warnings about the server's settings")
+  @Test("prints k3s errors but hides warnings about unknown config keys")
   func skippedKeys() throws {
     try installK3s()
     #expect(try save().all.contains("Unknown flag") == false)
@@ -133,7 +136,7 @@ struct SnapshotShellTests {
     #expect(failed.status == 1 && failed.errors == "connection refused\n", "\(failed.all)")
   }
 
-  @Test("apply creates the configured directory, for scheduled snapshots")
+  @Test("apply creates the configured snapshot directory")
   func scheduledSnapshots() throws {
     let creating = try steps(nil, Self.customDirectory).filter {
       $0.id.address.kind == "k3s-snapshot-directory"
@@ -194,7 +197,7 @@ struct SnapshotShellTests {
     #expect(list.includesS3 == usesS3 && list.snapshots == (usesS3 ? [remote] : []))
   }
 
-  @Test("a snapshot runs k3s with k3s.environment")
+  @Test("snapshot commands run with the variables from k3s.environment")
   func environment() throws {
     try host.write("HTTPS_PROXY='a b'\n", to: "etc/rancher/k3s/helix-infra.env")
     try host.program(
@@ -208,8 +211,10 @@ struct SnapshotShellTests {
 
   /// Runs the cluster reset step of a failover on a new machine.
   ///
-  /// k3s requires `--token` or K3S_TOKEN there (pkg/cli/server/server.go), downloads only into a directory that
-  /// exists, and from 4cc440f2c to v1.37.0 looks for the downloaded archive at a wrong path (k3s issue 14526).
+  /// The stub reproduces three k3s behaviors:
+  /// - A new machine requires `--token` or K3S_TOKEN (pkg/cli/server/server.go).
+  /// - The download directory must already exist.
+  /// - From commit 4cc440f2c to v1.37.0, k3s looks for a downloaded archive at the wrong path (k3s issue 14526).
   private func restore(_ name: String, _ settings: String = "") throws -> ProcessResult {
     let directory = settings.isEmpty ? "var/lib/rancher/k3s/server/db/snapshots" : Self.directory
     try host.program(
@@ -241,7 +246,7 @@ struct SnapshotShellTests {
     return try host.apply(try #require(reset).instructions)
   }
 
-  @Test("restores on a new machine, without the token in any argument")
+  @Test("restores on a new machine without passing the token as an argument")
   func newMachine() throws {
     let result = try restore("plain")
     #expect(result.status == 0, "\(result.all)")
@@ -249,7 +254,7 @@ struct SnapshotShellTests {
   }
 
   @Test(
-    "restores from S3 into a configured directory, compressed or not",
+    "restores compressed and uncompressed S3 snapshots using a custom directory",
     arguments: ["plain", "one.zip"])
   func fromS3(name: String) throws {
     let result = try restore(name, Self.customDirectory)

@@ -4,7 +4,7 @@ package import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// The script with which a new cloud machine joins the cluster at its first boot.
+/// The first-boot script that joins a new cloud machine to the cluster.
 ///
 /// It writes the same files and starts the same service as `helix.infra.k3s` does on an agent over SSH.
 package struct JoinScript {
@@ -163,7 +163,9 @@ package struct JoinScript {
       using: [group.identity])
   }
 
-  /// k3s chooses the addresses itself with `flannel-iface` or dual-stack, as on hosts (`NodeSettings`).
+  /// Whether the script sets `node-ip`.
+  ///
+  /// With `flannel-iface` or dual-stack, k3s chooses the addresses. `NodeSettings` has this rule for inventory hosts.
   private var setsNodeIP: Bool {
     let families = (cluster.serverSettings["cluster-cidr"]?.items ?? []).map { $0.contains(":") }
     return cluster.agentSettings["flannel-iface"] == nil && Set(families).count < 2

@@ -18,8 +18,8 @@ package enum K3sRole: BuiltInRole {
 
 /// The phases of an install, a rolling restart and an upgrade.
 ///
-/// All three use the same list; a phase that has nothing to change adds no steps. The resources
-/// declare the dependencies that enforce this order, and `RolloutDependencies` orders the nodes.
+/// All three operations use the same phases. A phase with nothing to change adds no steps. Resource dependencies
+/// enforce the order of the phases, and `RolloutDependencies` orders the nodes.
 struct K3sPhases {
   var resources: [any Resource] {
     let phases: [[any Resource]] = [
@@ -41,7 +41,7 @@ struct K3sPhases {
     return phases.flatMap(\.self)
   }
 
-  /// The phases of one node, between its before and after hooks.
+  /// Returns the rollout phases of one node, wrapped in its `before` and `after` hooks.
   private func rollout(on node: K3sNode) -> [any Resource] {
     let service = K3sService(node: node)
     let cordons = cluster.cordons(node.role)
@@ -54,7 +54,7 @@ struct K3sPhases {
       [service],  // start, or restart with health check and rollback: Scripts/restart-k3s.sh
       cordons ? [K3sUncordon(node: node)] : [],
     ]
-    // The check follows the after hook, which may be what makes the node schedulable again.
+    // Check the components last, because the node may be unschedulable until its `after` hook has run.
     let check: [any Resource] = checksComponents ? [ComponentCheck(node: node)] : []
     return NodeHooks(restart: node).around(phases.flatMap(\.self)) + check
   }
@@ -73,7 +73,7 @@ struct K3sPhases {
     cluster.rotation = rotation
     if rotation == nil { try cluster.refuseNonMembers(call) }
     (self.call, self.spec, self.cluster) = (call, spec, cluster)
-    // Agents do not have the encryption key of Secrets.
+    // Skip agents when rotating the Secrets encryption key, because only servers have that key.
     nodes = cluster.nodes(of: call).filter {
       $0.role == .server || rotation?.subject != .secretsKey
     }
@@ -83,7 +83,9 @@ struct K3sPhases {
 extension K3sPhases {
   private var servers: [K3sNode] { nodes.filter { $0.role == .server } }
 
-  /// Whether this play is the first with servers, which runs the cluster-wide phases of an upgrade.
+  /// Whether this play runs the cluster-wide upgrade phases.
+  ///
+  /// These phases belong to the first play that includes a server.
   private var isFirstUpgradePlay: Bool {
     let earlier = call.earlier[K3sRole.role.name] ?? []
     return cluster.upgradesOverSSH && !servers.isEmpty
@@ -98,7 +100,9 @@ extension K3sPhases {
     }
   }
 
-  /// The resources that remove an undeclared virtual IP; only a run on all nodes can verify that it is unused.
+  /// The resources that remove an undeclared virtual IP.
+  ///
+  /// The list is empty if the run excludes any node, because that node might still use the address.
   private var undeclaredVirtualIPs: [UndeclaredVirtualIP] {
     guard !cluster.usesVirtualIP, cluster.rotation == nil,
       cluster.members.allSatisfy({ cluster.managed.contains($0.host) })
@@ -110,7 +114,7 @@ extension K3sPhases {
     servers.compactMap { SnapshotDirectory(on: $0) }
   }
 
-  /// The virtual IP, which precedes k3s so that joining nodes can reach it.
+  /// The virtual IP resources, which are applied before k3s starts so that nodes can join through the address.
   private var virtualIP: [any Resource] {
     guard spec.k3s.usesVirtualIP, let endpoint = spec.k3s.endpoint else { return [] }
     return servers.map {
@@ -139,7 +143,9 @@ extension K3sPhases {
       ? [RemainingUpgrades(cluster: cluster)] : []
   }
 
-  /// The kubeconfig, written by the play with the last server unless the run is limited to some servers.
+  /// The kubeconfig resource, which belongs to the play that includes the last server.
+  ///
+  /// The resource is omitted if the run excludes any server.
   private var kubeconfig: [any Resource] {
     guard !servers.isEmpty, let kubeconfig = spec.kubeconfig,
       cluster.servers.allSatisfy({ cluster.managed.contains($0.host) })

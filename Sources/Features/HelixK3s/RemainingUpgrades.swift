@@ -28,7 +28,7 @@ struct RemainingUpgrades: Resource {
     return .deferred(diagnostic)
   }
 
-  /// Returns the nodes that block the next hop and that this run does not upgrade.
+  /// Returns the nodes that will still be outdated after this run, blocking the next hop.
   private func nodesLeft(
     behind hop: UpgradePath.Hop, _ round: UpgradeRound, _ clusterState: ClusterState
   ) -> [(name: String, version: K3sVersion)] {
@@ -55,7 +55,7 @@ extension RemainingUpgrades {
       ResourceAddress(host: $0.host, kind: ComponentCheck.kind)
     }
     var goal = hop.goal(resources: behind.map { ClusterState.service($0.host) } + checks)
-    // A node that is behind although its service needs no change is not upgraded by this run.
+    // The goal cannot be reached if an outdated node has no planned service change.
     if behind.contains(where: { facts.changing(ClusterState.service($0.host)) == nil }) {
       goal.isAttainable = false
     }

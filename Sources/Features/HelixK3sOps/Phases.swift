@@ -1,6 +1,6 @@
 import HelixPlan
 
-/// Returns the steps of phases that run in order.
+/// Flattens phases into a list of steps, adding dependencies so that the phases run in order.
 ///
 /// The steps of one phase can run in parallel, and wait for all steps of the previous phase. Empty phases are skipped.
 func inOrder(_ phases: [[Step]]) -> [Step] {

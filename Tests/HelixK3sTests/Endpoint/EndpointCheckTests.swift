@@ -8,7 +8,9 @@ import Testing
 struct EndpointCheckTests {
   private static let ca = K3sCaseCluster.ca
 
-  /// Returns the warning, given each server's probe result for the endpoint and `own` for the first server's address.
+  /// Returns the check's warning for the given probe results.
+  ///
+  /// `results` contains each server's result for the endpoint. `own` is the result for the first server's address.
   private func warning(_ results: [String], own: String = Self.ca) throws -> Diagnostic? {
     let scenario = try K3sScenario("endpoint 192.0.2.10", "server s1 server", "server s2 server")
     let check = try #require(EndpointCheck(scenario.cluster.inventory))

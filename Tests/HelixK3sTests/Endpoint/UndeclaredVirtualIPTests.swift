@@ -11,7 +11,9 @@ struct UndeclaredVirtualIPTests {
   private static let address = "192.0.2.100"
   private static let running = "address \(address)\nenabled\n"
 
-  /// Plans two servers with keepalived and an agent; `lines` extends the cluster and `agent` maps fact IDs to output.
+  /// Plans a cluster with one agent and two servers that run keepalived.
+  ///
+  /// `lines` extends the cluster definition. `agent` maps the agent's fact IDs to their output.
   private func plan(
     _ lines: String = "", servers: String = Self.running, agent: [String: String] = [:]
   ) throws -> Plan {
@@ -69,7 +71,7 @@ struct UndeclaredVirtualIPTests {
   }
 
   @Test(
-    "a configuration that the user has extended is not reported",
+    "ignores a keepalived configuration that the user has modified",
     arguments: ["\(address)/24 dev eth0", "\(address) dev eth0\n    192.0.2.101 dev eth0"])
   func extended(addresses: String) throws {
     let host = try ShellHost.withSystemd()
@@ -92,7 +94,7 @@ struct UndeclaredVirtualIPTests {
   @Test("keeps the virtual IP if the run does not include all nodes")
   func limited() throws { #expect(removals(try plan("limit master-1 master-2")).isEmpty) }
 
-  @Test("removes the keepalived configuration after keepalived was disabled for a handover")
+  @Test("removes the keepalived configuration once the user has disabled keepalived")
   func handover() throws {
     let planned = try plan("endpoint \(Self.address)", servers: "address \(Self.address)\n")
     #expect(removals(planned) == ["master-1", "master-2"])

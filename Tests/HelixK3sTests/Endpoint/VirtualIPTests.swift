@@ -52,7 +52,9 @@ struct VirtualIPTests {
     #expect(refusals.map(\.summary).contains(summary), "\(refusals)")
   }
 
-  /// Returns the fact output of servers that run keepalived with the planned files, as modified by `edit`.
+  /// Returns the fact output of servers that already run keepalived with the planned files.
+  ///
+  /// `edit` can modify those files first.
   private func running(
     edit: (_ config: inout String, _ check: inout String) -> Void = { _, _ in }
   ) throws -> [HostName: String] {
@@ -86,7 +88,7 @@ struct VirtualIPTests {
   }
 
   @Test(
-    "updates the health check of a released helix-infra without restarting k3s",
+    "updates a legacy health check without restarting k3s",
     arguments: ["", " --noproxy '*'"])
   func releasedCheck(noProxy: String) throws {
     let answers = try running { config, check in
@@ -107,13 +109,13 @@ struct VirtualIPTests {
   }
 
   @Test(
-    "the check fails if k3s is down, or if the API stays unready while a peer's is ready",
+    "the health check fails if k3s is down, or if only a peer's API is ready",
     arguments: [
       ("200", "500", "500", true), ("500", "500", "200", false), ("503", "200", "down", false),
       ("slow", "down", "200", false), ("down", "200", "200", false),
       // The check passes if quorum is lost or every server rejects the credentials.
       ("slow", "500", "down", true), ("401", "401", "401", true),
-      // A leader election ends between the requests.
+      // The retry succeeds, as it would after a leader election.
       ("slow 200", "200", "200", true),
       // An overloaded server releases the virtual IP only if a peer is ready.
       ("hung", "hung", "500", true), ("hung", "200", "500", false),
@@ -148,7 +150,7 @@ struct VirtualIPTests {
     #expect(try host.calls.allSatisfy { $0 == "1" || $0.contains("--noproxy *") })
   }
 
-  @Test("the check uses a custom data directory and brackets IPv6 peers")
+  @Test("the health check supports a custom data directory and IPv6 peers")
   func checkInputs() throws {
     var cluster = try K3sCaseCluster(
       "server master-1 fresh\nserver master-2 fresh\nconfig data-dir /srv/k3s")

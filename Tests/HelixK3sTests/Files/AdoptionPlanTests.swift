@@ -38,7 +38,7 @@ struct AdoptionPlanTests {
   }
 
   @Test(
-    "a setting that init does not import causes no restart",
+    "a setting skipped by init does not cause a restart",
     arguments: [
       "with-node-id: true", "datastore-cafile: /a", "etcd-s3-retention: 3", "kine-tls: true",
     ])
@@ -49,7 +49,7 @@ struct AdoptionPlanTests {
   }
 
   @Test(
-    "a null setting causes no restart, even if a released helix-infra imported it",
+    "a null setting causes no restart, even if an earlier helix-infra version imported it",
     arguments: ["", "server-config pause-image ~", "server-config etcd-s3-secret-key {null}"])
   func nullValues(declared: String) throws {
     var server = Self.server
@@ -58,7 +58,7 @@ struct AdoptionPlanTests {
   }
 
   @Test(
-    "a value that a released helix-infra imported incorrectly causes a warning and no restart",
+    "warns about an incorrectly imported value without restarting k3s",
     arguments: [
       ("debug: y", "debug true", "debug false"), ("debug: ' true'", "debug true", "debug false"),
       ("etcd-s3-folder: 1.10", "etcd-s3-folder 1.1", "etcd-s3-folder 1.10"),
@@ -76,7 +76,7 @@ struct AdoptionPlanTests {
     #expect(wrong.warnings.contains { $0.summary.hasPrefix("k3s on master-1 uses another value") })
   }
 
-  @Test("a changed setting migrates only its node, and all files roll back together")
+  @Test("a changed setting migrates only the affected node, with rollback enabled for all files")
   func migration() throws {
     let scenario = try scenario("agent-config debug true")
     let plan = try scenario.plan()
@@ -93,7 +93,7 @@ struct AdoptionPlanTests {
     }
   }
 
-  @Test("replaces the drop-in of a released helix-infra with a link, without a restart")
+  @Test("replaces a legacy drop-in with a symbolic link without restarting k3s")
   func releasedDropIn() throws {
     let path = String(dropIn("k3s-node").dropFirst())
     let text = "[Service]\nExecStart=\nExecStart=/usr/local/bin/k3s agent\n"
@@ -129,7 +129,7 @@ struct AdoptionPlanTests {
     #expect(try scenario.writtenContent(dropIn("k3s"), on: "master-1") != nil)
   }
 
-  @Test("the removal of a server warns about a node whose unit has that server's address")
+  @Test("warns if a node's unit points to a server that is being removed")
   func removedJoinAddress() throws {
     let summary = "worker-1 keeps the join address of master-1, which is being removed"
     for (removed, warns) in [("master-1", true), ("master-2", false)] {
@@ -163,7 +163,7 @@ struct AdoptionPlanTests {
     }
   }
 
-  @Test("a value in config.yaml.d needs no restart, and a change that it would override is refused")
+  @Test("accepts a matching value in config.yaml.d and refuses a conflicting change")
   func overriddenByDropIn() throws {
     var server = Self.server
     server.files = ["\(Self.config).d/pods.yaml": "kubelet-arg: [max-pods=200]\n"]
@@ -174,7 +174,7 @@ struct AdoptionPlanTests {
     #expect(refusals.first?.reason?.contains("config.yaml.d/pods.yaml") == true)
   }
 
-  @Test("tls-san in config.yaml.d does not block an upgrade that would add the server's address")
+  @Test("tls-san in config.yaml.d does not block an upgrade")
   func overriddenCorrection() throws {
     var server = Self.server
     server.command += " --node-ip 192.0.2.111"
@@ -231,7 +231,7 @@ struct AdoptionPlanTests {
     #expect(summaries[0] != summaries[1])
   }
 
-  @Test("etcd is restored with the flags and the node name of a unit that is not migrated")
+  @Test("an etcd restore uses the flags and node name of an unmigrated unit")
   func restore() throws {
     let host = try K3sInstallation(
       command: "--debug server --etcd-snapshot-schedule-cron 0 */6 * * * $FLAGS -t canary",

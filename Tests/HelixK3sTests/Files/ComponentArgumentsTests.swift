@@ -19,7 +19,7 @@ struct ComponentArgumentsTests {
       K3sNode(cluster: k3s, member: member, role: role, location: cluster.here))
   }
 
-  /// A fake k3s binary; Go stores string constants without separators.
+  /// The contents of a fake k3s binary, with flag names concatenated as in a real Go binary.
   private static let program =
     "\u{0}eviction-max-pod-grace-periodmax-openmax-podsmaximum-dead-containerseviction-hardeviction-softnode-labels\u{0}"
 

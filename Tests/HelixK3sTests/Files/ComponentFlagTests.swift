@@ -6,7 +6,7 @@ import Testing
 
 @Suite("component flags that are not in the k3s binary")
 struct ComponentFlagTests {
-  /// k8s.io/apiserver builds these names at run time (pkg/server/options/audit.go).
+  /// Flag names that k8s.io/apiserver builds at run time (pkg/server/options/audit.go).
   private static let generated = ["log", "webhook"].flatMap { backend in
     [
       "mode", "batch-buffer-size", "batch-max-size", "batch-max-wait", "batch-throttle-burst",
@@ -39,7 +39,7 @@ struct ComponentFlagTests {
     return try scenario.plan()
   }
 
-  @Test("valid flags whose names are generated or registered with underscores are accepted")
+  @Test("accepts flags with generated names and flags registered with underscores")
   func valid() throws {
     let names = Self.generated + Self.underscored
     let plan = try plan(names)
@@ -47,7 +47,7 @@ struct ComponentFlagTests {
     #expect(plan.refusals == [] && plan.warnings == [] && plan.restartedHosts == ["master-1"])
   }
 
-  @Test("an unknown flag is a warning that suggests a similar name")
+  @Test("warns about an unknown flag and suggests a similar name")
   func unknown() throws {
     let plan = try plan(["max-podz"])
     #expect(plan.refusals == [] && plan.restartedHosts == ["master-1"])

@@ -15,7 +15,7 @@ struct ConfigAccessTests {
   }
 
   @Test(
-    "follows write-kubeconfig-mode without a restart",
+    "derives the mode of config.yaml from write-kubeconfig-mode without a restart",
     arguments: [("644", "0644"), ("666", "0644"), ("640", "0640"), ("600", nil)])
   func followsKubeconfigMode(kubeconfig: String, mode: String?) throws {
     var scenario = try K3sScenario(
@@ -39,7 +39,7 @@ struct ConfigAccessTests {
   }
 
   @Test(
-    "config.yaml stays private, with a warning, if it contains a credential",
+    "keeps config.yaml private and warns if the file contains a credential",
     arguments: [
       "etcd-s3-secret-key {key}", "kubelet-arg {argument}", "etcd-s3-proxy http://u:hunter2@p",
       "etcd-s3-proxy u:hunter2@p", "etcd-arg [a-password=hunter2]",

@@ -51,7 +51,7 @@ struct K3sEnvironmentTests {
   }
 
   @Test(
-    "adding variables stages a file and a drop-in, restarts every node and leaves the unit unchanged"
+    "adding variables restarts every node with a new environment file and drop-in"
   )
   func added() throws {
     let scenario = try scenario(#""GOGC":"50""#)
@@ -93,7 +93,7 @@ struct K3sEnvironmentTests {
   }
 
   @Test(
-    "keeps every value exactly, and shows a secret only by name",
+    "preserves special characters in values and shows secrets only by name",
     arguments: ["it's \"$HOME\" `id` \\ %n # ;", " two\nlines\\\n", "'", "", "ü\r\n\t"])
   func quoting(text: String) throws {
     var scenario = try scenario(#""SECRET":{"secret":"hidden"}"#)
@@ -141,7 +141,7 @@ struct K3sEnvironmentTests {
     #expect(try restartScript(scenario.plan()).contains(K3sPaths.environmentDropIn("k3s-node")))
   }
 
-  @Test("does not apply to the machines of a failover or a drill", arguments: ["aws", "home"])
+  @Test("k3s.environment is ignored on failover and drill machines", arguments: ["aws", "home"])
   func otherSite(site: String) throws {
     let cluster = try scenario(Self.proxy).cluster
     var inventory = cluster.inventory
@@ -171,7 +171,7 @@ struct K3sEnvironmentTests {
 
   // MARK: - NO_PROXY
 
-  @Test("with a proxy, NO_PROXY has the user's entries, the node's subnet and the cluster")
+  @Test("NO_PROXY combines the user's entries, the node's subnet and the cluster networks")
   func derivedNoProxy() throws {
     let derived = "localhost,127.0.0.0/8,::1,192.0.2.0/24,\(Self.cluster)"
     #expect(try value("NO_PROXY", scenario(Self.proxy)) == derived)
@@ -202,7 +202,7 @@ struct K3sEnvironmentTests {
         == (address.map { ["NO_PROXY does not cover \($0)"] } ?? []))
   }
 
-  @Test("warns if it overrides NO_PROXY in the user's file")
+  @Test("warns if the derived NO_PROXY overrides the user's environment file")
   func overridden() throws {
     var scenario = try scenario(Self.proxy)
     scenario.answers["worker-1/k3s-unit"] =
@@ -211,7 +211,7 @@ struct K3sEnvironmentTests {
   }
 }
 
-/// Fingerprints that equal the output of sha256sum for text without secrets.
+/// A fingerprinter that hashes secret-free text as sha256sum does.
 private struct ContentDigests: Fingerprinter {
   let key = SecretValue("key")
 

@@ -96,7 +96,7 @@ struct NodeAddressTests {
     #expect(try scenario.writtenConfig(on: "worker-1")?["node-ip"]?.plain == "100.64.0.21")
   }
 
-  @Test("an agent whose host no longer has its node-ip gets the inventory's address")
+  @Test("replaces an agent's outdated node-ip with its inventory address")
   func readdressedHost() throws {
     var scenario = try running()
     try scenario.setConfig(of: "worker-1", adding: "node-ip: 198.51.100.21")
@@ -115,7 +115,7 @@ struct NodeAddressTests {
         "etcd member address of master-1 cannot be changed from 192.0.2.11") == true)
   }
 
-  @Test("a dual-stack node that cannot start with its IPv4 node-ip is repaired")
+  @Test("removes an IPv4-only node-ip that prevents a dual-stack node from starting")
   func brokenDualStack() throws {
     var scenario = try K3sScenario(Self.dualStack, "server master-1 server")
     try scenario.setConfig(
@@ -159,7 +159,7 @@ struct NodeAddressTests {
     #expect(plan.warnings.contains { $0.summary.contains("master-1.example.org") } == isReported)
   }
 
-  @Test("an explicit tls-san restarts the server, as the warning advises")
+  @Test("adding an explicit tls-san restarts the server")
   func explicitName() throws {
     let scenario = try running(
       server: "at=master-1.example.org", "server-config tls-san [master-1.example.org]")

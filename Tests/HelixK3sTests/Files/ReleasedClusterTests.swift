@@ -8,8 +8,8 @@ import Testing
 
 /// Plans against the host files in Fixtures/built-by-4621a412.
 ///
-/// That version of helix-infra generated the files for fresh hosts. Never regenerate them.
-@Suite("clusters built by a released helix-infra")
+/// helix-infra at commit 4621a412 generated these files for fresh hosts. Never regenerate them.
+@Suite("clusters built by an earlier helix-infra release")
 struct ReleasedClusterTests {
   private static let names = ["dns-names", "nat", "flannel-iface", "agent-token"]
 
@@ -47,7 +47,7 @@ struct ReleasedClusterTests {
   }
 
   @Test(
-    "applies corrections during an unrelated restart and then plans no change",
+    "applies postponed corrections when k3s restarts for another reason",
     arguments: ["config debug true", "runs v1.28.5+k3s1", "rotate certificates", "newer file"])
   func correctsDuringRestart(reason: String) throws {
     for name in Self.names {
@@ -83,7 +83,7 @@ struct ReleasedClusterTests {
     }
   }
 
-  @Test("keeps a mode that was written in decimal until the next restart, with a warning")
+  @Test("warns about a decimal write-kubeconfig-mode and fixes it at the next restart")
   func decimalMode() throws {
     for restarts in [false, true] {
       var scenario = try scenario(
@@ -105,7 +105,7 @@ struct ReleasedClusterTests {
     }
   }
 
-  @Test("corrects only the node that restarts")
+  @Test("applies postponed corrections only on the node being restarted")
   func correctsOnlyRestartedNode() throws {
     let scenario = try scenario("dns-names", "host-config master-2 debug true")
     #expect(

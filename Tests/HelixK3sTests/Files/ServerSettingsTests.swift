@@ -51,7 +51,7 @@ struct ServerSettingsTests {
   }
 
   @Test(
-    "refuses to remove a protected API server argument that a released helix-infra wrote in quotes",
+    "refuses to remove a protected API server argument written in the legacy quoted form",
     arguments: ["encryption-provider-config", "service-account-issuer"])
   func guardedArgument(name: String) throws {
     let plan = try scenario(installed: "kube-apiserver-arg:\n  - '--\(name)=/a'").plan()
@@ -73,7 +73,7 @@ struct ServerSettingsTests {
     #expect(!"\(refusals)".contains("canary"))
   }
 
-  @Test("accepts an issuer from a secret if it follows the default issuer")
+  @Test("accepts a secret service account issuer listed after the default issuer")
   func stagedSecretIssuer() throws {
     var scenario = try scenario("server-config kube-apiserver-arg [{first},{second}]")
     scenario.secrets["first"] =
@@ -82,7 +82,7 @@ struct ServerSettingsTests {
     #expect(try scenario.plan().refusals == [])
   }
 
-  @Test("warns about a cpu-manager-policy change stored as a secret")
+  @Test("warns about a cpu-manager-policy change even if the argument is a secret")
   func secretPolicy() throws {
     var scenario = try scenario("config kubelet-arg [{argument}]")
     scenario.secrets["argument"] = "cpu-manager-policy=static"

@@ -59,7 +59,7 @@ struct TokenFileTests {
     }
   }
 
-  @Test("a new value of agent-token on the servers restarts the agents that have the old one")
+  @Test("restarts agents with an outdated agent token")
   func newAgentToken() throws {
     var scenario = try running(Self.agentToken, serverConfig: "agent-token: new")
     try scenario.setTokenFile(of: "worker-1", to: "\(Self.prefix)node:agent-secret\n")
@@ -67,7 +67,7 @@ struct TokenFileTests {
     #expect(try scenario.plan().restartedHosts == ["worker-1"])
   }
 
-  @Test("an agent whose token file is corrected during a restart can still roll back")
+  @Test("correcting an agent's token file does not disable rollback")
   func rollback() throws {
     let steps = try withAgentToken("agent-config debug true").plan().graph.steps
     let script = try #require(steps.first { $0.id.name == "restart" }?.instructions.first?.script)
@@ -75,7 +75,7 @@ struct TokenFileTests {
     #expect(script.contains("\ncan_roll_back=true\n"))
   }
 
-  @Test("no agent joins while the servers have an agent token that cluster.yaml does not name")
+  @Test("refuses to add an agent if the servers' agent token is missing from cluster.yaml")
   func undeclaredAgentToken() throws {
     let files = [
       "etc/k3s.env": "K3S_AGENT_TOKEN='agent-secret'\n",
@@ -94,7 +94,7 @@ struct TokenFileTests {
     }
   }
 
-  @Test("an agent token with surrounding whitespace is refused, because no agent could send it")
+  @Test("refuses an agent token with surrounding whitespace")
   func agentTokenWithWhitespace() throws {
     var scenario = try K3sScenario(Self.agentToken, "server master-1 fresh", "agent worker-1 fresh")
     scenario.secrets["agent-secret"] = "pasted "
@@ -114,7 +114,7 @@ struct TokenFileTests {
   }
 
   @Test(
-    "trailing whitespace in token files causes no change, whether or not the secret has it",
+    "ignores trailing whitespace when comparing token files with the secret",
     arguments: [" ", "\t", "\u{A0}"], [true, false])
   func builtWithWhitespace(blank: String, isInSecret: Bool) throws {
     var scenario = try running("")

@@ -17,7 +17,7 @@ struct AdminKubeconfigTests {
     return try planCluster(cluster, cluster.observation { _, fact in answers[fact.rawValue] })
   }
 
-  /// Requires that the plan's only instruction merges a kubeconfig for `address` from `host`.
+  /// Asserts that the plan only fetches a kubeconfig from `host`, points it to `address`, and merges it.
   private func expectFetch(_ plan: Plan, from host: String, address: String) throws {
     let steps = plan.graph.steps.filter { !$0.instructions.isEmpty }
     try #require(steps.map { $0.host?.rawValue } == [host], "\(plan.refusals)")
@@ -44,14 +44,14 @@ struct AdminKubeconfigTests {
       try planned([profile, "server", "server"]), from: "master-2", address: "192.0.2.12")
   }
 
-  @Test("keeps an endpoint that responds while the first server is down")
+  @Test("keeps using a responsive endpoint if the first server is down")
   func endpoint() throws {
     try expectFetch(
       try planned(["silent", "server", "server"], endpoint: "192.0.2.10"), from: "master-2",
       address: "192.0.2.10")
   }
 
-  @Test("avoids an endpoint that is the address of the server that is down")
+  @Test("skips the endpoint if it points to an unreachable server")
   func endpointDown() throws {
     let plan = try planned(
       ["silent", "server", "server"], endpoint: "192.0.2.11",

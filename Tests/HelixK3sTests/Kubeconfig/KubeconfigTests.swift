@@ -70,7 +70,9 @@ struct KubeconfigTests {
     return (change, steps.flatMap(\.instructions), plan)
   }
 
-  /// Applies the plan and checks that the next one is empty; returns the applied plan's warnings.
+  /// Applies the plan and returns its warnings.
+  ///
+  /// Also asserts that planning again finds no change.
   @discardableResult
   private func apply(merge: Bool = true) throws -> [String] {
     let (change, instructions, plan) = try planned(merge: merge)
@@ -102,7 +104,7 @@ struct KubeconfigTests {
   private var backups: [String] { folder.files(below: "").filter { $0 != "config" } }
 
   @Test(
-    "entries of another cluster with the same name are reported and backed up",
+    "warns and makes a backup before replacing another cluster with the same name",
     arguments: [
       config(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="),
       """
@@ -111,7 +113,7 @@ struct KubeconfigTests {
       users: [{ name: helix, user: { token: the-only-copy } }]
       """,
       #"{"kind":"Config","users":[{"name":"helix","user":{"token":"the-only-copy"}}]}"#,
-      // This cluster is in the file too, under another name.
+      // The file also contains the managed cluster, under the name "copy".
       """
       kind: Config
       clusters:
@@ -130,7 +132,7 @@ struct KubeconfigTests {
     #expect(try folder.mode(of: backup) == 0o600)
   }
 
-  @Test("without merge, a file with another cluster of the same name is backed up too")
+  @Test("makes a backup before overwriting another cluster with the same name when merge is off")
   func replaced() throws {
     try folder.write(
       Self.config(named: "helix", server: "https://192.0.2.8:6443", ca: "b3RoZXI="), to: "config")
@@ -170,7 +172,7 @@ struct KubeconfigTests {
     #expect(try planned().0.action == .none)
   }
 
-  @Test("the name from write-kubeconfig-name is replaced like the default name")
+  @Test("renames the entries to the cluster name even if write-kubeconfig-name is set")
   func writtenName() throws {
     try host.write(Self.config(named: "site-a"), to: "etc/rancher/k3s/k3s.yaml")
     try apply(merge: false)

@@ -22,7 +22,7 @@ struct LabelsAndTaintsShellTests {
   }
 
   @Test(
-    "tracks labels and taints before adding them, except NoExecute, and untracks them last",
+    "updates the tracking annotation before and after changing labels and taints",
     arguments: ["sh", "busybox sh"])
   func order(shell: String) throws {
     let kubectl = try #require(kubectl)

@@ -10,7 +10,7 @@ import Testing
 @Suite("labels in the k3s config")
 struct NodeLabelTests {
   @Test(
-    "splits comma-separated labels written by a released helix-infra, without a restart",
+    "splits legacy comma-separated labels without a restart",
     arguments: ["node-label:\n  - rack=a1,disk=ssd", "node-label: rack=a1,disk=ssd"])
   func splitsReleasedLabels(written: String) throws {
     var scenario = try K3sScenario(
@@ -68,7 +68,7 @@ struct NodeLabelTests {
   func pool() throws {
     let split = try template("config node-label rack=a1,disk=ssd")
     #expect(split.script.settings.words(of: "node-label").starts(with: ["rack=a1", "disk=ssd"]))
-    // Released versions computed the digest from the unsplit item.
+    // The digest must use the unsplit label, to match the digests of earlier releases.
     #expect(try split.digest != template("config node-label [rack=a1,disk=ssd]").digest)
     let role = try template("config node-label node-role.kubernetes.io/worker")
     #expect(!role.script.settings.rendered.displayText.contains("node-role"))

@@ -11,7 +11,7 @@ struct NodeTaintTests {
   private static let hosts = ["master-1", "master-2", "worker-1", "worker-2"]
   private static let cilium = "node.cilium.io/agent-not-ready"
 
-  /// Returns a cluster that declares a taint, which none of its nodes has.
+  /// Returns a cluster in which a taint is declared but missing from every node.
   private func scenario(
     _ taint: String, config: String = "", annotation: String = "-", _ extraLines: String = ""
   ) throws -> K3sScenario {
@@ -41,7 +41,7 @@ struct NodeTaintTests {
   }
 
   @Test(
-    "does not restore a removed NoExecute or startup taint that was applied before",
+    "does not re-add a NoExecute or startup taint after it was removed",
     arguments: [
       "\(cilium):NoExecute", "\(cilium):NoSchedule", "example.org/starting:NoExecute",
       "node.cloudprovider.kubernetes.io/uninitialized:NoSchedule",
@@ -55,7 +55,7 @@ struct NodeTaintTests {
     #expect(configured.warnings.count == (taint.hasPrefix("example") ? 4 : 0))
   }
 
-  @Test("does not restore a taint from the flags or config.yaml.d of an adopted node")
+  @Test("does not re-add a startup taint set in an adopted node's flags or config.yaml.d")
   func adopted() throws {
     let taint = "\(Self.cilium)=true:NoExecute"
     let dropIn = ["\(K3sInstallation.config).d/a.yaml": "node-taint+: ['\(taint)']\n"]
@@ -114,14 +114,14 @@ struct NodeTaintTests {
       ])
   }
 
-  @Test("evicts after the before-all hook, and also checks the pods of the last node")
+  @Test("evicts pods only after the before-all hook, and checks pods on the last node too")
   func hookOrderAndLastNode() throws {
     let plan = try scenario("db:NoExecute", "config debug true\nturns before-all: a").plan()
     #expect(taintSteps(plan).first?.after.contains { $0.address == BeforeAllHook.address } == true)
     #expect(try calls(taintSteps(plan).last).first?.hasPrefix("get pods") == true)
   }
 
-  @Test("stops unless the evicted pods have ready replacements", arguments: ["True", "False"])
+  @Test("fails if evicted pods have no ready replacements", arguments: ["True", "False"])
   func replacements(ready: String) throws {
     let host = try ShellHost()
     try host.write(

@@ -77,7 +77,9 @@ struct UninstallTests {
     #expect(result.status != 0 && isShareIntact, "\(result.all)")
   }
 
-  /// Runs a script on a host with a pod and an unrelated container in Docker, and returns the killed containers.
+  /// Runs a script and returns the Docker containers that it killed.
+  ///
+  /// The fake Docker runs one pod container and one unrelated container.
   private func killedContainers(by script: String) throws -> String {
     try host.root.program(
       """
@@ -93,7 +95,8 @@ struct UninstallTests {
     return host.root.text(of: "killed")
   }
 
-  @Test("stopping k3s kills pods in Docker only if k3s has used it", arguments: [true, false])
+  @Test(
+    "stopping k3s kills Docker pods only if k3s used the Docker runtime", arguments: [true, false])
   func dockerPods(usesDocker: Bool) throws {
     try install(.released)
     if usesDocker { try host.root.folder("var/lib/rancher/k3s/agent/cri-dockerd") }
@@ -132,7 +135,7 @@ struct UninstallTests {
   }
 
   @Test(
-    "hides the kill script's message about a process that has exited, but no other error",
+    "hides only the kill script's errors about already-exited processes",
     arguments: [Scripts.released, .current])
   func exitedProcess(_ scripts: Scripts) throws {
     try install(scripts)
@@ -169,7 +172,7 @@ struct UninstallTests {
   }
 
   @Test(
-    "a data directory that is itself a mount is emptied, and a mount next to it is ignored",
+    "empties a data directory on a dedicated mount and ignores sibling mounts",
     arguments: Scripts.allCases)
   func dedicatedDisk(_ scripts: Scripts) throws {
     try install(scripts)
@@ -198,7 +201,7 @@ struct UninstallTests {
   }
 
   @Test(
-    "only the entries of k3s are deleted in a custom data directory, whichever script is installed",
+    "deletes only k3s files from a custom data directory",
     arguments: ["true", "mount --bind \(custom) \(data)"])
   func customDirectory(setup: String) throws {
     try useCustomDirectory()
@@ -231,7 +234,7 @@ struct UninstallTests {
   }
 
   @Test(
-    "reports a mount at or under a k3s entry of a custom data directory and deletes nothing",
+    "deletes nothing if the k3s files in a custom data directory include a mount point",
     arguments: ["storage", "storage/shared", "server/db/snapshots"])
   func mountInCustomDirectory(entry: String) throws {
     try useCustomDirectory()
@@ -240,7 +243,7 @@ struct UninstallTests {
     #expect(try customEntries.count == 6 && isShareIntact)
   }
 
-  @Test("the stored scripts for a custom data directory unmount containerd, and keep other mounts")
+  @Test("the installed scripts unmount only containerd mounts in a custom data directory")
   func storedCustomScripts() throws {
     try useCustomDirectory()
     let data = K3sDataDirectory(Self.custom)

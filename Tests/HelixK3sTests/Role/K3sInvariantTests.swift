@@ -12,7 +12,7 @@ struct K3sInvariantTests {
   private static let clusters = seeds.map { RandomCluster(seed: UInt64($0 + 1)) }
 
   @Test(
-    "at most one server initializes a cluster, and none does if a cluster may exist",
+    "only the first server initializes a cluster, and only if all servers are fresh",
     arguments: seeds)
   func singleClusterInit(seed: Int) throws {
     let hosts = Self.clusters[seed]
@@ -35,7 +35,7 @@ struct K3sInvariantTests {
     }
   }
 
-  @Test("a stopped server is started before another one is restarted", arguments: seeds)
+  @Test("stopped servers are started before any running server is restarted", arguments: seeds)
   func startsStoppedServersFirst(seed: Int) throws {
     let hosts = Self.clusters[seed]
     let graph = try hosts.plan.get().graph
@@ -117,7 +117,9 @@ extension Instruction {
 }
 
 extension Step {
-  /// Whether the step initializes a cluster; no other step has a `learn` instruction.
+  /// Whether the step initializes a cluster.
+  ///
+  /// Only the initializing step has a `learn` instruction.
   fileprivate var initializesCluster: Bool {
     instructions.contains { if case .learn = $0 { true } else { false } }
   }

@@ -30,7 +30,7 @@ struct K3sPlaysTests {
     #expect(steps(apart) == steps(together))
   }
 
-  @Test("defers agents whose play precedes the servers, and joins servers one at a time")
+  @Test("defers agents if their play runs before the servers' play")
   func agentsThenServers() throws {
     let cluster = try K3sCaseCluster(Self.fresh)
     let plan = try plan(cluster, [["worker-1"], ["master-1", "master-2", "master-3"]])
@@ -77,7 +77,7 @@ struct K3sPlaysTests {
     turns before-all: one | before: two | after: three | after-all: four
     """
 
-  @Test("targeted plans include hooks, and before-all and after-all run once across plays")
+  @Test("targeted plans include hooks, and run-wide hooks run only once across plays")
   func hooks() throws {
     let cluster = try K3sCaseCluster(Self.withHooks)
     let targeted = try plan(cluster, [["master-1", "worker-1"]], targets: ["worker-1/k3s-config"])

@@ -20,7 +20,7 @@ struct SimulatedServerFailureTests {
   }
 
   @Test(
-    "never stops a voting member while another is down, and reports quorum as the reason",
+    "never stops a voting member while another voting member is down",
     arguments: failures)
   func failureAtEveryStep(failure: FailureCase) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == failure.plan })

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("the order in which agents join")
 struct AgentJoinTests {
-  /// Returns the other agents that the service of each agent waits for.
+  /// Returns, for each agent, the agents that must finish before its service starts.
   private func waits(
     server: String, agents: [String], argument: String = "image-gc-high-threshold=55"
   ) throws -> [Set<String>] {

@@ -5,7 +5,7 @@ import HelixPlan
 @testable import ResourceTestSupport
 import Testing
 
-@Suite("the check of packaged components in an upgrade over SSH")
+@Suite("packaged component checks during an SSH upgrade")
 struct ComponentCheckTests {
   private static let cluster = """
     version v1.29.15+k3s1
@@ -21,7 +21,9 @@ struct ComponentCheckTests {
     """
   private static let check = "master-2/k3s-components#check"
 
-  /// Plans a cluster in which the check of master-2 has failed and the hosts in `behind` run the old version.
+  /// Plans a run after the component check on master-2 has failed.
+  ///
+  /// The hosts in `behind` still run the old version.
   private func afterFailure(behind: [String], adding line: String = "") throws -> Plan {
     let old = "v1.29.1+k3s2"
     let nodes = behind.map {
@@ -41,7 +43,7 @@ struct ComponentCheckTests {
   }
 
   @Test(
-    "records the baseline before the drain, and checks after the uncordon and before the next node")
+    "records components before a server's drain and checks them before the next node")
   func order() throws {
     let cluster = try K3sCaseCluster(Self.cluster + "\nruns v1.29.1+k3s2")
     let plan = try planCluster(cluster, cluster.observation { _, _ in nil })
@@ -53,7 +55,7 @@ struct ComponentCheckTests {
   }
 
   @Test(
-    "repeats a failed check before any other upgrade",
+    "repeats a failed component check before upgrading more nodes",
     arguments: [[], ["worker-1"], ["master-1", "worker-1"]] as [[String]])
   func repeatsFailedCheck(behind: [String]) throws {
     let plan = try afterFailure(behind: behind)
@@ -66,7 +68,7 @@ struct ComponentCheckTests {
     }
   }
 
-  @Test("a config change reaches the failed server before the check")
+  @Test("applies a config change to the failed server before repeating the check")
   func configRepair() throws {
     let plan = try afterFailure(
       behind: ["master-1", "worker-1"], adding: "server-config system-default-registry example.org")
@@ -74,7 +76,7 @@ struct ComponentCheckTests {
     #expect(try plan.runs("master-1/k3s-service#restart", after: Self.check))
   }
 
-  @Test("a new mirror reaches all nodes before the check")
+  @Test("applies a new registry mirror to all nodes before repeating the check")
   func imageRepair() throws {
     let plan = try afterFailure(
       behind: ["master-1", "worker-1"],

@@ -1,14 +1,18 @@
 import HelixModel
 import TestSupport
 
-/// Programs that imitate SELinux: a label belongs to an inode, so it follows renames and hard links but not copies.
+/// Stub programs that simulate SELinux labels.
+///
+/// Labels are stored per inode, so renames and hard links preserve a label but copies do not.
 struct FakeSELinux {
   /// The label of a new file.
   static let inherited = "unconfined_u:object_r:etc_t:s0"
   static let k3s = "system_u:object_r:container_runtime_exec_t:s0"
   private let folder: ScratchFolder
 
-  /// Creates the programs; `types` is a shell pattern of the types that the policy defines.
+  /// Creates the stub programs.
+  ///
+  /// `types` is a shell pattern matching the SELinux types defined by the fake policy.
   init(isEnabled: Bool = true, types: String = "*_t") throws {
     folder = try ScratchFolder()
     let labels = try folder.folder("labels")
@@ -42,7 +46,7 @@ struct FakeSELinux {
     for (name, body) in programs { try folder.program("#!/bin/sh\n\(body)\n", "bin/\(name)") }
   }
 
-  /// Returns a script that uses these programs.
+  /// Returns the script with the SELinux stubs prepended to its `PATH`.
   func enabled(in script: String) -> String { "PATH=\(folder.file("bin")):$PATH\n\(script)" }
 
   func label(of path: String) throws -> String {

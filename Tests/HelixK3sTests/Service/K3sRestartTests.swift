@@ -12,7 +12,7 @@ import TestSupport
 import Testing
 
 /// Runs the restart script in a real shell with stubs for systemd and k3s.
-@Suite("restarts with changed files, in a shell")
+@Suite("the k3s restart script")
 struct K3sRestartTests {
   private static let config = "etc/rancher/k3s/config.yaml"
   private static let registries = "etc/rancher/k3s/registries.yaml"
@@ -72,7 +72,7 @@ struct K3sRestartTests {
     try host.apply([instruction])
   }
 
-  /// Makes the host a server with a healthy etcd member, whose node has the given status.
+  /// Configures the host as a server with healthy etcd and the given node status.
   private func makeServer(status: String = "ready=True voter=True version=v1.30.8+k3s1") throws {
     try host.write("", to: "var/lib/rancher/k3s/server/db/etcd/member/wal")
     try host.write("", to: "var/lib/rancher/k3s/server/tls/server-ca.crt")
@@ -97,7 +97,7 @@ struct K3sRestartTests {
     #expect(try run(stat).output == before && before.hasPrefix(mode))
   }
 
-  @Test("the drop-in of a migration is deleted with /etc/rancher/k3s")
+  @Test("deleting /etc/rancher/k3s also removes the migration drop-in")
   func linkedDropIn() throws {
     let dropIn = "etc/systemd/system/k3s-agent.service.d/zz-helix-infra.conf"
     #expect(try run(restart(with: [dropIn: "[Service]\n"])).status == 0)
@@ -111,7 +111,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "skips a restart only after waiting for an identical, successful restart by an interrupted run",
+    "skips the restart if an interrupted run just completed the same restart",
     arguments: EarlierRun.allCases)
   func afterEarlierLaunch(earlier: EarlierRun) throws {
     try host.write("", to: "run/exists")
@@ -136,7 +136,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "derives the timeout from the last start only for a notify unit without new images",
+    "shortens the startup timeout only for a Type=notify unit with no new images",
     arguments: [
       ("notify", "", "120"), ("exec", "", "600"), ("simple", "", "600"),
       ("notify", "2001-01-01", "600"), ("notify", "2101-01-01", "120"),
@@ -171,7 +171,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "preserves a symlinked binary (as in xanmanning.k3s) and its target for a rollback",
+    "preserves a symlinked k3s binary and its target for rollback",
     arguments: ["good\n", "bad\n"])
   func linkedBinary(config: String) throws {
     let (old, target) = (try host.read(Self.binary), "\(Self.binary)-v1")
@@ -239,7 +239,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "keeps the previous binary as k3s.prev and restores it after an older helix-infra was interrupted"
+    "keeps the previous binary as k3s.prev and restores it after an interrupted legacy upgrade"
   )
   func restoresPreviousBinary() throws {
     let old = try host.read(Self.binary)
@@ -264,7 +264,7 @@ struct K3sRestartTests {
     let old = try host.read(Self.binary)
     let restart = try restart(with: [Self.binary: "new", Self.config: config], canRollBack: false)
     try host.program("k3s.next", Self.healthy + " # new")
-    // A reboot repeats the step.
+    // Run the step twice, as happens after a reboot.
     for _ in 1...2 { #expect(try run(restart).status == (config == "good\n" ? 0 : 84)) }
     #expect(try host.read("\(Self.binary).prev") == old && host.read(Self.binary) != old)
   }
@@ -291,7 +291,7 @@ struct K3sRestartTests {
         == nil)
   }
 
-  @Test("rolls back an unhealthy upgrade without expecting the new version from the old binary")
+  @Test("rolls back an unhealthy upgrade and accepts the old version afterwards")
   func rollsBackUpgrade() throws {
     let old = try host.read(Self.binary)
     let restart = try restart(with: [Self.binary: "new"], release: K3sVersion("v1.30.8+k3s1"))
@@ -319,7 +319,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "the script runs the same health checks as the waits of other steps",
+    "the restart script runs the same health checks as HealthGate",
     arguments: K3sNodeRole.allCases, [nil, "v1.30.8+k3s1"])
   func sameChecks(_ role: K3sNodeRole, _ version: String?) throws {
     try makeServer()
@@ -336,7 +336,7 @@ struct K3sRestartTests {
   }
 
   @Test(
-    "readiness checks require a Ready node at the target version, and a voting member on servers",
+    "readiness checks verify the Ready status, the version and a server's etcd vote",
     arguments: [
       ("ready=True voter=True version=v1.30.8+k3s1", true, true),
       ("ready=True voter=False version=v1.30.8+k3s1", true, false),
@@ -371,7 +371,7 @@ struct K3sRestartTests {
     #expect(try host.read(Self.config) == "old\n")
   }
 
-  @Test("a node without a network plugin only has to register")
+  @Test("does not require Ready from a node without a network plugin")
   func withoutNetwork() throws {
     try makeServer(status: "ready=False voter=True")
     var node = try node(.server)
@@ -379,7 +379,7 @@ struct K3sRestartTests {
     #expect(try run(restart(node, with: [:])).status == 0)
   }
 
-  @Test("certificates are rotated while k3s is stopped, and k3s starts again if that fails")
+  @Test("stops k3s to rotate certificates, and starts it again even if the rotation fails")
   func certificates() throws {
     let restart = try restart(node(rotation: RotateCertificates()), with: [:])
     let changes = { try host.calls.filter { $0.contains(/^(stop|certificate|--no-block)\s/) } }
@@ -404,7 +404,7 @@ struct K3sRestartTests {
     #expect((request != nil) == (role == .server))
   }
 
-  @Test("an interrupted restart without a baseline is committed without another restart")
+  @Test("commits an interrupted change without restarting if no baseline was recorded")
   func commit() throws {
     try host.write("older\n", to: "\(Self.config).old")
     try host.write("old \(host.path(Self.config))\n", to: Self.trialMarker)

@@ -2,11 +2,12 @@
 import TestSupport
 import Testing
 
-@Suite("the start of the kubelet after a restart, in a shell")
+@Suite("kubelet startup checks after a restart")
 struct KubeletStartTests {
-  /// Restarts k3s with a start time of second 0 and returns the exit status.
+  /// Runs the restart script and returns its exit status.
   ///
-  /// The API returns the lease renewals in order and repeats the last. After a rollback, the kubelet is healthy.
+  /// k3s starts at second 0. The API returns each lease renewal time in order, and then keeps returning the last time.
+  /// After a rollback, the kubelet is healthy.
   private func restart(renewals: [Int], ready: String, year: Int = 2001) throws -> Int32 {
     let scenario = try RestartScenario(before: RestartScenario.healthy)
     for restart in 1...2 { try scenario.report(RestartScenario.healthy, afterRestart: restart) }
@@ -27,7 +28,7 @@ struct KubeletStartTests {
   }
 
   @Test(
-    "accepts a renewed lease with a new Ready status, or a second renewal",
+    "accepts one lease renewal with a fresh Ready status, or two renewals",
     arguments: [
       ([1], "True 2001-01-01T00:00:01Z"), ([1, 1, 9], "True 2000-12-31T23:58:00Z"),
       ([1, 9], "False 2001-01-01T00:00:01Z"),

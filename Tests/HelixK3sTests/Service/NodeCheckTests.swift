@@ -8,7 +8,7 @@ import Testing
 private let healthy = RestartScenario.healthy
 private let notReady = RestartScenario.healthy.replacing("Ready|True", with: "Ready|False")
 
-@Suite("the health check of k3s and its node, in a shell")
+@Suite("node health checks after a restart")
 struct NodeCheckTests {
   private func scenarioWithOwnPlugin() throws -> RestartScenario {
     var scenario = try RestartScenario(before: healthy)
@@ -19,7 +19,7 @@ struct NodeCheckTests {
   }
 
   @Test(
-    "rolls back a node that is no longer Ready before Kubernetes deletes its pods",
+    "rolls back a NotReady node before Kubernetes evicts its pods",
     arguments: [("False", 0), ("False", 600), ("Unknown", 0)])
   func staysNotReady(status: String, watch: Int) throws {
     let scenario = try scenarioWithOwnPlugin()
@@ -57,7 +57,7 @@ struct NodeCheckTests {
   }
 
   @Test(
-    "rolls back any node whose k3s crashes: with pods, without pods, and without a baseline",
+    "rolls back after a k3s crash, even without pods or a baseline",
     arguments: [RestartScenario.healthy + RestartScenario.web, RestartScenario.healthy, ""])
   func crash(before: String) throws {
     let scenario = try RestartScenario(before: before)
@@ -72,7 +72,7 @@ struct NodeCheckTests {
   }
 
   @Test(
-    "does not restart a server while an etcd peer accepts connections but its reads time out",
+    "does not restart a server while reads from an etcd peer hang",
     arguments: [
       ("printf 0.012; exit 28", true), ("printf 0.000000; exit 28", false), ("exit 2", false),
     ])

@@ -7,7 +7,7 @@ import Testing
 @Suite("unattended plans after a rollback")
 struct RolledBackChangeTests {
   @Test(
-    "hooks and drains are deferred together with the restart that they surround",
+    "deferring a restart also defers its hooks and drain",
     arguments: ["turns-around-agents", "turns-around-an-upgrade", "ssh-upgrade-drained"])
   func defersHooks(_ name: String) throws {
     let fixture = try #require(K3sCase.all.first { $0.name == name })

@@ -48,7 +48,8 @@ struct SELinuxLabelTests {
   }
 
   @Test(
-    "a new file gets the policy's default, if there is one", .needsRootOrUserNamespace,
+    "a new file gets the policy's default label if the policy defines one",
+    .needsRootOrUserNamespace,
     arguments: [Writer.write, .install])
   func newFile(_ writer: Writer) throws {
     let selinux = try FakeSELinux()
@@ -58,7 +59,7 @@ struct SELinuxLabelTests {
   }
 
   @Test(
-    "sets no label where SELinux is disabled, or the file system has one label for all files",
+    "sets no label if SELinux is disabled or the file system does not support per-file labels",
     .needsRootOrUserNamespace, arguments: [(false, "*_t"), (true, "none")])
   func noLabels(isEnabled: Bool, types: String) throws {
     let selinux = try FakeSELinux(isEnabled: isEnabled, types: types)
@@ -66,7 +67,7 @@ struct SELinuxLabelTests {
     #expect(try selinux.label(of: host.path("shadow")) == FakeSELinux.inherited)
   }
 
-  @Test("a link gets the policy's default for links")
+  @Test("a symbolic link gets the policy's default link label")
   func link() throws {
     let selinux = try FakeSELinux()
     let script = """
@@ -77,7 +78,9 @@ struct SELinuxLabelTests {
     #expect(try selinux.label(of: host.path("new")) == "system_u:object_r:locale_t:s0")
   }
 
-  /// Upgrades an agent, which is unhealthy if its new configuration is `bad`; returns the exit status.
+  /// Upgrades an agent and returns the exit status.
+  ///
+  /// The agent becomes unhealthy if `config` contains `bad`.
   private func upgrade(config: String, _ selinux: FakeSELinux) throws -> Int {
     try host.program(
       "systemctl",
@@ -114,7 +117,7 @@ struct SELinuxLabelTests {
   }
 
   @Test(
-    "an upgrade and its rollback label the binary and keep the labels of other files",
+    "labels the binary and preserves other labels during upgrades and rollbacks",
     arguments: [("good\n", 0), ("bad\n", 81)])
   func restart(config: String, status: Int) throws {
     let selinux = try FakeSELinux()
@@ -124,7 +127,7 @@ struct SELinuxLabelTests {
   }
 
   @Test(
-    "a binary that cannot be labeled stops the upgrade before any change, unless the policy is missing",
+    "a labeling failure aborts the upgrade only if the k3s policy is installed",
     arguments: [true, false])
   func unknownType(hasPolicy: Bool) throws {
     if hasPolicy { try host.write("", to: "k3s.pp") }

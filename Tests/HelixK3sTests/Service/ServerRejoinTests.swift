@@ -5,7 +5,9 @@ import Testing
 
 @Suite("a server that rejoins without its etcd data")
 struct ServerRejoinTests {
-  /// Returns the scripts that prepare master-3 to join an etcd cluster with the given third member.
+  /// Returns the scripts that prepare master-3 to rejoin etcd.
+  ///
+  /// `member` names the third etcd member, or is nil if etcd has only two members.
   private func scripts(member: String?, node: String = "") throws -> String {
     var scenario = try K3sScenario(
       "server master-1 server", "server master-2 server", "server master-3 stopped-server",

@@ -34,7 +34,7 @@ struct ServiceFilesTests {
       """)
   }
 
-  /// Writes the missing records, as `apply` does before its first step, and returns whether any were missing.
+  /// Records missing checksums as `apply` does, and returns whether any were missing.
   @discardableResult
   private func record() throws -> Bool {
     let answer = FactAnswer(status: 0, output: try host.askRaw(K3sHostState.fact).1)
@@ -59,7 +59,7 @@ struct ServiceFilesTests {
     #expect(try !record() && changed() == [Self.file])
   }
 
-  @Test("ignores identical content, empty files, staged files and the active-site check")
+  @Test("ignores unchanged content, empty files, staged files and helix-place.conf")
   func sameContent() throws {
     try record()
     try host.write("K3S_TOKEN=canary\n", to: Self.file)

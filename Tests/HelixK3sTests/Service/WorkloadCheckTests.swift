@@ -15,7 +15,7 @@ private let web = RestartScenario.web
 private let unreadyWeb = RestartScenario.unreadyWeb
 private let evictedWeb = RestartScenario.evictedWeb
 
-@Suite("the health check of workloads, in a shell")
+@Suite("workload health checks after a restart")
 struct WorkloadCheckTests {
   private static let failures: [(String, String)] = [
     (pressure + web, "new condition on worker-1: DiskPressure"),
@@ -32,7 +32,7 @@ struct WorkloadCheckTests {
     (healthy + "condition|NetworkUnavailable|True\n" + web, "worker-1: NetworkUnavailable"),
   ]
 
-  @Test("rolls back any node whose workloads fail shortly after it is ready", arguments: failures)
+  @Test("rolls back if workloads fail shortly after the node becomes ready", arguments: failures)
   func rollsBack(state: String, evidence: String) throws {
     let scenario = try RestartScenario()
     try scenario.report(healthy + web)
@@ -141,7 +141,7 @@ struct WorkloadCheckTests {
         == (passingConfig == "old"), "\(result.all)")
   }
 
-  @Test("runs the checks only once the pods are ready again")
+  @Test("runs rollout checks only after the pods are ready again")
   func checksAwaitPods() throws {
     var scenario = try RestartScenario()
     scenario.node.cluster.rollout.checks = [
@@ -181,7 +181,7 @@ extension WorkloadCheckTests {
   }
 
   @Test(
-    "rolls back a server without pods only if quorum allows",
+    "rolls back a server only if etcd quorum allows another restart",
     arguments: [
       (1, 0, true), (2, 1, true), (2, 0, false), (3, 2, true), (3, 1, false), (4, 2, false),
       (5, 3, true), (5, 2, false),
@@ -197,7 +197,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.activeConfig == (isAllowed ? "old\n" : "new\n"))
   }
 
-  @Test("does not restart a server if another one fails while the baseline is recorded")
+  @Test("does not restart a server if a peer fails just before the restart")
   func peerFailsBeforeRestart() throws {
     let scenario = try RestartScenario(.server)
     try scenario.report(healthy + web)
@@ -211,7 +211,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.activeConfig == "new\n")
   }
 
-  @Test("does not stop a member that quorum needs after a single crash or during an election")
+  @Test("a single crash or a leader election does not bypass the quorum check")
   func memberNeededForQuorum() throws {
     let scenario = try serverUnderPressure()
     try scenario.runEtcd(voters: 3, connected: 1)
@@ -221,7 +221,7 @@ extension WorkloadCheckTests {
     try scenario.host.program("systemctl", systemctl.replacing("NRestarts=0", with: "NRestarts=1"))
     let afterCrash = try scenario.change(watch: 5)
     #expect(afterCrash.status == 83, "\(afterCrash.all)")
-    // Both loopback addresses fail once.
+    // Simulate an election by failing the health probe once on each loopback address.
     try scenario.host.program(
       "curl",
       curl.replacing(
@@ -247,7 +247,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.activeConfig == "new\n")
   }
 
-  @Test("finishes a refused rollback once quorum allows, after transferring the leadership")
+  @Test("transfers leadership and completes a postponed rollback once quorum allows")
   func deferredRollback() throws {
     let scenario = try serverUnderPressure()
     try scenario.runEtcd(voters: 3, connected: 1)
@@ -308,7 +308,7 @@ extension WorkloadCheckTests {
   }
 
   @Test(
-    "a follow-up to an interrupted change must clear node pressure, but earlier evictions are ignored",
+    "a fix for an interrupted change is kept only if it clears the node pressure",
     arguments: [true, false])
   func correction(removesPressure: Bool) throws {
     let scenario = try RestartScenario()
@@ -322,7 +322,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.activeConfig == (removesPressure ? "corrected\n" : "old\n"))
   }
 
-  @Test("reports a rollback as failed if the pressure returns")
+  @Test("reports a rollback as failed if disk pressure returns")
   func pressureReturns() throws {
     let scenario = try RestartScenario()
     try scenario.report(pressure + web)
@@ -335,7 +335,7 @@ extension WorkloadCheckTests {
     #expect(try scenario.resume().status == 82)
   }
 
-  @Test("a failed rollback reports both failures and the snapshot, without guessing a cause")
+  @Test("a failed rollback reports both failures and names the snapshot to restore")
   func failedRollback() throws {
     let scenario = try RestartScenario(.server)
     let snapshot = "before-v1.35.10-k3s1-master-1-1798369708"

@@ -63,7 +63,7 @@ struct UpgradeInvariantTests {
     }
   }
 
-  @Test("no more agents are down at once than cluster.yaml allows", arguments: upgrades)
+  @Test("agent upgrades respect the concurrency limit in cluster.yaml", arguments: upgrades)
   func concurrency(_ upgrade: Upgrade) throws {
     let order = try HostOrder(upgrade.plan().graph)
     let agents = (0..<upgrade.agents).map { HostName("worker-\($0 + 1)") }
@@ -71,7 +71,8 @@ struct UpgradeInvariantTests {
       let concurrent = agents.filter {
         $0 != agent && !order.finishes($0, before: agent) && !order.finishes(agent, before: $0)
       }
-      // The canary runs alone. Other agents overlap with at most `concurrency - 1` agents on each side.
+      // The canary runs alone. Any other agent overlaps with at most `concurrency - 1` earlier agents and the same
+      // number of later agents.
       #expect(concurrent.count <= (index == 0 ? 0 : 2 * (upgrade.concurrency - 1)))
       if index >= upgrade.concurrency {
         for earlier in agents[...(index - upgrade.concurrency)] {

@@ -32,7 +32,9 @@ extension K3sCaseCluster {
     return observation
   }
 
-  /// Returns the cluster's operation, or else the roles that its declarations need, applied to `hosts`.
+  /// Returns the desired state for `operation` if it is set.
+  ///
+  /// Otherwise, the roles implied by the cluster definition are applied to `hosts`.
   func desired(hosts: [HostName]) throws -> DesiredState {
     if let operation {
       return DesiredState(stages: [try Catalogue.core.stage("k3s", of: operation, inventory)])
@@ -53,7 +55,9 @@ extension K3sCaseCluster {
     return DesiredState(stages: [Stage(title: "k3s", items: items)])
   }
 
-  /// Returns the responses of Linode's API; instances have the current template digest by default.
+  /// Returns fake Linode API responses.
+  ///
+  /// Instances have the current template digest by default.
   private func answers(ofLinode requests: [FactRequest]) throws -> Observation.HostAnswers {
     guard !isLinodeUnreachable else {
       return .unreachable(Diagnostic("Linode's API does not answer", reason: "timed out"))
@@ -163,7 +167,7 @@ extension K3sCaseCluster {
 
   /// The state keywords of each node, by name.
   ///
-  /// Members are ready unless a `node` line overrides that; `waiting` means that the kubelet reports NotReady.
+  /// Cluster members are ready by default. A `node` line overrides the state, with `waiting` meaning NotReady.
   private var knownNodes: [String: [String]] {
     var rows: [String: [String]] = [:]
     for host in hosts where ["server", "agent", "installed"].contains(host.profile) {
@@ -173,7 +177,9 @@ extension K3sCaseCluster {
     return rows
   }
 
-  /// The labels and taints of each node from the `marks` lines, without those that k3s sets.
+  /// A row for each node with the labels and taints from its `marks` line.
+  ///
+  /// Built-in k3s labels and taints are omitted.
   private var labelAndTaintRows: String {
     knownNodes.keys.sorted().map { name in
       let fields = labelsAndTaints[name] ?? ["-", "{}", "[]"]

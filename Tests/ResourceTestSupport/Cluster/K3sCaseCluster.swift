@@ -47,19 +47,19 @@ import HelixSpec
 ///     place pilot-light
 ///     node burst-1 ready pool=burst provider=linode://101
 ///
-/// - `server`, `agent`: the name and the profile: a directory in k3s-hosts, or `silent` for an unreachable host.
+/// - `server`, `agent`: the host name and profile. A profile is a directory in k3s-hosts, or `silent` (unreachable).
 ///   `at=ADDRESS` overrides the inventory address, `also=ADDRESS` adds an address, and `as=NAME` sets the node name.
-/// - `installedVersion`: the installed version, if it differs from the declared version.
+/// - `runs`: the installed version, if it differs from the declared version.
 /// - `pool`: the name, minimum and maximum size. The case then plans `helix.infra.linode_pool`.
 /// - `machine`: the ID, name and age in seconds, then `old` for an earlier template or `other` for another cluster.
-/// - `labelsAndTaints`: the node, its `helix.infra/marks` annotation (`-` for none), its labels and its taints.
+/// - `marks`: the node, its `helix.infra/marks` annotation (`-` for none), its labels and its taints.
 /// - `phase`: the name, the number of consecutive objects from the case's `manifests.json`, and optionally `once`.
 struct K3sCaseCluster: Sendable {
   struct CaseHost: Sendable {
     var name: HostName
     var isServer: Bool
     var profile: String
-    /// The address of the default route, which k3s uses without `node-ip`.
+    /// The host's address on its default-route interface, which k3s uses if `node-ip` is not set.
     var address: String
     var inventoryAddress: String
     var otherAddresses: [String]
@@ -68,13 +68,13 @@ struct K3sCaseCluster: Sendable {
 
   var version = "v1.29.1+k3s2"
   var installedVersion: String?
-  /// Roles in the run in addition to those of the case.
+  /// Extra roles to treat as part of the run, without planning them.
   var additionalRoles: Set<String> = []
   var upgrade: UpgradeSpec?
   var registries: Mapping?
   var environment: Mapping?
   var images: [String]?
-  /// If set, the case plans `helix.infra.rollout_update`.
+  /// The OS update settings, which make the test case plan `helix.infra.rollout_update`.
   var osUpdate: OSUpdateSpec?
   var rollout = RolloutSpec()
   var endpoint: String?
@@ -83,9 +83,9 @@ struct K3sCaseCluster: Sendable {
   var hosts: [CaseHost] = []
   var limit: [HostName]?
   var settings: [String: [Mapping.Entry]] = [:]
-  /// The variable `k3s_config` of hosts.
+  /// The `k3s_config` variable of each host.
   var hostSettings: [HostName: [Mapping.Entry]] = [:]
-  /// If set, the case plans this operation instead of roles.
+  /// The operation to plan instead of roles, if any.
   var operation: (any ClusterOperation)?
   private var lost: [String] = []
   var kubeconfig: KubeconfigSpec?
@@ -101,10 +101,10 @@ struct K3sCaseCluster: Sendable {
   /// The readiness checks of the last phase.
   var checks: [ReadyCheck] = []
   var pools: [LinodeSpec.Pool] = []
-  /// The instances that Linode lists, as the arguments of the `machine` lines.
+  /// The fake Linode instances, each stored as the arguments of its `machine` line.
   var machines: [[String]] = []
   var isLinodeUnreachable = false
-  /// The raw value of the `LinodeImageSupport` of the pools' image.
+  /// The `LinodeImageSupport` raw value to report for the pool image.
   var imageSupport = "cloud-init"
   var firewallIsDisabled = false
   /// The variable `helix_place` of all hosts: a failover target, or `home` in a drill.

@@ -9,9 +9,11 @@ struct K3sInstallation {
   var command: String
   /// The value of the unit's `Environment` property.
   var environment = ""
-  /// Files by path; `etc/k3s.env` is the unit's environment file, and files in `etc/drop-ins` are its drop-ins.
+  /// The contents of the host's files, by path.
+  ///
+  /// `etc/k3s.env` is the unit's environment file. Files in `etc/drop-ins` are the unit's drop-ins.
   var files: [String: String] = [:]
-  /// Paragraphs that `systemctl show` prints for other units.
+  /// The `systemctl show` output for the host's other units.
   var otherUnits = ""
 
   static let config = "etc/rancher/k3s/config.yaml"
@@ -57,7 +59,7 @@ struct K3sInstallation {
 }
 
 extension K3sScenario {
-  /// Replaces the unit, the config and the token file of a member with those of another tool.
+  /// Makes a cluster member report the given third-party installation in its unit, config and token facts.
   mutating func adopt(_ name: String, _ adopted: K3sInstallation) throws {
     let role: K3sNodeRole = name.hasPrefix("master") ? .server : .agent
     let host = try adopted.makeHost()

@@ -7,9 +7,11 @@ import TestSupport
 /// A test cluster whose facts come from running the real fact scripts on prepared host files.
 struct K3sScenario {
   var cluster: K3sCaseCluster
-  /// The values of secrets; any other secret has its name as its value.
+  /// Secret values by name.
+  ///
+  /// An unlisted secret uses its name as its value.
   var secrets: [String: String] = [:]
-  /// Answers that replace those of the hosts' profiles, by `HOST/FACT`.
+  /// Fact output that overrides the host profiles, keyed by `HOST/FACT`.
   var answers: [String: String] = [:]
 
   init(_ lines: String...) throws {
@@ -34,7 +36,7 @@ struct K3sScenario {
     try answer(TokenFile.fact, of: name, file: "etc/rancher/k3s/token", text)
   }
 
-  /// Runs the state fact against `files` and the unit's `properties`, and appends its output to the host's answer.
+  /// Extends a host's `k3s-state` output by running the real fact script on the given files and unit properties.
   mutating func setHostFiles(
     of name: String, _ files: [String: String], properties: String = "",
     prepare: (ShellHost) throws -> Void = { _ in }
@@ -87,7 +89,7 @@ struct K3sScenario {
     return try Planner.plan(desired, observation: observation, fingerprints: fingerprints)
   }
 
-  /// Returns the content that the plan writes to a path or stages for the next restart; nil if it writes none.
+  /// Returns the content that the plan writes or stages for a path, if any.
   func writtenContent(_ path: String, on host: HostName) throws -> String? {
     try write(to: path, on: host).map { ValueFingerprints(values: secrets).filled($0.content) }
   }
@@ -117,7 +119,7 @@ struct K3sScenario {
   }
 }
 
-/// Fingerprints that show the value: `fp-VALUE`.
+/// A fingerprinter that returns the readable string `fp-VALUE`.
 private struct ValueFingerprints: Fingerprinter {
   let key = SecretValue("key")
   let values: [String: String]

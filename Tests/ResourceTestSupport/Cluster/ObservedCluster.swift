@@ -85,7 +85,9 @@ struct ObservedCluster {
     .sorted()
   }
 
-  /// Hosts of the INI inventory that are not in `hosts` are unreachable.
+  /// Generates the cluster from an INI inventory.
+  ///
+  /// Inventory hosts missing from `hosts` are treated as unreachable.
   init(inventory text: String, _ hosts: [ObservedHost]) throws {
     let directory = try ScratchFolder()
     try directory.write(text + "\n", to: "hosts.ini")

@@ -7,7 +7,7 @@ import HelixSpec
 import TestSupport
 import Testing
 
-/// A node on a `ShellHost` whose API reports a sequence of states after each restart of k3s.
+/// A simulated node for testing k3s restarts against a scripted sequence of API states.
 ///
 /// Only `sleep` advances the clock. The conditions, pods and logs were recorded from Kubernetes 1.29.4, with
 /// shortened UIDs.
@@ -46,7 +46,7 @@ struct RestartScenario {
       try host.write(text, to: path)
     }
     try report(before, afterRestart: 0)
-    // Each `sleep` advances the clock by five extra seconds, so that long waits start few processes.
+    // Each `sleep` adds five extra seconds to the clock, so that polling loops finish in fewer iterations.
     try host.program(
       "sleep",
       #"read -r now _ <"$ROOT/uptime"; echo "$((${now%.*} + ${1%.*} + 5)).00 0" >"$ROOT/uptime""#)
@@ -84,12 +84,16 @@ struct RestartScenario {
     """
   }
 
-  /// Sets the state that the API reports from `seconds` after the nth restart; an empty state makes it unreachable.
+  /// Sets the state that the API reports, starting `seconds` after the given restart.
+  ///
+  /// An empty state makes the API unreachable.
   func report(_ state: String, afterRestart restart: Int = 1, from seconds: Int = 0) throws {
     try host.write(state, to: "api/\(restart)-\(String(10000 + seconds).dropFirst())")
   }
 
-  /// Prepends a script to a stub; `$count` is the number of restarts, and `$age` the seconds since the last restart.
+  /// Prepends a script to a stub program.
+  ///
+  /// In the script, `$count` is the number of restarts and `$age` is the number of seconds since the last restart.
   func intercept(_ program: String, _ script: String) throws {
     let body = try host.read(ShellHost.path(ofProgram: program))
     try host.program(
@@ -103,7 +107,7 @@ struct RestartScenario {
 
   /// Makes the server a member of an etcd cluster with `voters` voting members.
   ///
-  /// All peers are active until k3s has restarted `fromRestart` times; after that, only `connected` peers are.
+  /// All peers are active until k3s has restarted `fromRestart` times. The number of active peers is then `connected`.
   func runEtcd(
     voters: Int, connected: Int, fromRestart: Int = 1, leads: Bool = false, version: String = "3.5"
   ) throws {
@@ -156,7 +160,7 @@ struct RestartScenario {
     try run(restart(to: text, watch: watch).instruction)
   }
 
-  /// Runs a change until k3s has restarted, and then kills the script, as a power loss would.
+  /// Simulates a power loss by killing the restart script right after k3s restarts.
   func interruptChange() throws {
     let sleep = try host.read("bin/sleep")
     try host.program("sleep", #"kill -9 "$PPID""#)

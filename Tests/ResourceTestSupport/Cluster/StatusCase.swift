@@ -49,7 +49,7 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
   private(set) var hosts: [CaseHost] = []
   private var endpoint: String?
   private var endpointIsDown = false
-  /// Whether the endpoint leads to a server that serves its CA, but no API request.
+  /// Whether the server behind the endpoint returns its CA certificate but fails API requests.
   private var endpointLacksEtcd = false
   /// The server that becomes unreachable when it is asked for the nodes.
   private var disconnects: HostName?
@@ -64,7 +64,7 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
   private var pools: [String] = []
   /// The site that the hosts belong to.
   private var site: String?
-  /// Further lines in the response of the API.
+  /// Extra lines to include in the API response.
   package var extraRows: [String] = []
 
   package static let release = "v1.29.1+k3s2"
@@ -120,7 +120,7 @@ package struct StatusCase: CustomTestStringConvertible, Sendable {
     try query().report(observe().observation, now: Self.now, hasEnded: hasEnded)
   }
 
-  /// Answers the requests of `status`, round by round.
+  /// Simulates each round of fact requests made by `status`.
   package func observe() throws -> (observation: Observation, rounds: [[HostName: [FactRequest]]]) {
     let query = try query()
     var observation = Observation()

@@ -35,7 +35,7 @@ import Testing
 ///     components-unchecked master-1
 ///     fresh
 ///
-/// `facts/HOST/FACT.txt` overrides the answer of a healthy host.
+/// Hosts report healthy defaults. A file `facts/HOST/FACT.txt` overrides the output of one fact.
 struct UpgradeCase: CustomTestStringConvertible, Sendable {
   let name: String
   let folder: URL

@@ -4,21 +4,21 @@ import HelixRun
 import TestSupport
 import Testing
 
-/// A `k3s kubectl` on a `ShellHost` that records its calls and prints a prepared response for each verb.
+/// A fake `k3s kubectl` that records its calls and prints a canned response for each verb.
 struct FakeKubectl {
   let host: ShellHost
 
   /// Installs a `k3s` stub; `program` receives the host's root path and returns the stub's source.
   init(program: (String) -> String = Self.program) throws {
-    // Scripts contain manifests, whose mount paths in /etc must reach the API unchanged.
+    // Do not relocate /etc. Manifests in the scripts contain /etc mount paths that must reach the API unchanged.
     host = try ShellHost(relocating: ShellHost.systemDirectories.filter { $0 != "/etc/" })
     try host.root.program(program(host.root.path), ShellHost.path(ofProgram: "k3s"))
   }
 
   /// Returns a program that reads its responses from files named after the verb.
   ///
-  /// The verb of a server-side dry run is `dry-run`, and that of a rollout query is `states`. `--force-conflicts` adds
-  /// the prefix `forced-`.
+  /// Server-side dry runs use the verb `dry-run`, and rollout queries use `states`. With `--force-conflicts`, the verb
+  /// gets the prefix `forced-`.
   private static func program(_ root: String) -> String {
     """
     #!/bin/sh
@@ -35,16 +35,20 @@ struct FakeKubectl {
     """
   }
 
-  /// Sets the stdout of a verb; with `errors`, the verb also prints them to stderr and exits with status 1.
+  /// Sets the stdout for a kubectl verb.
+  ///
+  /// If `errors` is set, the stub also prints that text to stderr and exits with status 1.
   func answer(_ verb: String, _ text: String, failing errors: String? = nil) throws {
     try host.write(text, to: "answer-\(verb)")
     if let errors { try host.write(errors, to: "errors-\(verb)") }
   }
 
-  /// The arguments of each call; the default program omits the request timeout.
+  /// The arguments of each call.
+  ///
+  /// The default stub does not record the request timeout flag.
   var calls: [String] { host.root.text(of: "calls").split(separator: "\n").map(String.init) }
 
-  /// Returns the stdin of the last call with a verb.
+  /// Returns the stdin of the most recent call with the given verb.
   func input(of verb: String) throws -> String {
     try host.read("stdin-\(verb)")
   }
@@ -54,7 +58,9 @@ struct FakeKubectl {
     try #require(try ask([fact], in: shell, served: served).first)
   }
 
-  /// Reads facts with the observer's script; `served` is whether k3s.service is active.
+  /// Reads facts using the real observation script.
+  ///
+  /// If `served` is false, k3s.service is reported as inactive.
   func ask<Value>(
     _ facts: [Fact<Value>], in shell: String = "sh", served: Bool = true
   ) throws -> [Value] {
@@ -65,7 +71,7 @@ struct FakeKubectl {
     return try facts.map { try $0.parse(try #require(answers[$0.request.id])) }
   }
 
-  /// Runs a script with `set -eu`, or without it if `stopping` is false.
+  /// Runs a script, with `set -eu` if `stopping` is true.
   func perform(_ script: String, in shell: String = "sh", stopping: Bool = true) throws
     -> ProcessResult
   {

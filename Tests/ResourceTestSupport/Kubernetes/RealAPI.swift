@@ -14,7 +14,9 @@ import Testing
 struct RealAPI {
   static let versions = cases(["1.34.3"], long: ["1.29.4"])
 
-  /// Skips a test if the Kubernetes binaries are missing, unless `scripts/test` should have downloaded them.
+  /// A trait that skips the test if the Kubernetes binaries are missing.
+  ///
+  /// If `scripts/test` was expected to download the binaries, the test runs anyway and fails.
   static var required: ConditionTrait {
     let names = ControlPlane.components(versions)
     let scope = ProcessInfo.processInfo.environment["HELIX_TESTS"]
@@ -27,7 +29,7 @@ struct RealAPI {
   }
 
   let namespace = "test-" + UUID().uuidString.prefix(8).lowercased()
-  /// Runs the product's scripts, and records their kubectl calls.
+  /// The fake server that runs helix-infra's scripts and records their kubectl calls.
   let server: FakeKubectl
   let api: ClusterAPI
   private let controlPlane: ControlPlane
@@ -53,7 +55,7 @@ struct RealAPI {
 
   /// Runs `kubectl` or `helm` in the test's namespace, as a user would.
   ///
-  /// A shell splits the command.
+  /// The command string is parsed by a shell.
   func attempt(_ command: String, input: String = "") throws -> ProcessResult {
     try run(
       "sh", ["-c", "\(controlPlane.directory)/run \(command) --namespace \(namespace)"],
@@ -70,7 +72,7 @@ struct RealAPI {
 
   /// Returns the resource for a JSON manifest.
   ///
-  /// A namespaced object is in the test's namespace.
+  /// Namespaced objects are placed in the test's namespace.
   func object(_ json: String) throws -> ClusterObject {
     let body = try #require(try JSONReader.read(json).mapping)
     var manifest = ManifestObject(
@@ -111,7 +113,7 @@ struct RealAPI {
 
   /// Runs the steps of a plan in order.
   ///
-  /// Waits for workloads are skipped, because no pod starts.
+  /// Workload rollouts are not awaited, because pods never start on this control plane.
   func apply(_ plan: Plan) throws {
     for instruction in plan.graph.steps.flatMap(\.instructions) {
       switch instruction {
@@ -148,7 +150,7 @@ struct RealAPI {
   }
 }
 
-/// etcd, kube-apiserver and kube-controller-manager on loopback, until the test process exits.
+/// A local control plane (etcd, kube-apiserver and kube-controller-manager) that runs until the test process exits.
 private struct ControlPlane: Sendable {
   /// The directory of the `run` script, which runs kubectl or helm as the cluster's administrator.
   let directory: String

@@ -7,7 +7,7 @@ import TestSupport
 
 @testable package import HelixRun
 
-/// The plan of a rolling restart, and the events that the executor's scheduler produces for it with fixed step times.
+/// A sample rolling restart plan, with events simulated by the real scheduler using fixed step durations.
 package struct ExampleRollout: Sendable {
   package enum Ending: Sendable { case success, rollback, interruption }
 
@@ -51,9 +51,10 @@ package struct ExampleRollout: Sendable {
     self.plan = plan
   }
 
-  /// Returns the events with their times; a restart takes 20 s besides its watch, and writing a file 1 s.
+  /// Returns the timestamped events of the run.
   ///
-  /// A rollback happens on the first server, and an interruption while the second one restarts.
+  /// Writing a file takes 1 s. A restart takes 20 s plus any canary period. With `.rollback`, the first server fails.
+  /// With `.interruption`, the run is interrupted while the second server restarts.
   package func events(_ ending: Ending = .success, log: String = "max-pods is invalid") -> [(
     time: Double, event: Event
   )] {

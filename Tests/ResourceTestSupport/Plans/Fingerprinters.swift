@@ -3,7 +3,7 @@ import HelixModel
 import TestSupport
 import Testing
 
-/// Fingerprints that can be written into fixtures by hand: `fp-NAME` for a secret.
+/// A fingerprinter that represents each secret as `fp-NAME`, so that fixtures can be written by hand.
 struct PlainFingerprints: Fingerprinter {
   let key = SecretValue("key")
 

@@ -26,10 +26,11 @@ private func fixtureText(of change: Change) -> String {
     return "  refused \(change.address): \(diagnostic.summary)"
   }
   for field in change.fields {
-    // A generated script is recorded by its digest.
+    // For generated scripts, print the digest instead of the diff.
     if let diff = field.diff, field.isGenerated != true || field.after == nil {
       lines.append("    \(field.name):")
-      // The unit is the same on every host, and the scripts have tests of their own.
+      // Omit diffs that only add lines to a systemd file. The unit is the same on every host, and scripts are tested
+      // separately.
       if !field.name.hasPrefix("/etc/systemd") || field.diff?.contains("\n-") == true {
         lines += diff.split(separator: "\n").map { "      \($0)" }
       }

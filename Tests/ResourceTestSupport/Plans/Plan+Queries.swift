@@ -18,7 +18,7 @@ extension Plan {
     return try #require(step, "no step \(id)")
   }
 
-  /// Returns whether a step starts only after another has succeeded.
+  /// Returns whether the step `later` starts only after the step `earlier` has succeeded.
   func runs(_ later: String, after earlier: String) throws -> Bool {
     let steps = Dictionary(uniqueKeysWithValues: graph.steps.map { ($0.id, $0) })
     return try requireStep(later).waits(for: requireStep(earlier).id, among: steps)

@@ -17,7 +17,7 @@ extension Instruction {
 }
 
 extension FactRequest {
-  /// A script that prints the answer to this request alone.
+  /// A standalone script that runs this fact request and prints its output.
   var script: String {
     guard let together else { return (setup + [command]).joined(separator: "\n") }
     return """

@@ -6,8 +6,9 @@ import Testing
 
 /// A fake host that runs real scripts in a scratch directory, with stub programs first in `PATH`.
 ///
-/// Scripts start in that directory, which is also `$ROOT`, and their absolute paths in system directories are
-/// relocated below it. Relocation only rewrites text: other paths, and programs without a stub, are this machine's.
+/// Scripts start in the scratch directory, which is exported as `$ROOT`. Absolute paths in system directories are
+/// rewritten ("relocated") to point below `$ROOT`. This is not a sandbox: all other paths and unstubbed programs refer
+/// to the real machine.
 struct ShellHost: Sendable {
   static let systemDirectories = [
     "/boot/", "/etc/", "/run/", "/usr/local/", "/var/lib/", "/var/run/",
@@ -20,7 +21,7 @@ struct ShellHost: Sendable {
   ]
 
   let root: ScratchFolder
-  /// Shell commands that run before every script, without relocation.
+  /// Shell commands that run before every script, with their paths left unchanged.
   var prelude = ""
   private let relocatedDirectories: [String]
   private let environment: [String: String]
@@ -38,7 +39,7 @@ struct ShellHost: Sendable {
     try write("ID=debian\nVERSION_ID=13\nPRETTY_NAME='Debian 13'\n", to: "etc/os-release")
   }
 
-  /// Returns a host without k3s, whose systemctl records its calls and succeeds.
+  /// Returns a host with no k3s and a systemctl stub that records its calls and always succeeds.
   ///
   /// `PATH` has no sbin directory, so the host has no iptables.
   static func withSystemd() throws -> ShellHost {
@@ -53,19 +54,23 @@ struct ShellHost: Sendable {
 
   // MARK: - Programs
 
-  /// Installs a program that records its arguments in `calls` and then runs `body`, which is not relocated.
+  /// Installs a stub that records its arguments in `calls` and then runs `body`.
+  ///
+  /// Paths in `body` are not relocated below `$ROOT`.
   func program(_ name: String, _ body: String) throws {
     try root.program(
       "#!/bin/sh\nprintf '%s\\n' \"$*\" >>\(root.file("calls"))\n\(body)\n",
       Self.path(ofProgram: name))
   }
 
-  /// Installs a program that runs the relocated `body` without recording the call.
+  /// Installs a stub that runs `body` without recording the call.
+  ///
+  /// System paths in `body` are relocated below `$ROOT`.
   func stub(_ name: String, _ body: String) throws {
     try install("#!/bin/sh\n\(body)\n", at: "/" + Self.path(ofProgram: name))
   }
 
-  /// Writes a relocated script to an absolute path of the host, and makes it executable.
+  /// Installs an executable script on the fake host, relocating its system paths below `$ROOT`.
   func install(_ script: String, at path: String) throws {
     try root.program(relocated(script), String(path.dropFirst()))
   }
@@ -113,7 +118,7 @@ struct ShellHost: Sendable {
 
   // MARK: - Scripts
 
-  /// Runs a script without `set -eu`, as facts and waits run.
+  /// Runs a script without `set -eu`, matching how fact and wait scripts are executed.
   func run(script: String, in shell: String = "sh") throws -> ProcessResult {
     try run(relocatedScript: relocated(script), in: shell)
   }
@@ -155,7 +160,9 @@ struct ShellHost: Sendable {
 
   // MARK: - Facts
 
-  /// Runs a fact after the fact prelude and the shell functions in `stubs`, and returns its value.
+  /// Runs a fact's script and returns the parsed value.
+  ///
+  /// The fact prelude and the shell functions in `stubs` are loaded first.
   func ask<Value>(_ fact: Fact<Value>, after stubs: String = "", in shell: String = "sh") throws
     -> Value
   {
@@ -198,7 +205,8 @@ struct ShellHost: Sendable {
 extension String {
   /// Inserts `root` before each absolute path that starts with `directory` and is not yet below `root`.
   ///
-  /// A match after a word character or `}` is in the middle of a path, as in `$data/agent/etc/`.
+  /// A match after a word character or `}` is skipped, because it is in the middle of a path such as
+  /// `$data/agent/etc/`.
   fileprivate func prefixingPaths(in directory: String, with root: String) -> String {
     withCString { start in
       var (copied, next, result) = (start, start, "")

@@ -1,6 +1,6 @@
-/// Branches of `case "$*"` for fake programs on a host whose kubelet has reported since k3s started.
+/// Shell `case "$*"` branches that make stub programs report a successfully started kubelet.
 ///
-/// `KubeletStartTests` covers kubelets that have not.
+/// `KubeletStartTests` covers kubelet startup failures.
 enum StartedKubelet {
   static let systemctl =
     "*'ExecMainStartTimestamp '*) echo 'ExecMainStartTimestamp=Mon 2001-01-01 00:00:00 UTC' ;;"

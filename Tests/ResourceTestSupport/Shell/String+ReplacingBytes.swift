@@ -3,7 +3,7 @@ import Foundation
 extension String {
   /// Replaces every occurrence of a non-empty string.
   ///
-  /// Foundation takes longer to do this for a script than the shell takes to run the script.
+  /// Foundation's replacement is too slow here: rewriting a script would take longer than running it.
   func replacingBytes(_ old: String, with new: String) -> String {
     withCString { start in
       var (rest, result) = (start, "")

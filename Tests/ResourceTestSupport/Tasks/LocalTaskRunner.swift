@@ -67,7 +67,9 @@ struct LocalTaskRunner {
     for failure in summary.failures { Issue.record("\(failure.step): \(failure.diagnostic)") }
   }
 
-  /// Expects that a task plans `action`, and that the next plan is empty after one and after two applies.
+  /// Asserts that a task plans `action` and is idempotent.
+  ///
+  /// The plan is applied twice. After each apply, a new plan must have no changes.
   func expectConvergence(_ module: String, _ arguments: [String: Value], _ action: Action)
     async throws
   {

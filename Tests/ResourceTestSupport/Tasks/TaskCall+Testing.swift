@@ -20,7 +20,7 @@ extension TaskCall {
     self.init(module, mapping: Mapping(entries))
   }
 
-  /// Creates a task from string arguments, of which `true` and `false` become Booleans.
+  /// Creates a task from string arguments, converting `true` and `false` to Booleans.
   init(_ module: String, strings: [String: String]) {
     self.init(module, values: strings.mapValues { Bool($0).map(Value.bool) ?? .text($0) })
   }

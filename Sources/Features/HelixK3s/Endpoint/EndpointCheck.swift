@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The check after an apply that the servers can reach the cluster at its endpoint.
+/// Checks after an apply that the servers can reach the cluster's endpoint.
 package struct EndpointCheck: Sendable {
   private let cluster: K3sCluster
   private let endpoint: Located<String>
@@ -17,7 +17,9 @@ package struct EndpointCheck: Sendable {
     self.endpoint = endpoint
   }
 
-  /// The probes to run; all servers take part, because some load balancers do not route a client to itself.
+  /// The probes to run on each server.
+  ///
+  /// Every server probes the endpoint, because some load balancers do not route a client back to itself.
   package var requests: [HostName: [FactRequest]] {
     Dictionary(
       uniqueKeysWithValues: cluster.servers.map {

@@ -6,15 +6,17 @@ import HelixSpec
 
 /// A server's keepalived configuration for a virtual IP that cluster.yaml no longer declares.
 ///
-/// It is removed once neither the endpoint nor any node uses the address, or once the user has disabled keepalived.
-/// A node that cannot be checked counts as using the address.
+/// The configuration is removed when the endpoint and all nodes have stopped using the address, or when the user has
+/// disabled keepalived. If a node cannot be checked, it is assumed to use the address.
 struct UndeclaredVirtualIP: LeftoverResource {
   let cluster: K3sCluster
   let host: HostName
 
   var address: ResourceAddress { VirtualIP.address(on: host) }
 
-  /// The facts in addition to those that the nodes' own resources query.
+  /// The facts about each node's use of the virtual IP.
+  ///
+  /// The nodes' resources already query the other facts that `compare` reads.
   var requiredFacts: [FactQuery] {
     K3sNodeRole.allCases.flatMap { role in
       cluster.members(role).map { FactQuery(fact($0.host, role), on: $0.host) }
@@ -79,7 +81,9 @@ extension UndeclaredVirtualIP {
     (reason, "if nothing needs the address, \(disableRemedy)")
   }
 
-  /// Considers all servers, because a name may resolve differently on each.
+  /// Returns a reason to keep the virtual IP if the endpoint may point to it.
+  ///
+  /// All servers are checked, because a DNS name may resolve differently on each server.
   private func endpointUse(of value: String, _ observation: Observation) -> Use? {
     guard let endpoint = cluster.endpoint else { return nil }
     let results: [(host: HostName, isEndpoint: Bool?)] = cluster.servers.compactMap { server in
@@ -141,7 +145,9 @@ extension UndeclaredVirtualIP {
     )
   }
 
-  /// Returns the host of a URL if it is the virtual IP, or an unknown name that may resolve to it.
+  /// Returns the URL's host if that host may refer to the virtual IP.
+  ///
+  /// Any unknown DNS name counts as a possible match.
   private func candidate(for value: String, in url: String) -> String? {
     let name = urlAuthority(of: url).host
     if isIPAddress(name) { return name == value.lowercased() ? name : nil }
@@ -154,9 +160,9 @@ extension UndeclaredVirtualIP {
 struct VirtualIPUse: Sendable, Hashable {
   /// The virtual IP in a keepalived configuration that helix-infra wrote.
   var address: String?
-  /// Whether that keepalived runs, or starts at boot.
+  /// Whether keepalived is running or enabled at boot.
   var isEnabled: Bool
-  /// Whether the endpoint resolves to the virtual IP; nil if it does not resolve.
+  /// Whether the endpoint resolves to the virtual IP, or nil if the lookup fails.
   var isEndpoint: Bool?
   /// The default server of the agent's load balancer.
   var balancerURL: String?

@@ -6,7 +6,7 @@ import HelixSpec
 
 /// The virtual IP of the API, which the distribution's keepalived assigns to one server at a time.
 ///
-/// A server releases it while Scripts/vip-check.sh fails, and the address does not fail back (keepalived.conf(5):
+/// A server releases the address while Scripts/vip-check.sh fails. The address does not fail back (keepalived.conf(5):
 /// `track_script` of weight 0, `nopreempt`).
 struct VirtualIP: Resource {
   static let kind = "k3s-address"
@@ -28,7 +28,7 @@ struct VirtualIP: Resource {
 
   private var fact: Fact<VirtualIPState> { VirtualIPState.fact(ipAddress) }
 
-  /// Queries all servers, to find which one has the virtual IP and what their own addresses are.
+  /// The state of every server, needed to find the holder of the virtual IP and the peer addresses.
   var requiredFacts: [FactQuery] { cluster.servers.map { FactQuery(fact, on: $0.host) } }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
@@ -101,7 +101,7 @@ struct VirtualIP: Resource {
         "remove the address from that host first; to find its interface, run: "
           + FixCommand.asRoot("ip address show to \(ipAddress)", on: other.key))
     }
-    // An unreachable server may be the one that has the address.
+    // Report a conflict only if all servers are reachable. An unreachable server may be holding the address.
     guard state.isInUseElsewhere, !holders.values.contains(where: \.hasVirtualIP),
       holders.count == cluster.servers.count
     else { return nil }
@@ -135,7 +135,9 @@ struct VirtualIP: Resource {
 }
 
 extension VirtualIP {
-  /// The VRRP router ID, which the servers of a cluster share and which must be unique in the network.
+  /// The VRRP router ID, shared by all servers of the cluster.
+  ///
+  /// The ID must be unique in the network.
   private var routerID: Int {
     "\(cluster.name) \(ipAddress)".utf8.reduce(7) { ($0 * 31 + Int($1)) % 255 } + 1
   }
@@ -147,9 +149,9 @@ extension VirtualIP {
 
   /// Returns keepalived.conf.
   ///
-  /// The check takes up to five seconds, and keepalived counts a timeout as a failure. It skips the intervals during
-  /// which the check still runs, and keeps the check's state over a reload if its path is the same (keepalived
-  /// vrrp_scheduler.c, `vrrp_script_thread`; vrrp.c, `clear_diff_script`).
+  /// The health check takes up to five seconds, and keepalived counts a timeout as a failure. keepalived starts no new
+  /// check while the previous check is running. A reload preserves the check's state if the script path is unchanged
+  /// (keepalived vrrp_scheduler.c, `vrrp_script_thread`; vrrp.c, `clear_diff_script`).
   private func text(_ state: VirtualIPState, _ holders: [HostName: VirtualIPState]) -> String {
     let peers = peers(holders).map { "    \($0)\n" }.joined()
     let rank = cluster.servers.firstIndex(of: member) ?? 0
@@ -194,8 +196,10 @@ extension VirtualIP {
       arguments: peers(holders).map(cluster.hostAndPort)) + "\n"
   }
 
-  /// The policy lets keepalived neither read k3s's keys nor connect to the API's port, except through a script of this
-  /// type (selinux-policy policy/modules/contrib/keepalived.te).
+  /// A script that sets the SELinux type of the health check.
+  ///
+  /// keepalived can read k3s's keys and connect to the API port only through a script of this type (selinux-policy
+  /// policy/modules/contrib/keepalived.te).
   private static let selinuxLabelScript = """
     if selinuxenabled 2>/dev/null; then chcon -t keepalived_unconfined_script_exec_t \(check) || true; fi
     """
@@ -234,7 +238,7 @@ struct VirtualIPState: Sendable, Hashable {
   var cannotInstallPackages = false
   var missingPackages: [String] = []
 
-  /// Whether the health check is that of an earlier version, which accepted any response.
+  /// Whether the installed health check is the legacy script, which accepted any HTTP response.
   var hasLegacyCheck: Bool {
     check.replacing(" --noproxy '*'", with: "") == """
       #!/bin/sh

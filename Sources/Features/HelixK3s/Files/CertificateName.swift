@@ -8,7 +8,7 @@ struct CertificateName {
   private let node: K3sNode
   private let address: String
 
-  /// Returns nil if no client depends on the address: for agents, and for a single server with an endpoint.
+  /// Returns nil for an agent, or for a single server behind an endpoint, because no client uses their addresses.
   init?(_ node: K3sNode) {
     guard let address = node.tlsSANAddress,
       node.cluster.servers.count > 1 || node.cluster.endpoint == nil
@@ -17,10 +17,11 @@ struct CertificateName {
     self.address = address
   }
 
-  /// False if the certificate does not verify (curl's status 51 or 60), or no suitable curl is installed.
+  /// A fact that reports whether the certificate is valid for the address.
   ///
-  /// The request goes to the loopback address, because a host behind NAT may not reach its public one.
-  /// `helix_request` cannot send it, because it does not verify certificates of GET requests.
+  /// The value is false if verification fails (curl status 51 or 60) or no suitable curl is installed. The request goes
+  /// to the loopback address, because a host behind NAT may not reach its public address. `helix_request` is not used,
+  /// because it skips certificate verification for GET requests.
   var validity: Fact<Bool> {
     Fact<Bool>(
       "k3s-certificate-name",
@@ -33,7 +34,7 @@ struct CertificateName {
       parse: { !FactLines($0.output).has("invalid") }, summary: { $0 ? "valid" : "invalid" })
   }
 
-  /// The warning for a server whose `tls-san` correction is postponed.
+  /// Returns a warning if the certificate lacks the address and the `tls-san` fix is postponed until the next restart.
   func warning(_ settings: NodeSettings, _ facts: inout FactReader) throws(Diagnostic)
     -> Diagnostic?
   {

@@ -21,7 +21,7 @@ struct ComponentArguments {
     return Set(words.map { ComponentArgument.parse($0).name }).filter(Self.isValidName).sorted()
   }
 
-  /// The API server builds these names at run time (k8s.io/apiserver pkg/server/options/audit.go).
+  /// Returns whether the API server builds this flag name at run time (k8s.io/apiserver pkg/server/options/audit.go).
   private static func isGenerated(_ name: String) -> Bool {
     ["log", "webhook"].contains { backend in
       name == "audit-\(backend)-mode" || name.hasPrefix("audit-\(backend)-batch-")
@@ -40,7 +40,9 @@ struct ComponentArguments {
 // MARK: - Unknown arguments
 
 extension ComponentArguments {
-  /// The names that are missing from the binary that k3s has unpacked on the host, each with its closest match.
+  /// A fact that searches the host's unpacked k3s binary for the argument names.
+  ///
+  /// The value maps each missing name to its closest match.
   var unknownFlagsFact: Fact<[String: String]>? {
     let names = names.filter { !Self.isGenerated($0) }
     guard !names.isEmpty else { return nil }
@@ -59,9 +61,9 @@ extension ComponentArguments {
       }, summary: { $0.isEmpty ? "known" : "unknown: \($0.keys.sorted().joined(separator: ", "))" })
   }
 
-  /// The warning for names that were not found.
+  /// Returns a warning about argument names that were not found in the k3s binary.
   ///
-  /// It is not a refusal, because a flag's name need not appear in the binary.
+  /// This is only a warning, because the name of a valid flag may be absent from the binary.
   func warning(_ unknown: [String: String]) -> Diagnostic? {
     guard !unknown.isEmpty else { return nil }
     let names = unknown.keys.sorted()
@@ -88,7 +90,7 @@ extension ComponentArguments {
     }
   }
 
-  /// Returns the refusal for an API server argument that needs a staged change, as servers restart one at a time.
+  /// Returns an error if an API server argument cannot be changed safely in a single rolling restart.
   func stagedChangeRefusal(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
     throws(Diagnostic) -> Diagnostic?
   {
@@ -97,8 +99,9 @@ extension ComponentArguments {
     return try encryptionChangeRefusal(from: installed, fingerprints)
   }
 
-  /// Checks a change of issuers, of which the first signs and all are accepted.
+  /// Returns an error if a change of service account issuers would make servers reject each other's tokens.
   ///
+  /// The first issuer signs new tokens. Tokens from any listed issuer are accepted.
   /// Source: kubernetes.io/docs/reference/command-line-tools-reference/kube-apiserver
   private func issuerChangeRefusal(from installed: K3sSettings, _ fingerprints: any Fingerprinter)
     throws(Diagnostic) -> Diagnostic?

@@ -5,12 +5,12 @@ import HelixSpec
 
 /// The mode and owner that config.yaml should have.
 ///
-/// `kubectl` on a node is k3s, which reads config.yaml. If it cannot, it exits up to v1.29.10, and warns in later
-/// versions (k3s pkg/configfilearg/defaultparser.go, `MustFindString`).
+/// On a node, `kubectl` is the k3s binary and reads config.yaml. If the file is unreadable, versions up to v1.29.10
+/// exit and later versions print a warning (k3s pkg/configfilearg/defaultparser.go, `MustFindString`).
 struct ConfigAccess: CustomStringConvertible {
 
   private var mode: String = "600"
-  /// The group of the kubeconfig, if only that group may read it.
+  /// The kubeconfig's group, or nil if the kubeconfig is private or world-readable.
   private var group: String?
   /// The installed mode and owner, if they are preserved.
   private var preserved: InstalledConfigAccess?
@@ -21,7 +21,7 @@ struct ConfigAccess: CustomStringConvertible {
     let effective = EffectiveSettings(config, unit, node.role) ?? EffectiveSettings(unit, node.role)
     self.init(like: effective.migrated(to: wanted).all)
     if unit.isAdopted, let installed = config.access {
-      // Any other mode was set by another tool or by the user.
+      // helix-infra sets only these modes. Preserve any other mode, because the user or another tool chose it.
       let derived = ["600", Self(like: effective.all).mode]
       if installed.hasAdoptedLine || !effective.usesTokenFile || !derived.contains(installed.mode) {
         (mode, group, preserved) = (installed.mode, nil, installed)
@@ -40,10 +40,10 @@ struct ConfigAccess: CustomStringConvertible {
       at: node.location, severity: .warning)
   }
 
-  /// Grants read access to the same users as the kubeconfig does (k3s pkg/server/server.go, `writeKubeConfig`).
+  /// Grants read access to the users who can read the kubeconfig (k3s pkg/server/server.go, `writeKubeConfig`).
   private init(like settings: K3sSettings) {
     let text = settings["write-kubeconfig-mode"]?.plain ?? ""
-    // A mode that YAML has converted to decimal is not the user's choice.
+    // Ignore an octal mode that YAML has converted to decimal. The user did not intend the resulting value.
     guard K3sFlags.mode(convertedTo: text) == nil, let bits = Int(text, radix: 8) else { return }
     if bits & 0o004 != 0 {
       mode = "644"
@@ -61,7 +61,7 @@ struct ConfigAccess: CustomStringConvertible {
 
   func matches(_ installed: InstalledConfigAccess) -> Bool {
     guard preserved == nil else { return true }
-    // If k3s could not give the kubeconfig its group, the group does not exist.
+    // Require the group only if the kubeconfig has it too. Otherwise, assume that the group does not exist.
     let lacksGroup = group.map {
       !installed.group.contains($0) && installed.kubeconfigGroup.contains($0)
     }
@@ -77,7 +77,9 @@ struct ConfigAccess: CustomStringConvertible {
         owner: preserved?.ownerID ?? "root", group: preserved?.group.first ?? "root"))
   }
 
-  /// Returns the instructions that write the file; as for k3s, a group that does not exist is no error.
+  /// Returns the instructions that write config.yaml.
+  ///
+  /// A nonexistent group is ignored, as it is in k3s.
   func write(_ settings: K3sSettings, _ placement: StartupFile.Placement) -> [Instruction] {
     let write = file(settings).instruction(placement)
     guard let group else { return [write] }

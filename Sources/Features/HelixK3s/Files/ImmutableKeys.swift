@@ -72,9 +72,9 @@ struct ImmutableKeys {
       at: node.location)
   }
 
-  /// Returns the refusal for a changed etcd member address.
+  /// Returns an error if the server's etcd member address would change.
   ///
-  /// etcd identifies a member by the first address of `node-ip`, or else by the one that k3s chose (k3s
+  /// The member address is the first address in `node-ip`. Without `node-ip`, k3s chooses the address (k3s
   /// pkg/cli/server/server.go, `PrivateIP`).
   private func addressChangeRefusal(
     from installed: K3sSettings, to wanted: K3sSettings
@@ -90,12 +90,12 @@ struct ImmutableKeys {
         + " from the cluster and add it again", at: node.place)
   }
 
-  /// Returns whether the wanted settings provide the agent token that is in effect.
+  /// Returns whether the desired settings keep the current agent token.
   private func keepsAgentToken(_ wanted: K3sSettings, _ fingerprints: any Fingerprinter)
     throws(Diagnostic) -> Bool
   {
     guard let current = state.agentPassword else { return false }
-    // The file takes precedence (k3s pkg/cli/server/server.go).
+    // `agent-token-file` takes precedence over `agent-token` (k3s pkg/cli/server/server.go).
     if let tokenInFile { return tokenInFile == current }
     return try fingerprints.areSame([.hidden(current)], wanted["agent-token"]?.words ?? [])
   }
@@ -115,9 +115,11 @@ struct ImmutableKeys {
     value.plain.isEmpty ? "none" : value.plain
   }
 
-  /// Returns the refusal for a changed node name, which would register a new node and leave the old one behind.
+  /// Returns an error if the node name would change.
+  ///
+  /// A renamed host would register as a new node and leave its old Node object behind.
   private func nameChangeRefusal(from installed: K3sSettings) -> Diagnostic? {
-    // If the config was lost or k3s extends the name, the machine ID of the registered node still confirms its name.
+    // If the config has no node name, or k3s appends an ID to the name, identify the node by its machine ID.
     let isDerived = installed["node-name"] == nil || installed["with-node-id"]?.texts == ["true"]
     if isDerived, let known, known.machineID == machine.machineID { return nil }
     let old = (installed["node-name"]?.texts.first ?? machine.hostname).lowercased()
@@ -136,9 +138,9 @@ extension K3sFlag.Procedure {
       "follow https://docs.k3s.io/cli/secrets-encrypt, then set the new value in cluster.yaml"
     case .newPort: "plan an outage and change the server address on every node"
     case .outage: "plan an outage, then stop, reconfigure and start all servers together"
-    // A server writes a new agent token to cred/passwd but not to its datastore, and exits at its next start because
-    // the file is newer (k3s issue 8066; pkg/cluster/bootstrap.go). Rotating the server token stores the file
-    // (pkg/server/token.go, `tokenRotate`).
+    // A server writes a new agent token to cred/passwd but not to its datastore. The next start then fails because the
+    // file is newer than the datastore (k3s issue 8066; pkg/cluster/bootstrap.go). Rotating the server token saves the
+    // file to the datastore (pkg/server/token.go, `tokenRotate`).
     case .tokenRotation:
       "edit agent-token in \(K3sPaths.config) on every server and restart each exactly"
         + " once, one at a time; then update cluster.yaml and its secrets, set k3s.token to a new"

@@ -53,7 +53,7 @@ struct K3sArtifact: ServicePart {
       let hasSELinux = try facts.read(MachineFacts.fact, on: self.node.host).selinux != nil
       return self.replace([.artifact(install)], context) { placement in
         var placed = install
-        // If the binary is staged, the restart script backs up the previous binary instead.
+        // Back up the previous binary only for in-place installs. For staged installs, the restart script backs it up.
         if changesVersion, placement == .inPlace {
           placed.keepingPreviousAt = "\(K3sPaths.binary).prev"
         }
@@ -100,7 +100,9 @@ struct K3sArtifact: ServicePart {
     }
   }
 
-  /// Returns the outcome if the disk cannot hold another version; an agent does not block the other nodes.
+  /// Refuses a server's upgrade if disk space is too low.
+  ///
+  /// An agent's upgrade is only deferred, so other nodes can continue.
   private func diskSpaceOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome?
   {
     let machine = try facts.read(MachineFacts.fact, on: node.host)
@@ -121,7 +123,9 @@ extension K3sNode {
 }
 
 extension SELinuxState {
-  /// Gives the installed k3s binary its label; a staged binary gets it from the restart.
+  /// An instruction that sets the SELinux label of the installed k3s binary.
+  ///
+  /// A staged binary is labeled during the restart instead.
   static let labelBinary = Instruction.run(
     titled: "set the SELinux label of \(K3sPaths.binary)",
     "\(ScriptLibrary.k3sLabel)\nhelix_label_k3s \(K3sPaths.binary)")

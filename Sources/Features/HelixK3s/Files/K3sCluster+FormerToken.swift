@@ -4,7 +4,7 @@ package import HelixPlan
 import HelixSpec
 
 extension K3sCluster {
-  /// Returns whether a node has yet to receive the cluster's token, or a server has yet to restart with it.
+  /// Returns whether any node still has the old token, or any server still needs a restart to load the new token.
   package func hasNodesWithFormerToken(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
     for node in nodes(at: version.location) where facts.isReachable(node.host) {
       if case .change(let change) = try K3sToken(node: node).compare(&facts),

@@ -23,12 +23,12 @@ struct K3sConfig: CorrectableResource {
     let corrections: Corrections
     let installed: InstalledConfig
     let unit: InstalledUnit
-    /// Nil if the host's files cannot be parsed.
+    /// The settings in effect on the host, or nil if its files cannot be parsed.
     let effective: EffectiveSettings?
     let settings: NodeSettings
     /// The settings to write.
     let wanted: K3sSettings
-    /// The settings without corrections, which the user has not requested.
+    /// The settings that the user requested, without automatic corrections.
     let declared: K3sSettings
     let misimported: MisimportedSettings
     let access: ConfigAccess
@@ -46,13 +46,13 @@ struct K3sConfig: CorrectableResource {
 
   /// The part of the file that differs.
   private enum Difference {
-    /// Settings that need a restart.
+    /// Settings that require a restart differ.
     case settings
-    /// Only `cluster-init` and `server`, which a running member ignores.
+    /// Only `cluster-init` or `server` differs; a running node ignores both.
     case joinConfig
-    /// Only the keys of `startupOnlyKeys`, which a running member also ignores.
+    /// Only keys in `startupOnlyKeys` differ; a running node ignores them.
     case startupOnly
-    /// Only the comment that marks a secret.
+    /// A secret value lacks its marker comment.
     case secretMark
     case mode
   }
@@ -111,7 +111,7 @@ struct K3sConfig: CorrectableResource {
       guard let effective = inputs.effective else {
         return inputs.installed.parseError(on: node.host, at: node.place)
       }
-      // Flags that cluster.yaml lacks stay in effect until the migration.
+      // Until the unit is migrated, its flags stay in effect even if cluster.yaml omits them.
       let kept = inputs.corrections == .postponed ? effective.command.flags : K3sSettings()
       let after = effective.migrated(to: kept.overlaid(by: inputs.wanted)).all
       let ignored = inputs.corrections == .postponed ? inputs.misimported.keys : []
@@ -129,7 +129,7 @@ struct K3sConfig: CorrectableResource {
       to: inputs.declared.without(inputs.misimported.keys), on: node, inputs.fingerprints)
   }
 
-  /// Returns the warning about a correction that waits for the next restart.
+  /// Returns a warning if an automatic correction is postponed until the next restart.
   private func postponedCorrection(_ inputs: Inputs, _ facts: inout FactReader) throws(Diagnostic)
     -> Diagnostic?
   {
@@ -138,7 +138,7 @@ struct K3sConfig: CorrectableResource {
       ?? inputs.settings.kubeconfigModeWarning ?? inputs.misimported.warning
   }
 
-  /// Returns nil unless the node is a member that another tool has installed.
+  /// Returns the settings of a cluster member installed by another tool, or nil for any other node.
   private func adoptedSettings(_ inputs: Inputs) throws(Diagnostic) -> AdoptedSettings? {
     guard inputs.unit.isAdopted, inputs.context.membership.isMember,
       let effective = inputs.effective
@@ -148,7 +148,9 @@ struct K3sConfig: CorrectableResource {
     return AdoptedSettings(effective: effective, changedKeys: keys)
   }
 
-  /// Returns the outcome for an adopted node that keeps its files; nil if they must be rewritten.
+  /// Lets an adopted node keep its existing files if its settings already match.
+  ///
+  /// Returns nil if the files must be rewritten.
   private func outcomeWithoutMigration(
     _ adopted: AdoptedSettings, _ inputs: Inputs, warning: Diagnostic?
   ) -> ComparisonOutcome? {
@@ -195,8 +197,10 @@ struct K3sConfig: CorrectableResource {
     return .startupOnly
   }
 
-  /// The keys that a running node does not need: labels and taints, which `K3sLabelsAndTaints` updates through the API,
-  /// and an agent's join address, since a running agent knows all servers.
+  /// The keys that can change without a restart.
+  ///
+  /// `K3sLabelsAndTaints` updates labels and taints through the API. A running agent already knows all servers, so it
+  /// does not need its join address.
   private var startupOnlyKeys: Set<String> {
     let keys: Set<String> = ["node-label", "node-taint"]
     return node.role == .agent ? keys.union(["server"]) : keys
@@ -206,7 +210,7 @@ struct K3sConfig: CorrectableResource {
     _ installed: InstalledConfig, _ difference: Difference, _ adopted: AdoptedSettings?
   ) -> String {
     var text = reason(installed, difference)
-    // The diff of the file also has the settings that only move into it.
+    // List the keys whose values change, because the diff also shows settings that are merely moved into the file.
     if let adopted, !adopted.effective.isMigrated {
       let keys = adopted.changedKeys.joined(separator: ", ")
       text =
@@ -264,7 +268,7 @@ struct K3sConfig: CorrectableResource {
   {
     let arguments = ComponentArguments(node)
     var warnings = [inputs.access.warning]
-    // The installed binary does not have the flags of another version.
+    // Skip the flag check if the version changes. The new version may have flags that the installed binary lacks.
     if inputs.context.release == nil, let fact = arguments.unknownFlagsFact {
       warnings.append(arguments.warning(try facts.read(fact, on: node.host)))
     }
@@ -277,7 +281,7 @@ struct K3sConfig: CorrectableResource {
 
   /// Returns whether the change only restricts the file to root.
   ///
-  /// A file that becomes more readable is rewritten instead, because its comments may contain a credential.
+  /// When access is widened, the whole file is rewritten, because its comments may contain a credential.
   private func onlyRestrictsAccess(_ inputs: Inputs, _ difference: Difference) -> Bool {
     difference == .mode && inputs.access.isPrivate
   }
@@ -288,7 +292,7 @@ struct K3sConfig: CorrectableResource {
     -> [Instruction]
   {
     if onlyRestrictsAccess(inputs, difference) { return [restrictToRoot(K3sPaths.config)] }
-    // A file that awaits a restart must stay newer than the process.
+    // If a restart is pending, do not backdate the file. It must remain newer than the k3s process.
     let awaitsRestart =
       difference == .settings || inputs.context.state.newerFiles.contains(K3sPaths.config)
     return inputs.access.write(inputs.wanted, placement) + (awaitsRestart ? [] : [Self.backdate])
@@ -302,7 +306,9 @@ struct K3sConfig: CorrectableResource {
   private static let backdate = Instruction.run(
     script: "touch -r \(K3sPaths.binary) \(K3sPaths.config)")
 
-  /// Replaces the settings in a file that this run has written, without a restart.
+  /// Returns instructions that update config.yaml without causing a restart.
+  ///
+  /// The current run must already have written the file.
   static func writeWithoutRestart(_ settings: K3sSettings) -> [Instruction] {
     let file = FileWrite(
       path: K3sPaths.config, content: settings.rendered, mode: "0600",

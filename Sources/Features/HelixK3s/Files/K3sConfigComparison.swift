@@ -8,8 +8,10 @@ struct K3sConfigComparison {
   let context: NodeContext
   let fingerprints: any Fingerprinter
 
-  /// Returns whether the settings are equivalent; k3s ignores `cluster-init` and `server` on a server with data, so
-  /// they are not compared there until the file is written for another reason.
+  /// Returns whether the installed and desired settings are equivalent.
+  ///
+  /// On a server with data, k3s ignores `cluster-init` and `server`, so these keys are not compared. They are updated
+  /// when the file is rewritten for another reason.
   func areEquivalent(_ installed: K3sSettings, _ wanted: K3sSettings) throws(Diagnostic) -> Bool {
     var installed = installed
     var wanted = wanted
@@ -28,7 +30,7 @@ struct K3sConfigComparison {
     return true
   }
 
-  /// Returns whether a member's file would let it initialize a new cluster although it has peers.
+  /// Returns whether a server with peers would start a new cluster if it lost its data.
   ///
   /// Without etcd data and `server`, k3s starts with an empty SQLite database (pkg/cluster/managed.go,
   /// `assignManagedDriver`).
@@ -39,7 +41,9 @@ struct K3sConfigComparison {
     return installed?["cluster-init"]?.texts == ["true"] || installed?["server"] == nil
   }
 
-  /// Returns whether the file has a declared secret that the host would show once it is no longer declared.
+  /// Returns whether config.yaml contains a declared secret that is not marked as secret.
+  ///
+  /// Without the marker, the value would be displayed once the inventory stops declaring it.
   func hasUnmarkedSecret(_ installed: InstalledConfig, _ wanted: K3sSettings) throws(Diagnostic)
     -> Bool
   {
@@ -54,7 +58,7 @@ struct K3sConfigComparison {
     return false
   }
 
-  /// Returns whether an agent's file gets another join address, although its current one would not cause a change.
+  /// Returns whether rewriting an agent's config also replaces a join address that is still valid.
   func updatesJoinAddress(_ installed: K3sSettings?, _ wanted: K3sSettings) -> Bool {
     guard node.role == .agent, let current = installed?["server"], let new = wanted["server"] else {
       return false
@@ -62,9 +66,10 @@ struct K3sConfigComparison {
     return current.texts != new.texts && isClusterAddress(current)
   }
 
-  /// Returns whether the address belongs to the cluster; a joining node needs one that responds.
+  /// Returns whether the address belongs to the cluster.
   ///
-  /// Rewriting every agent's config because one server is temporarily down would restart them all needlessly.
+  /// The address must also respond if the node has not joined yet. Existing agents are exempt, so that a temporary
+  /// server outage does not reconfigure and restart all of them.
   private func isClusterAddress(_ value: K3sConfigValue?) -> Bool {
     guard var url = value?.texts.first else { return false }
     if url.hasSuffix("/") { url.removeLast() }
@@ -79,7 +84,9 @@ struct K3sConfigComparison {
 }
 
 extension EffectiveSettings {
-  /// Returns the warning for an item with several labels that stays on the host, because helix-infra did not write it.
+  /// Returns a warning if a `node-label` item on the host contains several comma-separated labels.
+  ///
+  /// The item is left unchanged, because helix-infra did not write it.
   func unsplitLabelWarning(on node: K3sNode) -> Diagnostic? {
     all["node-label"]?.texts.first { $0.contains(",") }.map { item in
       Diagnostic(

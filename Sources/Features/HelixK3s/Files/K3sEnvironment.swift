@@ -4,16 +4,18 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// The file with the variables of `k3s.environment`, and the drop-in that adds it to the unit.
+/// The environment file for `k3s.environment`, and the systemd drop-in that loads the file.
 ///
-/// A drop-in leaves the unit unchanged, also if another tool installed it. Without the setting this resource does not
-/// exist, and `K3sService` removes both files.
+/// Using a drop-in avoids editing the unit, which another tool may have installed. If `k3s.environment` is not set,
+/// this resource does not exist, and `K3sService` removes both files.
 struct K3sEnvironment: ServicePart {
   static let kind = "k3s-environment"
   let node: K3sNode
   let declared: EnvironmentFile
 
-  /// The file is optional, because k3s-uninstall.sh deletes it and leaves the drop-in.
+  /// The content of the drop-in.
+  ///
+  /// It marks the environment file as optional, because k3s-uninstall.sh deletes that file but not the drop-in.
   private static let dropInText: TemplateText = """
     # \(GeneratedFile.mark)
     [Service]
@@ -79,7 +81,9 @@ struct K3sEnvironment: ServicePart {
     ]
   }
 
-  /// Returns the new variables with secrets by name; the old ones never leave the host.
+  /// Returns the plan fields for a file, showing secrets by name only.
+  ///
+  /// Previous values are not shown, because they never leave the host.
   private func fields(
     _ file: FileWrite, _ wanted: EnvironmentFile
   ) -> [FieldChange] {
@@ -96,7 +100,7 @@ struct K3sEnvironment: ServicePart {
 struct InstalledEnvironment: Sendable, Hashable {
   /// The mode and owner of the environment file; nil if it does not exist.
   var mode: String?
-  /// Keyed fingerprints by path.
+  /// The keyed fingerprint of each file, indexed by path.
   var fingerprints: [String: String] = [:]
 
   static let fact = Fact<InstalledEnvironment>(

@@ -6,8 +6,8 @@ import HelixSpec
 
 /// Image archives of the k3s version, for clusters without a registry.
 ///
-/// k3s imports them when it starts, and newer versions also while it runs (k3s pkg/agent/containerd/watcher.go), so
-/// they cause no restart.
+/// Changing an archive causes no restart. k3s imports the archives at startup, and newer k3s versions also import them
+/// while running (k3s pkg/agent/containerd/watcher.go).
 struct K3sImages: ServicePart {
   static let kind = "k3s-images"
   let node: K3sNode
@@ -78,7 +78,9 @@ struct K3sImages: ServicePart {
 struct InstalledImages: Sendable, Hashable {
   var checksums: [String: String]
 
-  /// Returns the fact for the archives of k3s and those in `more`; others are skipped because they may be large.
+  /// Returns a fact that checksums the k3s air-gap archives and the archives named in `more`.
+  ///
+  /// Any other archives are skipped, because they may be large.
   static func fact(in data: K3sDataDirectory, more: [String]) -> Fact<InstalledImages> {
     let others = more.map { " " + shellQuoted("\(data.images)/\($0)") }.joined()
     return Fact<InstalledImages>(

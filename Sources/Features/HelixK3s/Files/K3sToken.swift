@@ -4,7 +4,9 @@ package import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// The token file: the short form on the server that initializes a cluster, and with the CA hash on joining nodes.
+/// The k3s token file of a node.
+///
+/// The server that initializes the cluster gets the short token format. Joining nodes also get the CA hash.
 package struct K3sToken: CorrectableResource {
   package static let kind = "k3s-token"
   package let node: K3sNode
@@ -21,8 +23,10 @@ package struct K3sToken: CorrectableResource {
   package var ownFacts: [FactQuery] { [FactQuery(TokenFile.fact, on: node.host)] }
   private var isRotatingToken: Bool { node.cluster.rotation?.subject == .token }
 
-  /// An agent authenticates as `node`, whose only password is `agent-token` if that is set (k3s
-  /// pkg/agent/run.go; pkg/daemons/control/deps/deps.go, `getNodePass`).
+  /// The secret for `agent-token`, or nil if it is not set or this node is a server.
+  ///
+  /// An agent authenticates as the user `node`. If `agent-token` is set, it is the only valid password for that user
+  /// (k3s pkg/agent/run.go; pkg/daemons/control/deps/deps.go, `getNodePass`).
   private var agentToken: SecretName? { node.role == .agent ? node.cluster.agentToken : nil }
 
   /// A user and password in a token.
@@ -40,7 +44,7 @@ package struct K3sToken: CorrectableResource {
     if let agentToken { nodeCredentials = try credentials("node", agentToken, &facts) }
     let installed = try facts.read(TokenFile.fact, on: node.host)
     let isNewCA = try node.cluster.rotation?.createsAuthorities(of: node.cluster, &facts) ?? false
-    // A member that was given the servers' token authenticates with its client certificate.
+    // An agent that joined with the server token can keep it for now, because it authenticates by client certificate.
     let keepsPassword =
       corrections == .postponed && agentToken != nil && installed?.isAgentToken == false
     let isUnused = try usesOtherTokenSource(&facts) && corrections == .postponed
@@ -79,7 +83,7 @@ package struct K3sToken: CorrectableResource {
     }
   }
 
-  /// Returns whether k3s on an adopted node takes its token from somewhere else.
+  /// Returns whether an adopted node reads its token from a source other than the managed token file.
   private func usesOtherTokenSource(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
     guard try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted else {
       return false
@@ -135,7 +139,9 @@ package struct K3sToken: CorrectableResource {
     return fields
   }
 
-  /// Returns whether the CA hash is acceptable; a member needs none, because it already has the CA.
+  /// Returns whether the token's CA hash is acceptable.
+  ///
+  /// A node that has already joined has the CA certificate, so its token may omit the hash.
   private func acceptsCAHash(_ caHash: String?, _ context: NodeContext) -> Bool {
     switch context.membership {
     case .initialise: caHash == nil
@@ -187,17 +193,19 @@ package struct K3sToken: CorrectableResource {
       return isSame
         ? PartOutcome(.change(change(.inPlace))) : replace([file], context, change: change)
     }
-    // Not staged: a server that starts with the old token, even after a crash, would exit.
+    // Write the token immediately instead of staging it. After a crash, a server could not start with the old token.
     var immediate = change(.inPlace)
     immediate.dependencies += Dependency.on([ClusterState.service(node.host)], .planned)
     return PartOutcome(.change(immediate))
   }
 }
 
-// MARK: - A cluster with another token
+// MARK: - Token mismatches
 
 extension K3sToken {
-  /// Returns the error for a missing secret of an existing cluster, whose token a generated value would not match.
+  /// Returns the error for a missing token secret when the cluster already exists.
+  ///
+  /// The user must copy the existing token, because a newly generated token would not match.
   private func missingSecretError(
     _ diagnostic: Diagnostic, user: String, _ holder: K3sCluster.Member?
   )
@@ -221,7 +229,7 @@ extension K3sToken {
     return "set the secret to the text after \"::\(user):\" in \(file)"
   }
 
-  /// The refusal for a new agent that the servers would reject.
+  /// Returns an error if the servers would reject the token of a new agent.
   private func agentTokenRefusal(with nodeCredentials: Credentials, _ context: NodeContext)
     -> Diagnostic?
   {
@@ -247,7 +255,9 @@ extension K3sToken {
     }
   }
 
-  /// The refusal during a token rotation; only `token rotate` writes all files before it restarts any node.
+  /// The error that tells the user to resume an unfinished token rotation.
+  ///
+  /// Only `token rotate` writes all token files before restarting any node.
   private var unfinishedRotation: Diagnostic {
     Diagnostic(
       "the token of \(node.cluster.name) was rotated, but \(node.host) still has the old token",
@@ -269,9 +279,10 @@ extension K3sToken {
 }
 
 extension ClusterState {
-  /// Returns a server with data whose token does not have the given fingerprint.
+  /// Returns an initialized server whose token does not match the given fingerprint.
   ///
-  /// A token verified against etcd takes precedence over the file of a server that has not restarted with it yet.
+  /// If any tokens were verified against etcd, only those tokens are compared. A server's token file can be stale until
+  /// the server restarts.
   package func holder(ofAnotherTokenThan password: String?) -> K3sCluster.Member? {
     guard let password else { return nil }
     let candidates = serversWithData.filter { states[$0.host]?.tokenPassword != nil }
@@ -283,8 +294,10 @@ extension ClusterState {
 }
 
 extension Fingerprinter {
-  /// Returns the name of a secret's value without surrounding whitespace, which k3s removes from a token file
-  /// (pkg/util/file.go, `ReadFile`); the same name if the value has none.
+  /// Returns a secret name that resolves to the value without surrounding whitespace.
+  ///
+  /// k3s trims token files in the same way (pkg/util/file.go, `ReadFile`). If there is nothing to trim, `name` is
+  /// returned unchanged.
   package func trimmed(_ name: SecretName) throws(Diagnostic) -> SecretName {
     let trimmed = name.coded(.trimmed)
     let whole = try fingerprint(of: "\(secret: name)")

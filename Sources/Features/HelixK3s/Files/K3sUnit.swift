@@ -24,13 +24,13 @@ package struct K3sUnit: CorrectableResource {
     let digest = { [fingerprints = facts.fingerprints] (text: String) in
       fingerprints.digest(of: text)
     }
-    // `K3sConfig` refuses files that cannot be parsed on a member, and replaces them on any other host.
+    // Ignore unparsable config files here. `K3sConfig` rejects them on cluster members and replaces them elsewhere.
     let settings =
       try EffectiveSettings.read(node, &facts) ?? EffectiveSettings(installed, node.role)
     let migration = UnitMigration(
       node: node, unit: installed, installed: settings, fingerprints: facts.fingerprints)
     return try node.compareInCluster(&facts) { (facts, context) throws(Diagnostic) in
-      // With SQLite, the rotation itself is refused.
+      // Skip this check for SQLite clusters, where the rotation is refused anyway.
       if installed.isAdopted, !settings.isMigrated, !context.clusterState.usesSQLite,
         let diagnostic = self.rotationNeedsMigration(settings)
       {
@@ -56,7 +56,7 @@ package struct K3sUnit: CorrectableResource {
       }
       var others = self.supportFileDifferences(installed, digest)
       let unlinked = try facts.read(MachineFacts.fact, on: self.node.host).unlinkedDropIns
-      // A restart links the drop-in that it has activated.
+      // Link the drop-in here only if it is not staged. The restart script links a staged drop-in.
       let writesInPlace = migration.isNeeded && !context.state.unit(self.node.role).isRunning
       if writesInPlace || installed.isAdopted && unlinked.contains(migration.file.path) {
         others.append(self.dropInLinkDifference(migration))
@@ -67,7 +67,9 @@ package struct K3sUnit: CorrectableResource {
 
   private static let adoptedUnitReason = "an equivalent unit from another tool is installed"
 
-  /// Returns whether the unit file is missing, is ours and outdated, or starts the other role.
+  /// Returns whether the unit file must be written.
+  ///
+  /// A managed unit is written if it is missing or outdated. An adopted unit is replaced if it starts the wrong role.
   private func needsReplacement(_ installed: InstalledUnit, _ settings: EffectiveSettings) -> Bool {
     installed.isAdopted
       ? settings.command.role.map { $0 != node.role } ?? false
@@ -83,7 +85,7 @@ package struct K3sUnit: CorrectableResource {
       reason: "its flags will move to config.yaml at the next restart", warning: warning)
   }
 
-  /// The refusal for a rotation after which the credentials that another tool installed would be invalid.
+  /// Returns an error if the rotation would invalidate a token installed by another tool.
   private func rotationNeedsMigration(_ settings: EffectiveSettings) -> Diagnostic? {
     guard [.token, .authorities].contains(node.cluster.rotation?.subject) else { return nil }
     let first =
@@ -96,7 +98,9 @@ package struct K3sUnit: CorrectableResource {
       at: node.place)
   }
 
-  /// Returns the outcome for a set of fixes, of which only `startup` requires a restart.
+  /// Plans the fixes for the given differences.
+  ///
+  /// Only the `startup` difference requires a restart.
   private func outcome(
     _ startup: Difference?, _ others: [Difference], _ installed: InstalledUnit,
     _ context: NodeContext
@@ -140,7 +144,7 @@ extension K3sUnit {
     return (differences.compactMap(\.file), differences.compactMap(\.script))
   }
 
-  /// One difference and its fix.
+  /// A difference between the installed and desired files, with its fix.
   private struct Difference {
     enum Fix {
       case write(FileWrite)
@@ -164,7 +168,7 @@ extension K3sUnit {
   private func supportFileDifferences(_ installed: InstalledUnit, _ digest: (String) -> String)
     -> [Difference]
   {
-    // The environment file and the scripts refer to the unit by its default name.
+    // For a unit with a custom name, check only the links. The environment file and scripts assume the default name.
     guard installed.service ?? node.role.service == node.role.service else {
       return linkDifferences(installed)
     }
@@ -189,10 +193,12 @@ extension K3sUnit {
       fix: .run(script: "\(ScriptLibrary.dropInLink)\nhelix_link_drop_ins"))
   }
 
-  /// Returns the fix for the environment file; helix-infra manages its mode, and the user its content.
+  /// Returns the fix for an environment file that is missing or has the wrong mode.
+  ///
+  /// The user manages the file's content.
   private func environmentDifference(_ installed: InstalledUnit) -> Difference? {
     guard installed.environmentMode != "600 root" else { return nil }
-    // Another tool's unit may not read this file.
+    // Do not create the file for an adopted unit, which might never read it.
     if installed.isAdopted, installed.environmentMode == nil { return nil }
     let path = K3sPaths.environment(node.role)
     let field = FieldChange(path, before: installed.environmentMode, after: "600 root")
@@ -216,7 +222,7 @@ extension K3sUnit {
     return scripts.compactMap { path, text in
       let installedDigest = installed.scripts[path]
       guard installedDigest != "other", installedDigest != digest(text) else { return nil }
-      // The facts have only a digest of the installed script.
+      // Diff against empty text, because only the digest of the installed script is known.
       let field = FieldChange(
         path, before: installedDigest.map(abbreviatedHash), after: abbreviatedHash(digest(text)),
         diff: unifiedDiff(from: "", to: text))

@@ -1,9 +1,10 @@
 import HelixCluster
 import HelixModel
 
-/// The settings that `init` of earlier versions imported with another value than k3s uses, such as `y`, `~` or `1.10`.
+/// The settings that earlier versions of `init` imported incorrectly.
 ///
-/// The user has not asked for these values, so they alone do not restart an adopted node.
+/// Those versions parsed values such as `y`, `~` and `1.10` differently from k3s. The user did not choose the imported
+/// values, so they do not trigger a restart of an adopted node.
 struct MisimportedSettings {
   private let node: K3sNode
   private(set) var keys: Set<String> = []

@@ -3,9 +3,10 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Adds a join address to an adopted server that has moved from SQLite to etcd, and whose unit is not migrated yet.
+/// Adds a join address to an adopted server that has moved from SQLite to etcd.
 ///
-/// Its config.yaml cannot be replaced without a restart, so the missing entries are appended.
+/// Until the server's unit is migrated, replacing config.yaml requires a restart. The missing entries are therefore
+/// appended to the file.
 struct MissingJoinAddress {
   static let reason =
     "without a join address, this server would start a second cluster if it lost its data"
@@ -13,7 +14,9 @@ struct MissingJoinAddress {
   private let node: K3sNode
   private var entries = K3sSettings()
 
-  /// Returns nil unless the server has moved from SQLite, has peers, and sets neither `server` nor `cluster-init`.
+  /// Returns nil if the server needs no join address added.
+  ///
+  /// The address is needed if the server moved from SQLite, has peers, and lacks both `server` and `cluster-init`.
   init?(_ node: K3sNode, _ state: K3sHostState, _ effective: EffectiveSettings, wanted: K3sSettings)
   {
     let installed = effective.all

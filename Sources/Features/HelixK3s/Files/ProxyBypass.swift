@@ -2,9 +2,9 @@ import HelixCluster
 import HelixModel
 import HelixSpec
 
-/// The destinations that k3s on a node must reach without its proxy, and the `NO_PROXY` that lists them.
+/// Builds a node's `NO_PROXY` list, so that k3s reaches cluster addresses directly.
 ///
-/// The list depends only on cluster.yaml and the node's own subnets, so adding a node restarts no other.
+/// The list depends only on cluster.yaml and the node's own subnets, so adding a node does not restart existing nodes.
 struct ProxyBypass {
   private let node: K3sNode
   private let declared: EnvironmentFile
@@ -23,13 +23,13 @@ struct ProxyBypass {
     (self.node, self.declared, self.machine) = (node, declared, machine)
   }
 
-  /// The declared environment with the derived entries appended to the user's.
+  /// The declared environment, with the derived entries appended to `NO_PROXY`.
   var environment: EnvironmentFile {
     var environment = declared
     for prefix in ["", Self.containerdPrefix] {
       let names = Self.names.map { prefix + $0 }
       let declaredNames = names.filter { declared.variables[$0] != nil }
-      // containerd inherits NO_PROXY unless it has its own.
+      // Extend CONTAINERD_NO_PROXY only if it is declared. Otherwise containerd inherits NO_PROXY.
       guard prefix.isEmpty || !declaredNames.isEmpty else { continue }
       let list = list(after: declaredNames.compactMap { declared.variables[$0] })
       for name in [names[0]] + declaredNames { environment.variables[name] = list }
@@ -50,8 +50,10 @@ struct ProxyBypass {
     list.split(separator: ",").map { $0.trimmingWhitespace }.filter { !$0.isEmpty }
   }
 
-  /// k3s adds the cluster's networks and domains itself, but only on servers (k3s pkg/server/server.go,
-  /// `setNoProxyEnv`), and never the addresses of nodes.
+  /// The `NO_PROXY` entries for loopback, the node's subnets, and the cluster's networks and domains.
+  ///
+  /// k3s adds the cluster's networks and domains only on servers, and never adds node addresses (k3s
+  /// pkg/server/server.go, `setNoProxyEnv`).
   private var derivedEntries: [String] {
     let settings = node.cluster.serverSettings
     let pods = node.cluster.podNetworks
@@ -65,8 +67,8 @@ struct ProxyBypass {
 
   /// The subnets of the interfaces from which k3s may take the node's address.
   ///
-  /// Single addresses are skipped, because a virtual IP moves. So is IPv6 unless the cluster uses it, because providers
-  /// change its prefixes.
+  /// Single-address subnets are skipped, because a virtual IP moves between servers. IPv6 subnets are included only if
+  /// the cluster uses IPv6, because providers change IPv6 prefixes.
   private var subnets: [String] {
     let settings = node.cluster.settings(of: node.host, node.role)
     let addresses = ((settings["node-ip"]?.items ?? []) + [node.member.address])
@@ -86,7 +88,7 @@ struct ProxyBypass {
 extension ProxyBypass {
   /// Returns a warning if the node would reach the endpoint or another node through the proxy.
   func uncoveredWarning(_ clusterState: ClusterState) -> Diagnostic? {
-    // A secret list cannot be checked, and a proxy for containerd alone does not affect the cluster's traffic.
+    // Skip the check if NO_PROXY is secret, or if only containerd has a proxy (which cluster traffic does not use).
     guard let list = environment.variables["NO_PROXY"]?.plain, list != "*",
       ["HTTPS_PROXY", "https_proxy"].contains(where: { declared.variables[$0] != nil })
     else { return nil }
@@ -122,14 +124,18 @@ extension ProxyBypass {
     return (joinAddresses + nodes + pools.flatMap(\.addresses).sorted()).uniqued()
   }
 
-  /// An entry matches its subdomains, and also itself unless it starts with a dot (golang.org/x/net/http/httpproxy).
+  /// Returns whether a host name matches a `NO_PROXY` entry (golang.org/x/net/http/httpproxy).
+  ///
+  /// `example.com` matches the domain and its subdomains. `.example.com` matches only the subdomains.
   private static func matches(_ name: String, _ entry: String) -> Bool {
     let domain = entry.hasPrefix("*.") ? String(entry.dropFirst()) : entry
     return domain.hasPrefix(".")
       ? name.hasSuffix(domain) : name == domain || name.hasSuffix(".\(domain)")
   }
 
-  /// Returns a warning if the derived NO_PROXY overrides the user's environment file, which defines `variables`.
+  /// Returns a warning if the derived `NO_PROXY` overrides the value in the user's environment file.
+  ///
+  /// `variables` lists the names defined in that file.
   func overrideWarning(_ variables: [String]) -> Diagnostic? {
     guard Self.names.contains(where: variables.contains),
       Self.names.allSatisfy({ declared.variables[$0] == nil })

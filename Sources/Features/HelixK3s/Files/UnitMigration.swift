@@ -3,12 +3,14 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The drop-in that removes the flags from the command of a unit, so that config.yaml has all settings.
+/// A systemd drop-in that starts k3s without flags, so that all settings come from config.yaml.
 ///
 /// The unit keeps its name and its file, so its environment, its directives and its other drop-ins stay in effect, and
 /// a host never has two k3s services. See docs/decisions/0019-adopted-units.md.
 struct UnitMigration {
-  /// systemd applies drop-ins in the order of their names, and the last `ExecStart` must be ours.
+  /// The drop-in's file name, chosen to sort last.
+  ///
+  /// systemd applies drop-ins in name order, and this `ExecStart` must override all earlier values.
   static let dropInName = "zz-helix-infra.conf"
 
   let node: K3sNode
@@ -19,7 +21,7 @@ struct UnitMigration {
   private var service: String { "\(unit.service ?? node.role.service).service" }
   private var plainCommand: String { "\(K3sPaths.binary) \(node.role.rawValue)" }
 
-  /// Whether another tool's unit starts anything but plain `k3s server` or `k3s agent`.
+  /// Whether the unit is adopted and its command differs from a plain `k3s server` or `k3s agent`.
   var isNeeded: Bool {
     unit.isAdopted && unit.arguments != [K3sPaths.binary, node.role.rawValue]
   }
@@ -40,9 +42,9 @@ struct UnitMigration {
     FieldChange(file.path, before: unit.redactedCommand.description, after: plainCommand)
   }
 
-  /// Returns the reason that replacing the command would lose a setting or have no effect; nil if there is none.
+  /// Returns an error if replacing the unit's command would lose a setting or have no effect.
   ///
-  /// `running` has the arguments that k3s last started with, if no file has changed since.
+  /// `running` contains the arguments of the running k3s process. It is nil if a file has changed since k3s started.
   func migrationRefusal(to wanted: K3sSettings, running: String?) -> Diagnostic? {
     unknownCommandRefusal ?? laterDropInRefusal ?? undeclaredFlagsRefusal(wanted)
       ?? overriddenFlagRefusal(wanted)
@@ -81,7 +83,9 @@ struct UnitMigration {
     }
   }
 
-  /// Returns the refusal for flags that cluster.yaml does not have; they are more likely forgotten than removed.
+  /// Returns an error if the unit has flags that are missing from cluster.yaml.
+  ///
+  /// The user has probably omitted these flags by accident.
   private func undeclaredFlagsRefusal(_ wanted: K3sSettings) -> Diagnostic? {
     let flags = installed.command.flags.withoutDefaults.without(
       installed.uncomparedKeys(for: wanted))
@@ -101,7 +105,7 @@ struct UnitMigration {
       at: node.location)
   }
 
-  /// Returns the refusal for a flag that takes precedence over config.yaml.d, which config.yaml does not.
+  /// Returns an error if config.yaml.d would override a flag after the flag moves to config.yaml.
   private func overriddenFlagRefusal(_ wanted: K3sSettings) -> Diagnostic? {
     let (before, after) = (installed.all, installed.migrated(to: wanted).all)
     for key in installed.command.flags.without(EffectiveSettings.joinKeys).values.keys.sorted() {

@@ -5,12 +5,12 @@ import HelixSpec
 
 /// The admin kubeconfig on the machine that runs helix-infra.
 ///
-/// Every server has its own admin certificate, so the file is current if it matches that of any running server. In a
-/// merged file, only the address, CA, certificate and key are compared.
+/// Every server has its own admin certificate, so the local file is up to date if it matches the kubeconfig of any
+/// running server. In a merged file, only the address, CA, certificate and key are compared.
 struct ClusterKubeconfig: Resource {
   let cluster: K3sCluster
   let spec: KubeconfigSpec
-  /// Whether the `kubeconfig` command requested the file, which is then fetched even if it is current.
+  /// Whether the user ran the `kubeconfig` command, which fetches the file even if it is up to date.
   var isRequested = false
 
   var address: ResourceAddress { .kubeconfig }
@@ -66,7 +66,7 @@ struct ClusterKubeconfig: Resource {
     return .change(change)
   }
 
-  /// Returns the server to fetch the file from: one that runs, has data, or initializes the cluster.
+  /// Returns the server to fetch the kubeconfig from, depending on the cluster's status.
   private func source(_ clusterState: ClusterState) -> HostName? {
     switch clusterState.status {
     case .running: clusterState.runningServers.first?.host
@@ -89,7 +89,7 @@ struct ClusterKubeconfig: Resource {
     }
   }
 
-  /// Returns the rewrite for a running server if another server is down and no endpoint responds.
+  /// Points the kubeconfig at a running server if some server is down and no endpoint responds.
   private func avoidingStoppedServers(
     _ rewrite: KubeconfigRewrite, _ clusterState: ClusterState
   ) -> KubeconfigRewrite {
@@ -117,14 +117,16 @@ struct ClusterKubeconfig: Resource {
     return false
   }
 
-  /// Returns whether to merge instead of overwrite: if configured, or to preserve a namespace that the user has set.
+  /// Returns whether to merge into the local file instead of overwriting it.
+  ///
+  /// Even without `kubeconfig.merge`, a file with a user-set namespace is merged to preserve that namespace.
   private func merges(into local: KubeconfigContent?) -> Bool {
     spec.merge || local?.hasNamespace == true
   }
 
-  /// Whether the file has entries of this cluster's name with neither its address nor its CA.
+  /// Returns whether the local file has entries for a different cluster with the same name.
   ///
-  /// A rebuilt cluster keeps its address, and a cluster that failed over keeps its CA.
+  /// Both the address and the CA must differ, because a rebuild keeps the address and a failover keeps the CA.
   private func replacesAnotherCluster(
     _ local: KubeconfigContent, _ rewrite: KubeconfigRewrite, _ source: HostName,
     _ facts: inout FactReader
@@ -207,7 +209,7 @@ struct KubeconfigRewrite: Sendable, Hashable {
 
   /// The script that prints the rewritten file.
   ///
-  /// The original entries are named `default`, or as `write-kubeconfig-name` sets (k3s 469d009fb,
+  /// The original entries are named `default` unless `write-kubeconfig-name` is set (k3s 469d009fb,
   /// pkg/clientaccess/kubeconfig.go).
   var script: String {
     let quoted = Self.escaped(yamlText(name))
@@ -221,7 +223,7 @@ struct KubeconfigRewrite: Sendable, Hashable {
       + " \(K3sPaths.kubeconfig)"
   }
 
-  /// Escapes text for the replacement of sed's `s|…|…|`.
+  /// Escapes text for use as the replacement string in sed's `s|…|…|`.
   private static func escaped(_ text: String) -> String {
     text.map { #"\|&"#.contains($0) ? "\\\($0)" : "\($0)" }.joined()
   }

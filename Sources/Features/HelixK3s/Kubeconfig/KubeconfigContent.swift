@@ -7,15 +7,19 @@ struct KubeconfigContent: Sendable, Hashable {
   /// Keyed fingerprints of addresses, CA, certificate and key.
   var values: Set<String>
   var mode: String
-  /// The number of clusters in the file, and whether an entry has this cluster's name.
+  /// The number of clusters in the file.
   var clusterCount: Int
+  /// Whether the file has an entry named after this cluster.
   var hasOwnEntry: Bool
-  /// The address and the CA's fingerprint in the cluster entry with our name; nil if unknown.
+  /// The server URL in this cluster's entry, or nil if it is unknown.
   var entryServer: String?
+  /// The fingerprint of the CA in this cluster's entry, or nil if it is unknown.
   var entryCA: String?
   var hasNamespace: Bool
 
-  /// Returns the fact for a server's rewritten kubeconfig, whose value is nil if there is none yet.
+  /// Returns a fact that summarizes a server's rewritten kubeconfig.
+  ///
+  /// The value is nil if the server has no kubeconfig yet.
   static func serverFact(_ rewrite: KubeconfigRewrite) -> Fact<KubeconfigContent?> {
     Fact<KubeconfigContent?>(
       "k3s-kubeconfig",
@@ -30,7 +34,9 @@ struct KubeconfigContent: Sendable, Hashable {
       parse: parse, summary: summary)
   }
 
-  /// Returns the fact for the local file, whose value is nil if there is none.
+  /// Returns a fact that summarizes the local kubeconfig.
+  ///
+  /// The value is nil if the file does not exist.
   static func localFact(at path: String, name: String) -> Fact<KubeconfigContent?> {
     Fact<KubeconfigContent?>(
       "kubeconfig:\(path)",
@@ -46,7 +52,9 @@ struct KubeconfigContent: Sendable, Hashable {
       parse: parse, summary: summary)
   }
 
-  /// Returns a script that sets `$helix_path`; `~` is `$HOME`, as in the instruction that writes the file.
+  /// Returns a script that sets `$helix_path` to the path, expanding `~` to `$HOME`.
+  ///
+  /// The instruction that writes the kubeconfig expands the path in the same way.
   static func resolvePathScript(_ path: String) -> String {
     """
     helix_path=\(shellQuoted(path))

@@ -6,10 +6,12 @@ import HelixYAML
 package struct KubeconfigMerger: KubeconfigMerging {
   package init() {}
 
-  /// Replaces existing entries with incoming ones of the same name, and preserves all other entries and the namespace
-  /// of a replaced context.
+  /// Merges `incoming` into `existing`, replacing entries that have the same name.
   ///
-  /// - Throws: A `Diagnostic` if either text is not a kubeconfig. It quotes neither, since both contain private keys.
+  /// All other entries are preserved. A replaced context keeps its namespace.
+  ///
+  /// - Throws: A `Diagnostic` if either input is not a kubeconfig. The error never quotes the inputs, because they
+  ///   contain private keys.
   package func merge(
     _ incoming: String, into existing: String?
   ) throws(Diagnostic) -> String {

@@ -4,15 +4,17 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// The containers of a node, which must be newer than the last restore of the datastore.
+/// Restarts a node's containers if they were started before the last datastore restore.
 ///
-/// A plan has this resource only for a node that a restore has not reached, or that a rollback may affect.
+/// This resource is planned only if a restore missed the node, or if a rollback may restore the datastore.
 struct K3sContainers: Resource {
   static let kind = K3sResourceType.containers
   private let node: K3sNode
-  /// The time of the restore for which a restart is pending; nil if there is none.
+  /// The time of the last restore, or nil if no container restart is pending.
   private let pendingRestoreTime: Int?
-  /// The server with SQLite that this run upgrades, and whose rollback may restore a snapshot.
+  /// The SQLite server being upgraded in this run.
+  ///
+  /// Rolling back this server may restore a snapshot.
   private let upgradedServer: HostName?
 
   var address: ResourceAddress { node.address(Self.kind) }
@@ -30,7 +32,7 @@ struct K3sContainers: Resource {
     let state = try facts.read(K3sHostState.fact, on: node.host)
     var pending: Int?
     if let restored, let since = state.containersSince, since < restored { pending = restored }
-    // The rollback itself restarts the containers of the server.
+    // Plan for a possible rollback only on agents. The rollback itself restarts the server's containers.
     var upgradedServer: HostName?
     if node.role == .agent, state.unit(.agent).isActive, clusterState.isMember(.agent, state),
       let server = clusterState.sqliteServer?.node.host,
@@ -85,9 +87,9 @@ struct K3sContainers: Resource {
     return [read, restart]
   }
 
-  /// Returns the dependencies that restart one node at a time, after the rollout.
+  /// Returns dependencies that make the nodes restart their containers one at a time, after the rollout.
   ///
-  /// A running node does not require the rollout to succeed, because its failure may have caused the restore.
+  /// A running node proceeds even if the rollout fails, because that failure may have triggered the restore.
   private func orderingDependencies(_ facts: inout FactReader) throws(Diagnostic) -> [Dependency] {
     let cluster = node.cluster
     let clusterState = try ClusterState.read(cluster, &facts)
@@ -97,7 +99,7 @@ struct K3sContainers: Resource {
       && clusterState.isMember(node.role, state)
     var earlier = cluster.servers.flatMap { cluster.lastRolloutResources(of: $0.host, .server) }
     earlier += cluster.lastRolloutResources(of: node.host, node.role)
-    // Each earlier node is listed, because a skipped one does not wait for its predecessors.
+    // Depend on every earlier node, because a skipped node does not wait for its predecessors.
     earlier += cluster.members.map { ResourceAddress(host: $0.host, kind: Self.kind) }
     let changing = earlier.uniqued().filter { facts.changing($0) != nil }
     return Dependency.on(changing, .finished)
@@ -106,7 +108,9 @@ struct K3sContainers: Resource {
 }
 
 extension K3sLabelsAndTaints {
-  /// Adds the restart of containers after this resource, which is the last one of a node.
+  /// Adds a `K3sContainers` resource if the node's containers need a restart.
+  ///
+  /// It is added here because `K3sLabelsAndTaints` is the last resource of each node.
   func discovered(_ facts: inout FactReader) throws(Diagnostic) -> [any Resource] {
     guard let containers = try K3sContainers.find(on: node, &facts) else { return [] }
     return [containers]

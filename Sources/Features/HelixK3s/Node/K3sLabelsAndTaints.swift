@@ -7,9 +7,9 @@ import HelixSpec
 
 /// The labels and taints of a node, as configured by `node-label` and `node-taint`.
 ///
-/// k3s sets taints only when a node registers and labels only when it starts, so they are changed through the API. An
-/// annotation on the node records the ones that helix-infra manages, which are removed once they are no longer
-/// configured; all others are preserved.
+/// k3s applies taints only at registration and labels only at startup, so this resource changes them through the API.
+/// A node annotation lists the labels and taints managed by helix-infra. Managed entries are removed when they are no
+/// longer configured. Unmanaged entries are preserved.
 struct K3sLabelsAndTaints: Resource {
   static let kind = "k3s-node"
   let node: K3sNode
@@ -31,7 +31,7 @@ struct K3sLabelsAndTaints: Resource {
     LabelsAndTaints(node.cluster.inventorySettings(of: node.host, node.role))
   }
 
-  /// Returns the fact that all nodes of a cluster share.
+  /// Returns a single fact that reads the labels and taints of every node in the cluster.
   static func fact(of cluster: K3sCluster) -> Fact<[String: LiveLabelsAndTaints]?> {
     let wanted = cluster.nodes(at: cluster.version.location).map { ($0.name, Self.wanted($0)) }
     return LiveLabelsAndTaints.fact(Dictionary(wanted, uniquingKeysWith: { first, _ in first }))
@@ -68,7 +68,7 @@ struct K3sLabelsAndTaints: Resource {
     }
   }
 
-  /// Returns the update of a node; nil unless it is registered in a running cluster.
+  /// Returns a node's label and taint changes, or nil if the node is not registered in a running cluster.
   private static func update(
     of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> LabelsAndTaintsUpdate? {
@@ -83,7 +83,7 @@ struct K3sLabelsAndTaints: Resource {
     guard let live = view.nodes[node.name] else { return nil }
     let state = try facts.read(K3sHostState.fact, on: node.host)
     if !clusterState.isMember(node.role, state) {
-      // A stale Node of the host's name is deleted before it joins.
+      // Ignore a stale Node object, because it will be deleted before the host joins.
       let machine = try facts.read(MachineFacts.fact, on: node.host)
       guard clusterState.keepsNode(of: node, state, machine) else { return nil }
     }
@@ -113,7 +113,7 @@ extension K3sLabelsAndTaints {
   private static func earlyUpdate(
     of node: K3sNode, _ facts: inout FactReader
   ) -> LabelsAndTaintsUpdate? {
-    // Errors are ignored: either the node is outside this run and has no facts, or its own resource reports them.
+    // Ignore errors. A node outside this run has no facts, and any other node reports errors in `compare`.
     guard !wanted(node).taints.keys.allSatisfy(\.isRestorable), facts.isReachable(node.host),
       let update = try? update(of: node, &facts), update.precedesConfig
     else { return nil }
@@ -124,7 +124,7 @@ extension K3sLabelsAndTaints {
 // MARK: - Changes
 
 extension K3sLabelsAndTaints {
-  /// Seconds in which the pods that a taint evicts must be replaced.
+  /// The time to wait for evicted pods to be replaced, in seconds.
   private static let replacementTimeout = 300
 
   private func registration(on server: HostName) -> ResourceChange {
@@ -154,13 +154,15 @@ extension K3sLabelsAndTaints {
     change.dependencies =
       Dependency.on([service], .planned)
       + Dependency.on([BeforeAllHook.address], .succeededIfChanged)
-    // With `isHealthy: true`, this change would wait for resumed hooks, which run only after the node's config.
+    // Pass `isHealthy: false` to avoid waiting for resumed hooks. Those hooks run only after config.yaml is written.
     change.rollout = RolloutPosition(
       group: "taints", index: index, concurrency: 1, isHealthy: false)
     return change
   }
 
-  /// A server is updated through its own API, so that it depends on no other server.
+  /// Schedules the update to run after the node's k3s service has started.
+  ///
+  /// A server is updated through its own API, so that it does not depend on another server.
   private func runAfterService(
     _ update: LabelsAndTaintsUpdate, on server: HostName, in change: inout ResourceChange
   ) {

@@ -17,13 +17,13 @@ struct LabelsAndTaints: Sendable, Hashable {
 
     /// Whether a controller is known to remove the taint once a new node is ready for pods.
     var isStartup: Bool {
-      // Cilium, Istio, Datadog and several CSI drivers use these names below their own domains.
+      // Cilium, Istio, Datadog and several CSI drivers use these suffixes, each with its own domain prefix.
       key.hasSuffix("/agent-not-ready") || key.hasSuffix("/not-ready")
         || Self.startupKeys.contains(key)
         || Self.startupDomains.contains { key.hasPrefix("\($0)/") }
     }
 
-    /// Whether the taint is set again on a registered node that has lost it.
+    /// Whether helix-infra re-adds this taint if it disappears from a registered node.
     var isRestorable: Bool { !evicts && !isStartup }
 
     private static let startupKeys: Set<String> = [
@@ -64,12 +64,12 @@ struct LabelsAndTaints: Sendable, Hashable {
     return (String(parts[0]), parts.count == 2 ? String(parts[1]) : "")
   }
 
-  /// Returns a taint with its value, as k3s and kubectl take it.
+  /// Formats a taint as a `key=value:effect` argument for k3s or kubectl.
   func flag(_ taint: TaintKey) -> String {
     NodeTaint(key: taint.key, value: taints[taint] ?? "", effect: taint.effect).description
   }
 
-  /// The names without values, as the node's annotation records them.
+  /// The label and taint names in the format of the node annotation, without their values.
   var names: Set<String> {
     Set(labels.keys.map { "label/\($0)" } + taints.keys.map(\.name))
   }
@@ -84,7 +84,9 @@ struct LiveLabelsAndTaints: Sendable, Hashable {
   var managed: LabelsAndTaints
   var recordedNames: Set<String>
 
-  /// Returns a fact with an entry for each requested node; its value is nil if the API does not respond.
+  /// Returns a fact that reads the managed labels and taints of the given nodes.
+  ///
+  /// The value is nil if the API does not respond.
   static func fact(_ wanted: [String: LabelsAndTaints]) -> Fact<[String: LiveLabelsAndTaints]?> {
     Fact<[String: LiveLabelsAndTaints]?>(
       "k3s-node-marks", command: template, together: NodeQuery.program,

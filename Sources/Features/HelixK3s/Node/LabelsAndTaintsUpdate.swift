@@ -2,19 +2,21 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// The difference between the labels and taints that a node has and those that it should have.
+/// The difference between a node's current and desired labels and taints.
 struct LabelsAndTaintsUpdate {
   typealias TaintKey = LabelsAndTaints.TaintKey
 
   private let live: LiveLabelsAndTaints
   /// The node's labels and taints after the update.
   private var wanted: LabelsAndTaints
-  /// The names that the node's annotation lists after the update.
+  /// The label and taint names to record in the node annotation.
   private var names: Set<String>
-  /// The declared taints that the node lacks and that are not restored.
+  /// The declared taints that are missing from the node and will not be re-added.
   private(set) var lostTaints: [TaintKey] = []
 
-  /// Creates the update for a registered node; `configured` has the labels and taints in the host's k3s settings.
+  /// Creates the update for a registered node.
+  ///
+  /// `configured` contains the labels and taints from the k3s settings currently on the host.
   init(from live: LiveLabelsAndTaints, to declared: LabelsAndTaints, configured: LabelsAndTaints) {
     self.live = live
     wanted = declared
@@ -22,7 +24,7 @@ struct LabelsAndTaintsUpdate {
     for taint in declared.taints.keys.sorted() where !taint.isRestorable {
       let isRecorded = live.recordedNames.contains(taint.name)
       if let value = live.managed.taints[taint] {
-        // Keep a startup taint's live value: a new value would re-add the taint if its controller removes it first.
+        // Do not update a startup taint's value. Doing so could re-add the taint after its controller removes it.
         if taint.isStartup { wanted.taints[taint] = value }
       } else if isRecorded || configured.taints[taint] != nil {
         lostTaints.append(taint)
@@ -37,23 +39,25 @@ struct LabelsAndTaintsUpdate {
     live = LiveLabelsAndTaints(managed: LabelsAndTaints(), recordedNames: [])
     wanted = declared
     names = declared.names
-    // The kubelet sets NoExecute and startup taints at registration, and a controller may since have removed them.
+    // Skip NoExecute and startup taints. The kubelet sets them at registration, and a controller may then remove them.
     wanted.taints = declared.taints.filter(\.key.isRestorable)
   }
 
   /// The taints to set.
   ///
-  /// An unchanged one is not set again, because the node may have lost it since the plan.
+  /// Unchanged taints are skipped, because they may have been removed from the node since planning.
   private var changedTaints: [TaintKey] {
     wanted.taints.filter { live.managed.taints[$0.key] != $0.value }.keys.sorted()
   }
 
   var evicts: Bool { changedTaints.contains(where: \.evicts) }
 
-  /// Whether the update must precede the config.yaml change, after which a new taint would be treated as lost.
+  /// Whether the update must be applied before config.yaml changes.
+  ///
+  /// Once a new taint is in config.yaml, later plans would treat it as lost instead of adding it.
   var precedesConfig: Bool { changedTaints.contains { !$0.isRestorable } }
 
-  /// The lost taints that the node may never have had.
+  /// The missing taints for which there is no evidence that they were ever applied.
   var unexplainedLostTaints: [TaintKey] {
     lostTaints.filter { !$0.isStartup && !names.contains($0.name) }
   }
@@ -102,7 +106,9 @@ extension LabelsAndTaintsUpdate {
 // MARK: - Script
 
 extension LabelsAndTaintsUpdate {
-  /// Returns the script that updates the node, and then waits up to `wait` seconds until evicted pods are replaced.
+  /// Returns the script that updates the node.
+  ///
+  /// The script then waits up to `wait` seconds for evicted pods to be replaced.
   func script(for node: String, wait: Int) -> String {
     let labels = wanted.labels.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
     let removedLabels = live.managed.labels.keys.filter { wanted.labels[$0] == nil }.sorted()

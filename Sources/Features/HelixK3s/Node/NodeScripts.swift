@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The systemd unit and the scripts next to k3s, laid out as the official installer lays them out.
+/// The systemd unit and helper scripts for k3s, in the same layout as the official installer's.
 package enum NodeScripts {
   static func unit(_ role: K3sNodeRole) -> String {
     """
@@ -39,10 +39,14 @@ package enum NodeScripts {
     """
   }
 
-  /// Stops k3s and everything that it started, and removes its networks and mounts; data is kept.
+  /// The default kill script, which stops k3s and its containers and removes their networks and mounts.
+  ///
+  /// The script deletes no data.
   static let kill: String = kill(in: .standard)
 
-  /// Returns the kill script that a node stores; only with `docker: true` does it use Docker.
+  /// Returns the kill script to install on a node.
+  ///
+  /// The script calls Docker only if the node has `docker: true`.
   static func kill(on node: K3sNode) -> String {
     let usesDocker = node.cluster.settings(of: node.host, node.role)["docker"]?.texts == ["true"]
     guard usesDocker || node.dataDirectory != .standard else { return kill }
@@ -51,7 +55,8 @@ package enum NodeScripts {
 
   /// Returns the kill script for a data directory.
   ///
-  /// k3s also runs binaries that are already extracted in the default directory (cmd/k3s/main.go, `extract`).
+  /// The script also covers the default directory, because k3s reuses binaries already extracted there
+  /// (cmd/k3s/main.go, `extract`).
   static func kill(in data: K3sDataDirectory, stopDockerPods: String = "") -> String {
     let shims = [data, .standard].map { "\($0.path)/data/*/bin/containerd-shim*" }.uniqued()
     return renderStoredScript(
@@ -65,7 +70,8 @@ package enum NodeScripts {
 
   /// The kill script for a host whose settings are unknown.
   ///
-  /// k3s has these directories only with `docker: true` (pkg/agent/config, `CRIDockerd`).
+  /// The script detects Docker by the cri-dockerd directories, which exist only with `docker: true` (k3s
+  /// pkg/agent/config, `CRIDockerd`).
   fileprivate static let killOnAnyHost: String = kill(
     in: .onHost,
     stopDockerPods: """
@@ -85,9 +91,10 @@ package enum NodeScripts {
   private static let serverUninstall: String = renderUninstall(.server, in: .standard)
   private static let agentUninstall: String = renderUninstall(.agent, in: .standard)
 
-  /// Renders the uninstall script, which deletes only the entries of k3s in a custom data directory.
+  /// Renders the uninstall script.
   ///
-  /// It then treats the default directory in the same way, because that may be a mount of the custom one.
+  /// With a custom data directory, the script deletes only the entries created by k3s. It also cleans the default
+  /// directory this way, because the custom directory may be mounted there.
   private static func renderUninstall(_ role: K3sNodeRole, in data: K3sDataDirectory) -> String {
     let other: K3sNodeRole = role == .server ? .agent : .server
     let isCustom = data != .standard

@@ -4,15 +4,15 @@ package import HelixPlan
 import HelixPreflight
 import HelixSpec
 
-/// The directory that `etcd-snapshot-dir` names on a server.
+/// Creates a server's custom snapshot directory (`etcd-snapshot-dir`).
 ///
-/// k3s creates only the default directory (k3s pkg/etcd/snapshot.go, `snapshotDir`). It looks for the directory at each
-/// snapshot, so it needs no restart.
+/// k3s creates only the default directory (k3s pkg/etcd/snapshot.go, `snapshotDir`). No restart is needed, because k3s
+/// looks up the directory for each snapshot.
 package struct SnapshotDirectory: Resource {
   private let node: K3sNode
   private let path: String
 
-  /// Nil if the server uses the default directory.
+  /// Returns nil if the server uses the default snapshot directory.
   init?(on node: K3sNode) {
     let settings = node.cluster.settings(of: node.host, .server)
     guard let path = settings["etcd-snapshot-dir"]?.texts.first, !path.isEmpty else { return nil }
@@ -46,7 +46,9 @@ package struct SnapshotDirectory: Resource {
         ]))
   }
 
-  /// Creates a directory that only root can read; an existing one keeps its mode.
+  /// Returns a script that creates a directory readable only by root.
+  ///
+  /// An existing directory keeps its mode.
   package static func creationScript(of path: String) -> String {
     "mkdir -p -m 700 -- \(shellQuoted(path))"
   }

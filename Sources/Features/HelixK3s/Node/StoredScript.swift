@@ -1,11 +1,11 @@
 import HelixModel
 
-/// Renders a script that hosts store: with its comments and empty lines, but without lint directives.
+/// Renders a script for installation on hosts, removing only its lint directives.
 ///
-/// Each `@name@` becomes its input, unquoted. An empty input also removes the space or line break that follows it. As in
-/// `renderScript`, a missing or unused input is a programming error.
+/// Each `@name@` placeholder is replaced with its input, unquoted. If the input is empty, the following space or line
+/// break is removed too. As in `renderScript`, a missing or unused input is a programming error.
 ///
-/// Plans compare these files by digest, so any edit, also of a comment, rewrites them on every node.
+/// Plans compare installed scripts by digest, so even a comment change rewrites the script on every node.
 func renderStoredScript(_ source: [UInt8], _ inputs: [String: String]) -> String {
   let text = String(decoding: source, as: UTF8.self)
     .split(separator: "\n", omittingEmptySubsequences: false)
@@ -14,7 +14,7 @@ func renderStoredScript(_ source: [UInt8], _ inputs: [String: String]) -> String
   var script = parts.removeFirst()
   var names: Set<String> = []
   while let name = parts.popFirst() {
-    // `$@` is the shell's argument list.
+    // Leave `$@` unchanged. It is the shell's argument list, not a placeholder.
     guard !script.hasSuffix("$"), let following = parts.popFirst() else {
       script += "@" + name
       continue

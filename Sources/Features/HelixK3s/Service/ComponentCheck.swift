@@ -44,9 +44,10 @@ struct ComponentBaseline: K3sResource {
   func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
-/// Checks the packaged components after a server's upgrade over SSH, and in later runs until the check passes.
+/// Checks the packaged components after a server is upgraded over SSH.
 ///
-/// A repeated check blocks only upgrades. Where possible it follows other changes, which may fix the failure.
+/// Later runs repeat the check until it passes. A repeated check blocks only upgrades. Where possible, the check runs
+/// after the other changes, because they may fix the failure.
 struct ComponentCheck: K3sResource {
   static let kind = "k3s-components"
   let node: K3sNode
@@ -57,7 +58,7 @@ struct ComponentCheck: K3sResource {
 
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     if case .change(let recording) = try baseline.compare(&facts) {
-      // A rollback replaces the components again, so it is checked too.
+      // Run the check even after a rollback, because a rollback also replaces the components.
       var change = self.change(
         "after the server's upgrade",
         after: Dependency.on(lastResources([node.member], .server), .finished))
@@ -91,7 +92,7 @@ struct ComponentCheck: K3sResource {
     if isRepair, !upgrades.isEmpty { change.warnings.append(lateCheckWarning) }
     if precedesServers {
       change.rollout = clusterState.rolloutDependencies(of: node).position
-      // A server that does not restart must not be the canary.
+      // Mark the server as unhealthy so that it is not chosen as the canary. A canary must restart.
       change.rollout?.isHealthy = false
     }
     return change
@@ -127,7 +128,9 @@ struct ComponentCheck: K3sResource {
     facts.changing(baseline.address) != nil
   }
 
-  /// Returns the checks that a change of an agent waits for; the rollout order makes servers wait.
+  /// Returns the component checks that must pass before an agent is upgraded.
+  ///
+  /// Servers need no such dependencies, because the rollout order already makes them wait.
   static func checksAwaited(
     by change: ResourceChange, of node: K3sNode, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Dependency] {
@@ -141,10 +144,10 @@ struct ComponentCheck: K3sResource {
   }
 }
 
-/// Whether a run changes how nodes get images, after the check of an upgraded server has failed.
+/// Detects a run that may fix a failed component check by changing how nodes get their images.
 ///
-/// The failing pod may be on any node, and a node gets new files only together with its upgrade. The check would
-/// therefore block its own repair unless it follows the whole rollout.
+/// The failing pod may be on any node, and a node receives new files only with its upgrade. The check must therefore
+/// run after the whole rollout, or it would block the fix.
 private struct ImageRepair: Sendable {
   let exists: Bool
 
@@ -161,7 +164,7 @@ private struct ImageRepair: Sendable {
       where states[server.host]?.hasPendingComponentCheck == true && upgrades[server.host] == nil {
         let service = K3sService(node: cluster.node(server, .server, at: node.location))
         for part in service.parts where Self.kinds.contains(part.address.kind) {
-          // The files of a server outside this run were not read.
+          // Ignore errors, because no facts were collected for servers outside this run.
           if case .change? = try? part.compare(&facts) { return ImageRepair(exists: true) }
         }
       }

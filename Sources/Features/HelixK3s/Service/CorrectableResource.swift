@@ -25,9 +25,10 @@ extension CorrectableResource {
 }
 
 extension K3sService {
-  /// Whether the node is a member that has no reason to restart other than corrections.
+  /// Returns whether to postpone corrections because the node has no other reason to restart.
   ///
-  /// A stopped member is corrected before it starts, unless it is adopted: only a restart can roll a migration back.
+  /// A stopped node normally gets its corrections before it starts. Adopted nodes are an exception, because a migration
+  /// can be rolled back only as part of a restart.
   fileprivate func postponesCorrections(_ facts: inout FactReader) throws(Diagnostic) -> Bool {
     let clusterState = try ClusterState.read(node.cluster, &facts)
     let state = try facts.read(K3sHostState.fact, on: node.host)

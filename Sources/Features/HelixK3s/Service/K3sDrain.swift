@@ -39,7 +39,7 @@ struct K3sDrain: K3sResource {
     }
   }
 
-  /// Returns the outcome that defers or refuses the upgrade, in which case the node is not drained.
+  /// Returns a deferral or refusal if the upgrade is blocked, so that the node is not drained needlessly.
   private func blockingOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let service = K3sService(node: node)
     for part in service.parts as [any K3sResource] + [service] {
@@ -81,7 +81,7 @@ struct K3sUncordon: K3sResource {
   static let kind = K3sResourceType.uncordon
   let node: K3sNode
 
-  /// The dependencies include the service, because a plan that changes anything restarts k3s before the uncordon.
+  /// The drain and the k3s service, since any planned restart must happen before the uncordon.
   var dependencies: [Dependency] {
     dependencies(on: [node.address(K3sDrain.kind)])
       + Dependency.on([ClusterState.service(node.host)], .selected)
@@ -110,7 +110,9 @@ struct K3sUncordon: K3sResource {
     }
   }
 
-  /// Returns the change, which also runs after a failed restart, since a rollback makes the node healthy again.
+  /// Returns the change that uncordons the node.
+  ///
+  /// The change runs even after a failed restart, because the rollback makes the node healthy again.
   private func change(_ kubectlHost: HostName, drains: Bool) -> ResourceChange {
     let service = [ClusterState.service(node.host)]
     let drain = NodeDrain(node: node, purpose: "upgrade", drain: nil)

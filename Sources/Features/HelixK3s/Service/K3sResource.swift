@@ -5,14 +5,18 @@ import HelixPreflight
 package import HelixRollout
 import HelixSpec
 
-/// A resource that changes a node, after the taints and component checks that must precede the change.
+/// A resource that changes a k3s node.
+///
+/// Its changes automatically wait for any required taint updates and component checks.
 package protocol K3sResource: NodeResource {
   /// Compares the resource. Callers use `compare`, which caches the result.
   func decide(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome
 }
 
 extension K3sResource {
-  /// Returns the cached outcome: the service depends on the outcomes of its parts, and the drain on both.
+  /// Compares the resource and caches the outcome.
+  ///
+  /// The service reuses the outcomes of its parts. The drain reuses the outcomes of the service and its parts.
   package func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     try facts.shared(ComparisonOutcome.self, for: address) { (facts) throws(Diagnostic) in
       let outcome = try self.decide(&facts)
@@ -25,7 +29,7 @@ extension K3sResource {
   }
 }
 
-/// The result of comparing a resource of a node, which may carry more than the comparison.
+/// A `ComparisonOutcome` for a node resource, optionally with extra data such as staged files.
 package protocol NodeOutcome {
   init(_ comparison: ComparisonOutcome)
   var comparison: ComparisonOutcome { get }
@@ -42,15 +46,15 @@ package struct NodeContext {
   package let state: K3sHostState
   package let membership: NodeMembership
   let round: UpgradeRound
-  /// The version change of the running k3s in this plan; nil if there is none.
+  /// The planned change of the node's k3s version, if any.
   let release: VersionChange?
 }
 
 extension K3sNode {
-  /// Compares with the cluster in context, and refuses a change that the cluster does not allow now.
+  /// Runs a comparison with the node's `NodeContext`, and refuses the change if the cluster's state forbids it.
   ///
-  /// Most changes are deferred until the controller has upgraded the node; those that do not concern
-  /// k3s need not wait.
+  /// By default, changes are deferred until system-upgrade-controller has upgraded the node. Changes unrelated to k3s
+  /// can pass `waitsForUpgrade: false`.
   package func compareInCluster<Outcome: NodeOutcome>(
     _ facts: inout FactReader, waitsForUpgrade: Bool = true,
     _ difference: (inout FactReader, NodeContext) throws(Diagnostic) -> Outcome
@@ -75,7 +79,7 @@ extension K3sNode {
       release: round.changes[host].map { VersionChange(from: $0, to: round.target) })
     let outcome = try difference(&facts, context)
     guard case .change = outcome.comparison else { return outcome }
-    // Stopped servers are exempt, because the rotation may need all servers running to continue.
+    // Refuse changes during an unfinished CA rotation. Stopped servers may still start, as the rotation may need them.
     if cluster.rotation?.subject != .authorities, !clusterState.isStopped(host),
       let unfinished = clusterState.unfinishedCARotation
     {
@@ -91,7 +95,7 @@ extension K3sNode {
 extension K3sNode {
   /// The resources that must be applied before any file of k3s is changed.
   var prerequisites: [ResourceAddress] {
-    // The other prerequisites apply only to members, and a cluster that starts from a snapshot has none yet.
+    // A cluster that starts from a snapshot has no members yet, so only the preflight checks apply.
     guard !cluster.startsFromSnapshot else { return [address(K3sPreflight.kind)] }
     var prerequisites = [address(K3sPreflight.kind)]
     // Only the token file waits for a token rotation.

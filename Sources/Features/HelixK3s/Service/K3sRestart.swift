@@ -5,23 +5,23 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// A restart with staged files that rolls back automatically if the node fails its health check.
+/// Restarts k3s with the staged files, and rolls back if the node fails its health check.
 ///
 /// Scripts/restart-k3s.sh is the whole procedure. It runs on the host and completes if SSH disconnects.
 struct K3sRestart {
   let node: K3sNode
   /// The name of the node's unit, without `.service`.
   let service: String
-  /// The version that the node must report; nil if any is accepted.
+  /// The k3s version that the node must report, or nil to accept any version.
   let release: K3sVersion?
   let files: [StagedFile]
-  /// Whether the old files would work once k3s has run with the new ones.
+  /// Whether the old files remain usable after k3s has run with the new files.
   let canRollBack: Bool
   /// Seconds for which a canary must stay healthy.
   let watch: Int
-  /// The snapshot to save while k3s is stopped; nil unless a server with SQLite is upgraded.
+  /// The snapshot to save while k3s is stopped, set only when upgrading a SQLite server.
   var snapshot: SQLiteSnapshot?
-  /// The name of the etcd snapshot from before an upgrade; nil unless a server with etcd is upgraded.
+  /// The name of the pre-upgrade snapshot, set only when upgrading an etcd server.
   var etcdSnapshot: String?
   /// Whether an interrupted run has already restarted k3s, so that only the verification is left.
   var resumes = false
@@ -32,7 +32,7 @@ struct K3sRestart {
     let crossesMinor: Bool
   }
 
-  /// Seconds for a new version to become healthy, which may have to convert data first.
+  /// The number of seconds that k3s may take to become healthy, including any data conversion after an upgrade.
   private static let healthTimeout = 600
 
   var instruction: Instruction {
@@ -46,11 +46,11 @@ struct K3sRestart {
 
   private var verification: ChangeVerification { ChangeVerification(node: node, watch: watch) }
 
-  /// The time for an interrupted rollback, the restart, its verification, and a rollback that waits for the node's
-  /// conditions.
+  /// The worst-case duration of the script, in seconds.
   ///
-  /// Each of the restarts may wait for quorum. With SQLite, a rollback may restart k3s twice, and the data is copied up to
-  /// three times; the containers then get an hour to restart.
+  /// The script may finish an interrupted rollback, restart k3s, verify the change, roll back, and wait for the node's
+  /// conditions. Each restart may wait for quorum. With SQLite, a rollback may restart k3s twice, and the data is
+  /// copied up to three times. Restarting the containers may then take another hour.
   private var timeout: Int {
     3 * Self.healthTimeout + verification.timeout + 840
       + (snapshot == nil ? 0 : Self.healthTimeout + 3 * SQLiteServer.copyTimeout + 3600)
@@ -60,9 +60,9 @@ struct K3sRestart {
     name.map { SnapshotList.pathPrefix($0, of: node.cluster, on: node.host) } ?? ""
   }
 
-  /// Returns the instruction that verifies the change of an interrupted restart, for a node that is ready.
+  /// Returns an instruction that finishes verifying an interrupted restart once the node is ready.
   ///
-  /// The interrupted run may not have finished its canary, so the node is watched as one.
+  /// The node is monitored as a canary, because the interrupted run may not have completed its canary check.
   static func resume(on node: K3sNode, service: String) -> Instruction {
     K3sRestart(
       node: node, service: service, release: nil, files: [], canRollBack: true,
@@ -103,7 +103,7 @@ struct K3sRestart {
     }
   }
 
-  /// Computed once: a plan may have hundreds of restarts.
+  /// The log patterns of known errors, computed once because a plan may have hundreds of restarts.
   private static let knownErrors = patterns { _ in true }
   private static let fatalErrors = patterns(where: \.isFatal)
 
@@ -128,7 +128,9 @@ extension ScriptLibrary {
 // MARK: - Failures
 
 extension K3sRestart {
-  /// The exit statuses of the script; the executor recognizes the first as the status of any rollback.
+  /// The exit statuses of the restart script.
+  ///
+  /// `rolledBack` matches the status that the executor uses to detect any rollback.
   private enum Failure: Int {
     case rolledBack = 81
     case unhealthyAfterRollback = 82
@@ -168,7 +170,7 @@ extension K3sRestart {
         remedy: "run apply again once the other servers are healthy; to check them:"
           + " helix-infra status"),
     ]
-    // A run that resumes an upgrade has no snapshot of its own.
+    // Register this failure even if `snapshot` is nil, because a resumed upgrade saves no new snapshot.
     if node.role == .server {
       failures[Failure.upgradeKept.rawValue] = Diagnostic(
         "workloads on \(node.host) failed after the upgrade; the new version and its data were kept",
@@ -200,7 +202,7 @@ extension RolledBackChange {
     shortDigest(files.map { "\($0.path)\n\($0.fingerprint)\n" }.joined())
   }
 
-  /// Returns why repeating this change needs interactive approval; nil for any other change.
+  /// Returns a warning that requires interactive approval if the same files were previously rolled back.
   func confirmationReason(for files: [StagedFile], on node: K3sNode) -> Diagnostic? {
     guard !files.isEmpty, digest == Self.digest(of: files) else { return nil }
     let known = JoinDiagnosis.afterRestart.knownErrors.first { $0.pattern == error }

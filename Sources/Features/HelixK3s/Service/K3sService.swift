@@ -13,7 +13,9 @@ package struct K3sService: K3sResource {
     self.node = node
   }
 
-  /// The files that k3s runs with; a running k3s applies most changes only after a restart.
+  /// The resources for the files that k3s uses.
+  ///
+  /// Most changes to these files take effect only after a restart.
   package var parts: [any ServicePart] {
     let parts: [(any ServicePart)?] = [
       K3sArtifact(node: node), K3sToken(node: node), K3sConfig(node: node), K3sUnit(node: node),
@@ -24,7 +26,7 @@ package struct K3sService: K3sResource {
   }
 
   package var dependencies: [Dependency] {
-    // Every server gets a new token before any node restarts.
+    // During a token rotation, write the new token on every server before restarting any node.
     let servers = node.cluster.rotation?.subject == .token ? node.cluster.managedServers : []
     let tokens = servers.filter { $0.host != node.host }.map {
       ResourceAddress(host: $0.host, kind: K3sToken.kind)
@@ -38,7 +40,7 @@ package struct K3sService: K3sResource {
       + (node.cluster.rotation?.requiredFacts(of: node) ?? [])
   }
 
-  /// The server that initializes the cluster, if this node is the first to join it.
+  /// The server that initializes the cluster, or nil if this node is not the second server.
   private var firstServer: K3sNode? {
     let servers = node.cluster.managedServers
     guard servers.count > 1, servers[1].host == node.host else { return nil }
@@ -78,7 +80,7 @@ package struct K3sService: K3sResource {
     }
   }
 
-  /// The reasons for a restart that changes none of the parts.
+  /// Returns the reasons to restart k3s, other than changes to `parts`.
   func otherRestartReasons(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
     var reasons =
       try certificateRenewalReasons(&facts)
@@ -95,9 +97,10 @@ package struct K3sService: K3sResource {
     node.cluster.environment == nil ? state.environmentFiles : []
   }
 
-  /// Returns the environment files and drop-ins that this run changes before it reaches the node.
+  /// Returns the k3s environment files and drop-ins changed by earlier tasks in this run.
   ///
-  /// They may change the flags that a migration has read, so a node that is not migrated waits for the next plan.
+  /// For an adopted node that is not migrated yet, these changes are left to the next plan. The tasks could otherwise
+  /// change flags after the migration has read them.
   private func filesChangedByTasks(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
     let files = try ServiceFiles.changing(on: node.host, &facts)
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted
@@ -107,10 +110,10 @@ package struct K3sService: K3sResource {
 
   /// Returns the files that have changed since k3s started.
   private func unappliedFiles(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
-    // Without registries in cluster.yaml, the user manages the file and the restart that it needs.
+    // Ignore registries.yaml if cluster.yaml declares no registries. The user then manages the file and restarts k3s.
     let files = try facts.read(K3sHostState.fact, on: node.host).newerFiles
       .filter { $0 != K3sPaths.registries || node.cluster.registries != nil }
-    // Installers rewrite the unit and the config on every run. The Node shows whether that changed a setting.
+    // Other installers rewrite the unit and config on every run. Use the Node's arguments to detect real changes.
     guard !files.isEmpty, try facts.read(InstalledUnit.fact(node.role), on: node.host).isAdopted,
       let running = try ClusterState.read(node.cluster, &facts).nodes[node.name]?.arguments,
       let settings = try EffectiveSettings.read(node, &facts),
@@ -121,7 +124,7 @@ package struct K3sService: K3sResource {
     }
   }
 
-  /// Returns the changes of parts that need a restart, with the files that each part stages.
+  /// Returns the restart reason and staged files for each part that requires a restart.
   private func changes(
     _ facts: inout FactReader
   ) throws(Diagnostic) -> [(reason: String, files: [StagedFile])] {
@@ -146,21 +149,23 @@ package struct K3sService: K3sResource {
     return "the \(word) change\(word.hasSuffix("s") ? "" : "s")"
   }
 
-  /// Returns a reason to restart an unchanged k3s whose certificates expire within 30 days; at startup it renews those
-  /// that expire within 90 days (k3s pkg/daemons/control/deps; docs.k3s.io/cli/certificate).
+  /// Returns a restart reason if the node's certificates expire within 30 days.
+  ///
+  /// At startup, k3s renews certificates that expire within 90 days (k3s pkg/daemons/control/deps;
+  /// docs.k3s.io/cli/certificate).
   private func certificateRenewalReasons(_ facts: inout FactReader) throws(Diagnostic) -> [String] {
     let day = 86_400
     let certificates = try facts.read(CertificateExpiries.sampleFact, on: node.host)
     guard let first = certificates.earliest, let now = certificates.now,
       first.expiresAt - now < 30 * day,
       let started = try facts.read(K3sHostState.fact, on: node.host).startTime,
-      // A k3s that started within those 90 days did not renew them, and another restart would not either.
+      // Skip the restart if k3s already started within the 90-day window without renewing the certificates.
       started < first.expiresAt - 90 * day
     else { return [] }
     return ["certificates expire on \(first.expiryDate), and k3s renews them at startup"]
   }
 
-  /// Defers the restart with a version that an interrupted run installed, while no server responds.
+  /// Defers the restart if an interrupted run installed a new k3s version and no server is responding.
   private func upgradeWhileStopped(_ context: NodeContext) -> Diagnostic? {
     guard context.clusterState.isStopped, context.state.hasUnverifiedFiles,
       context.state.newerFiles.contains(K3sPaths.binary)
@@ -222,7 +227,7 @@ package struct K3sService: K3sResource {
     if steps.sqliteSnapshot != nil {
       change.disruption? += "; a rollback that restores the data restarts the containers"
     }
-    // A stopped agent waits for no other node.
+    // Start a stopped agent immediately. All other changes follow the rollout order.
     if node.role == .server || decision.kind != .resume {
       change.wait(for: context.clusterState.serviceDependencies(of: node, context.membership))
     }
@@ -244,7 +249,7 @@ package struct K3sService: K3sResource {
 }
 
 extension K3sNode {
-  /// Returns why this run's rotation, or an unfinished one, restarts k3s; nil if neither does.
+  /// Returns a restart reason if a current or unfinished rotation requires this node to restart.
   func rotationRestartReason(_ facts: inout FactReader) throws(Diagnostic) -> String? {
     let clusterState = try ClusterState.read(cluster, &facts)
     let state = try facts.read(K3sHostState.fact, on: host)

@@ -4,13 +4,14 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// Prepares a node to rejoin: removes what an earlier machine of its name left in the cluster,
-/// which would block it.
+/// Removes stale cluster entries that would prevent a node from rejoining.
+///
+/// These entries belong to an earlier machine with the same node name.
 struct K3sStaleNode: K3sResource {
   static let kind = "k3s-member"
   let node: K3sNode
 
-  /// Runs last before the join, so that nothing is deleted for a node that cannot be prepared.
+  /// The node's file resources, so that nothing is deleted if preparing the node fails.
   var dependencies: [Dependency] {
     let required =
       ([K3sArtifact.kind, K3sToken.kind, K3sConfig.kind, K3sUnit.kind]
@@ -35,7 +36,7 @@ struct K3sStaleNode: K3sResource {
       }
       let unit = context.state.unit(self.node.role)
       let isThisHost = stale.machineID.isEmpty || stale.machineID == machine.machineID
-      // A k3s that lost its data and cannot rejoin stays "activating", and sends no heartbeat.
+      // Treat "activating" as running only if the node sends heartbeats. After data loss, k3s can hang in that state.
       if isThisHost, unit.isActive || unit.isStarting && stale.isReporting {
         return .refused(self.missingDataRefusal)
       }
@@ -49,9 +50,9 @@ struct K3sStaleNode: K3sResource {
     }
   }
 
-  /// Compares a member, which is unchanged unless the cluster still has the node password of an earlier machine.
+  /// Plans to delete a member's node password if the stored password belongs to an earlier machine.
   private func compareMember(_ context: NodeContext, _ machine: MachineFacts) -> ComparisonOutcome {
-    // The rejection that k3s logged at startup may have been resolved since.
+    // Check the live Node too, because the password rejection in the startup log may be out of date.
     let live = context.clusterState.nodes[node.name]
     let isKnown = live?.isReady == true && live?.machineID == machine.machineID
     guard context.state.passwordIsRejected, !isKnown,
@@ -105,7 +106,9 @@ struct K3sStaleNode: K3sResource {
       ])
   }
 
-  /// Returns the removal of a server's old etcd member, if any, and of its password, which may be from a snapshot.
+  /// Returns a change that lets a server rejoin without deleting its Node object.
+  ///
+  /// The change removes any old etcd member. It also deletes the node password, which may come from a snapshot.
   private func changeKeepingNode(
     _ apiServer: K3sCluster.Member, _ context: NodeContext
   ) -> ResourceChange {
@@ -139,7 +142,7 @@ struct K3sStaleNode: K3sResource {
         context.clusterState.restartDependencies(of: apiServer, before: node), .succeededIfChanged)
   }
 
-  /// Returns the removal of an orphaned etcd member, which blocks a server of the same name from joining.
+  /// Returns a change that removes an orphaned etcd member, so that a server with the same name can join.
   private func orphanedMemberRemoval(
     _ apiServer: K3sCluster.Member, _ context: NodeContext
   ) -> ResourceChange {

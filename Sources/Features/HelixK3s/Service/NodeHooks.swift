@@ -4,13 +4,13 @@ package import HelixPlan
 package import HelixRollout
 import HelixSpec
 
-/// The before and after hooks around a disruptive change of one node.
+/// The `before` and `after` hooks that surround a disruptive change to one node.
 package struct NodeHooks: Sendable {
   let purpose: HookPurpose
   let resource: any K3sResource
-  /// The resources that precede the before hook.
+  /// The resources that must be applied before the `before` hook runs.
   let prerequisites: [ResourceAddress]
-  /// The resources that the after hook follows, whether or not they succeed.
+  /// The resources that must finish, successfully or not, before the `after` hook runs.
   let lastResources: [ResourceAddress]
 
   package init(
@@ -23,20 +23,22 @@ package struct NodeHooks: Sendable {
     self.lastResources = ends
   }
 
-  /// Returns the resources of the node between its hooks, if the cluster has any.
+  /// Wraps the node's resources in `before` and `after` hooks if any hooks are configured.
   package func around(_ resources: [any Resource]) -> [any Resource] {
     guard resource.node.cluster.rollout.hasCommands else { return resources }
     return [BeforeHook(hooks: self)] + resources + [AfterHook(hooks: self)]
   }
 
-  /// Whether an earlier run left the after hook pending, and no other role of this run handles it.
+  /// Returns whether this role must complete an `after` hook left pending by an earlier run.
   func isPending(_ clusterState: ClusterState) -> Bool {
     guard let mark = clusterState.nodes[resource.node.name]?.pendingHooks else { return false }
     let other = purpose == .restart ? RoleSpec.rolloutUpdate.name : RoleSpec.k3s.name
     return mark == purpose.rawValue || !resource.node.cluster.rolesInRun.contains(other)
   }
 
-  /// Returns the disruptive change; nil if there is none, or if it repairs an unhealthy node.
+  /// Returns the planned disruptive change, if any.
+  ///
+  /// Repairs of an unhealthy node are excluded, because they run without hooks.
   func change(_ facts: inout FactReader) throws(Diagnostic) -> ResourceChange? {
     // Only disruptive changes have canary steps.
     guard case .change(let change) = try resource.compare(&facts), change.canarySteps != nil,
@@ -57,16 +59,19 @@ extension NodeHooks {
   }
 }
 
-/// The hook before a node is changed; it annotates the node before its first command.
+/// The hook that runs before a node is changed.
 ///
-/// An interrupted run leaves the annotation, so the next run detects that the after hook is pending.
+/// The hook first annotates the node. If the run is interrupted, the annotation lets the next run detect that the
+/// `after` hook is pending.
 package struct BeforeHook: K3sResource {
   package static let kind = HookStep.Phase.before.rawValue
   let hooks: NodeHooks
 
   package var node: K3sNode { hooks.resource.node }
   package var address: ResourceAddress { hooks.purpose.beforeHook(on: node.host) }
-  /// A plan that is narrowed to this hook also includes the hooks that undo it.
+  /// The hook's prerequisites and the matching `after` hooks.
+  ///
+  /// A plan limited to this hook must also include the `after` hooks, which undo its effects.
   package var dependencies: [Dependency] {
     Dependency.on(hooks.prerequisites + [BeforeAllHook.address])
       + Dependency.on(
@@ -117,7 +122,7 @@ package struct BeforeHook: K3sResource {
   package func isConsequence(_ change: ResourceChange, _ facts: FactReader) -> Bool { true }
 }
 
-/// The hook after a node is healthy again, whether its change succeeded or was rolled back.
+/// The hook that runs once a node is healthy again, after either a successful change or a rollback.
 package struct AfterHook: K3sResource {
   package static let kind = HookStep.Phase.after.rawValue
   let hooks: NodeHooks
@@ -137,7 +142,7 @@ package struct AfterHook: K3sResource {
       return .unchanged(reason: "no disruptive change to the node")
     }
     let commands = node.cluster.rollout.after.filter { $0.appliesTo(node.host) }
-    // If the before hook did not start, there is nothing to undo.
+    // Run only if the `before` hook has started. Otherwise there is nothing to undo.
     let prerequisiteSteps = isPending ? [] : [BeforeHook.markStepID(node.host, hooks.purpose)]
     let check = step(
       HookStep.check(of: address).name, "check on \(server) that \(node.name) is back in service",
@@ -166,7 +171,7 @@ package struct AfterHook: K3sResource {
     return .change(change)
   }
 
-  /// The node must be ready, and no longer cordoned by its drain.
+  /// Waits until the node is ready and helix-infra has uncordoned it.
   private var nodeInService: Wait {
     var wait = HealthGate(node: node).nodeReady
     wait.timeout = 120

@@ -4,11 +4,11 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// The checks that refuse, defer or skip installing this run's k3s version on a node.
+/// Checks whether the target k3s version can be installed on a node in this run.
 struct ReleaseObstacles {
   let node: K3sNode
 
-  /// Returns why this run's version must not be installed on the node.
+  /// Returns an error if the target version must not be installed on the node.
   func refusal(_ installed: K3sVersion?, _ context: NodeContext) -> Diagnostic? {
     if let installed, context.membership.isMember, node.cluster.version.value < installed {
       return downgrade(from: installed)
@@ -28,7 +28,9 @@ struct ReleaseObstacles {
       at: node.cluster.version.location)
   }
 
-  /// Refuses an agent that would be newer than a server outside this plan; servers in the plan are upgraded first.
+  /// Returns an error if the agent would become newer than a server excluded from this plan.
+  ///
+  /// Servers included in the plan are upgraded before the agents.
   private func versionSkewRefusal(_ context: NodeContext) -> Diagnostic? {
     let clusterState = context.clusterState
     let behind = node.cluster.servers.first { server in
@@ -49,7 +51,9 @@ struct ReleaseObstacles {
 // MARK: - Versions that this run does not install
 
 extension ReleaseObstacles {
-  /// Returns the outcome for a member that system-upgrade-controller upgrades; nil if this role manages the binary.
+  /// Compares the k3s version of a node whose upgrades are handled by system-upgrade-controller.
+  ///
+  /// Returns nil if the k3s role manages the binary itself.
   func controllerOutcome(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome? {
     let cluster = node.cluster
     guard let upgrade = cluster.upgrade, upgrade.strategy == .controller,
@@ -73,8 +77,9 @@ extension ReleaseObstacles {
       reason: "running \(installed); system-upgrade-controller upgrades it to \(wanted)")
   }
 
-  /// Returns why a member's changes wait for the controller's upgrade: a file would be written for a deferred restart,
-  /// and a crash would activate it.
+  /// Returns a deferral if the node's changes must wait for system-upgrade-controller to upgrade it.
+  ///
+  /// Writing the files early is unsafe, because a crash would activate them before the deferred restart.
   func upgradeDeferral(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard case .deferred(let diagnostic) = try controllerOutcome(&facts) else { return nil }
     return diagnostic
@@ -92,8 +97,9 @@ extension ReleaseObstacles {
       at: node.cluster.version.location)
   }
 
-  /// Returns the outcome while no server responds; nil if the binary must be installed anyway, because the node has
-  /// none that works.
+  /// Prevents version changes while no server is responding.
+  ///
+  /// Returns nil if the installation may proceed, for example because the node has no working binary.
   func stoppedClusterOutcome(_ installed: InstalledBinary?, _ context: NodeContext)
     -> ComparisonOutcome?
   {

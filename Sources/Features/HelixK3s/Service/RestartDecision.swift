@@ -2,7 +2,7 @@ import HelixCluster
 import HelixPlan
 import HelixSpec
 
-/// Whether k3s on a node is started or restarted, and why.
+/// The decision to start, restart or wait for k3s on a node, with the reason.
 struct RestartDecision {
   enum Kind {
     /// k3s is not running, and the node is not a member yet.
@@ -80,7 +80,7 @@ struct RestartDecision {
     }
   }
 
-  /// Returns why a running node is not yet healthy or fully joined; nil if it is.
+  /// Describes what prevents a running node from being healthy and fully joined, if anything.
   private static func pendingCondition(
     _ unit: K3sHostState.Unit, _ node: K3sNode, _ context: NodeContext
   ) -> String? {

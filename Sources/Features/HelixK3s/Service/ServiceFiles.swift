@@ -2,14 +2,14 @@ import HelixCluster
 package import HelixModel
 package import HelixPlan
 
-/// The environment files and drop-ins of a k3s unit, whose checksums each node records; see service-files.sh.
+/// Detects changes to the environment files and drop-ins of a k3s unit.
 ///
-/// Modification times are not enough: installers rewrite these files on every run, and a file that changed before
-/// helix-infra recorded it must not restart a cluster.
+/// Each node records the checksums of these files (see service-files.sh). Modification times are not enough, because
+/// installers rewrite the files on every run. Also, changes made before the first recording must not cause a restart.
 package enum ServiceFiles {
-  /// Returns the script that records the files, for each host that runs k3s without a current record.
+  /// Returns a checksum-recording script for each running k3s host that has no current checksums.
   ///
-  /// `apply` runs them before its first step, so that a task of the same run counts as a change.
+  /// `apply` runs these scripts before its first step, so that edits by tasks in the same run are detected.
   package static func missingRecords(in observation: Observation) -> [HostName: String] {
     var scripts: [HostName: String] = [:]
     for host in observation.hosts.keys {
@@ -24,7 +24,7 @@ package enum ServiceFiles {
     "\(ScriptLibrary.serviceFiles)\nhelix_record_service_files \(shellQuoted(unit))"
   }
 
-  /// Returns the paths among the files of a running k3s that earlier tasks of this run write or delete.
+  /// Returns the service files that earlier tasks in this run will write or delete.
   static func changing(on host: HostName, _ facts: inout FactReader) throws(Diagnostic) -> [String]
   {
     let patterns = try facts.read(K3sHostState.fact, on: host).watchedFiles
@@ -33,14 +33,18 @@ package enum ServiceFiles {
     }
   }
 
-  /// Returns the path whose content changes; the address of a `copy` may be the directory that it writes into.
+  /// Returns the path of the file that a planned change writes or deletes.
+  ///
+  /// A written path is taken from the instruction, because the address of a `copy` task may be a directory.
   private static func changedPath(_ planned: FactReader.PlannedChange) -> String? {
     if planned.change.action == .delete { return planned.resource.address.name }
     for case .write(let file) in planned.change.steps.flatMap(\.instructions) { return file.path }
     return nil
   }
 
-  /// Supports one `*`; the next plan detects changes to the files of any other pattern.
+  /// Returns whether the path matches a pattern with at most one `*`.
+  ///
+  /// With more complex patterns, file changes are detected only by the next plan.
   private static func matches(_ path: String, _ pattern: String) -> Bool {
     let parts = pattern.split(separator: "*", omittingEmptySubsequences: false).map(String.init)
     guard parts.count == 2 else { return path == pattern }

@@ -6,8 +6,8 @@ import HelixSpec
 
 /// A resource for files that k3s reads when it starts, such as its binary or its config.
 ///
-/// While k3s runs, a part only stages its new files, since a crash would activate them at once. The
-/// restart of `K3sService` activates them when the rollout reaches the node.
+/// If k3s is running, new files are staged instead of written in place, so that a crash cannot activate them early.
+/// `K3sService` activates the staged files when the rollout restarts the node.
 package protocol ServicePart: K3sResource {
   /// Compares the files. Callers use `partOutcome`, which caches the result.
   func decidePart(_ facts: inout FactReader) throws(Diagnostic) -> PartOutcome
@@ -24,7 +24,7 @@ extension ServicePart {
     }
   }
 
-  /// Returns a change that k3s applies only after a restart: its files are staged if k3s runs.
+  /// Plans to replace files that k3s reads at startup, staging them if k3s is running.
   func replace(
     _ files: [StartupFile], _ context: NodeContext,
     change: (StartupFile.Placement) -> ResourceChange
@@ -40,7 +40,7 @@ extension ServicePart {
   }
 }
 
-/// The result of comparing a part, with the files that it stages for the next restart.
+/// The result of comparing a `ServicePart`, including the files staged for the next restart.
 package struct PartOutcome: NodeOutcome, Sendable {
   package let comparison: ComparisonOutcome
   fileprivate(set) var stagedFiles: [StartupFile] = []
@@ -52,7 +52,7 @@ package struct PartOutcome: NodeOutcome, Sendable {
   }
 }
 
-/// A new file of a part, with the path at which k3s reads it.
+/// The new content and final path of a file that k3s reads at startup.
 enum StartupFile: Sendable {
   case text(FileWrite)
   case artifact(ArtifactInstall)
@@ -102,7 +102,9 @@ struct StagedFile {
   }
 }
 
-/// Sets only owner and mode; the modification time is kept, so that the file does not look changed.
+/// Returns an instruction that makes a file accessible only to root.
+///
+/// The modification time is preserved, so the file does not appear to have changed.
 func restrictToRoot(_ path: String) -> Instruction {
   .run(script: "chown root: \(path) && chmod 600 \(path)")
 }

@@ -11,9 +11,9 @@ package struct ServiceSteps {
   let context: NodeContext
   /// The files that the restart activates.
   let files: [StagedFile]
-  /// The new config of the server that initialized the cluster, if this node is its first peer.
+  /// The new config for the first server, set only when this node joins as the second server.
   var firstConfig: K3sSettings?
-  /// Whether the old token file still works, because its change is only a correction.
+  /// Whether the old token file remains valid because the update is only an automatic correction.
   var oldTokenSuffices = false
   /// Seconds for which a canary must stay healthy after its restart.
   var watchSeconds = 0
@@ -43,11 +43,11 @@ package struct ServiceSteps {
     }
   }
 
-  /// The instructions that start k3s and wait until it runs, or on a server until it is healthy.
+  /// The instructions that start k3s and wait until an agent is running or a server is healthy.
   private var start: [Instruction] {
     if decision.isRestart { return [restart.instruction] }
-    // The start does not block, because a k3s that cannot join would block forever. An agent may exit after it has
-    // become active, which only a wait on its own host can diagnose; but it must not wait for servers that start later.
+    // Start k3s without blocking, because systemctl would hang if the node cannot join. Then wait on the same host,
+    // where an agent that exits after startup can be diagnosed. If the servers start later, wait only for the service.
     let startsBeforeServers =
       role == .agent && decision.kind == .resume && context.clusterState.runningServers.isEmpty
     var waits =
@@ -77,7 +77,9 @@ package struct ServiceSteps {
       snapshot: sqliteSnapshot, etcdSnapshot: etcdSnapshot)
   }
 
-  /// The name of the pre-upgrade snapshot; the snapshot of a resumed upgrade lacks the previous version's data.
+  /// The name of the etcd snapshot saved before the upgrade first began.
+  ///
+  /// A snapshot saved by a resumed upgrade does not contain the previous version's data.
   private var etcdSnapshot: String? {
     guard role == .server, !usesSQLite, let release = context.release else { return nil }
     return ClusterSnapshot.name(for: release.to, hasBegun: false)
@@ -144,8 +146,9 @@ extension ServiceSteps {
     }
   }
 
-  /// The step that removes `cluster-init` from the first server once it has a peer, so that it never initializes a
-  /// second cluster after losing its data.
+  /// The step that removes `cluster-init` from the first server after a second server joins.
+  ///
+  /// With `cluster-init`, the first server would create a new cluster if it lost its data.
   private var joinConfigStep: Step? {
     guard let firstConfig, let server = node.cluster.managedServers.first else { return nil }
     return service.step(
@@ -211,8 +214,10 @@ extension ServiceSteps {
 // MARK: - The point of no return
 
 extension NodeContext {
-  /// Returns whether this is the last server with the old etcd version; its upgrade converts the data, which an older
-  /// etcd cannot open (etcd server/version/monitor.go).
+  /// Returns whether the node is the last server to upgrade to a new etcd version.
+  ///
+  /// After this upgrade, etcd converts its data to a format that older versions cannot open (etcd
+  /// server/version/monitor.go).
   func isPointOfNoReturn(for node: K3sNode) -> Bool {
     guard node.role == .server, state.datastore != .sqlite, let release,
       !release.from.hasSameEtcd(as: release.to)

@@ -3,9 +3,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Points a node's config at a remaining server before the server that it names is removed.
+/// Updates a node's join address if it points to a server that is being removed.
 ///
-/// A running node does not read the setting, but a restarted node would not find the cluster.
+/// A running node ignores the address, but needs it to find the cluster after a restart.
 struct K3sServerURL: Resource {
   let node: K3sNode
   let leaving: [String]
@@ -55,7 +55,8 @@ struct K3sServerURL: Resource {
 
   /// Returns the warning for a join address that is set outside config.yaml.
   ///
-  /// A refusal would prevent the removal of a lost server, because the migration requires all servers to run.
+  /// This is only a warning, so that a lost server can still be removed. Fixing the address requires a unit migration,
+  /// which needs all servers running.
   private func staleAddressWarning(_ removed: K3sCluster.Member) -> Diagnostic {
     Diagnostic(
       "\(node.host) keeps the join address of \(removed.host), which is being removed",
@@ -65,7 +66,9 @@ struct K3sServerURL: Resource {
         + " rotate", at: node.member.place, severity: .warning)
   }
 
-  /// Preserves the file's mode, and its modification time so that k3s does not appear to need a restart.
+  /// Returns a script that replaces the `server` URL in config.yaml.
+  ///
+  /// The script preserves the file's mode. It also preserves the modification time, so that no restart appears pending.
   private func script(from old: String, to new: String) -> String {
     """
     set -e

@@ -27,9 +27,10 @@ extension NodeRemoval {
       "save", "save an etcd snapshot on \(found.server)", on: found.server, [.launch(save)])
   }
 
-  /// k3s exits when its member is removed from etcd, and would join again if systemd restarted it.
+  /// Prevents systemd from restarting k3s.
   ///
-  /// The drop-in in /run lasts until the next boot, after which the disabled service does not start.
+  /// k3s exits when its etcd member is removed, and would rejoin if restarted. The drop-in in /run lasts only until the
+  /// next boot, so the service is also disabled.
   func disableRestart(_ found: Findings) -> [Step] {
     guard let node = found.installed else { return [] }
     let script = """
@@ -45,11 +46,11 @@ extension NodeRemoval {
 
   /// Disables and stops k3s and its containers.
   ///
-  /// A server that is still a member first transfers etcd's leadership.
+  /// If the server is still an etcd member, leadership is transferred first.
   func stopK3s(_ found: Findings) -> [Step] {
     guard let node = found.installed else { return [] }
     let isStillMember = found.isEtcdMember && !found.isNeededForQuorum
-    // Containers outlive k3s, and the cluster starts replacements for them.
+    // Kill the containers too. They would otherwise keep running while the cluster starts their replacements.
     let script = """
       \(ScriptLibrary.killK3s)
       unit=$(helix_k3s_service \(node.role.rawValue)).service
@@ -63,9 +64,9 @@ extension NodeRemoval {
       spends: isStillMember ? .voter(node.host) : nil)
   }
 
-  /// Deletes the node, after which k3s removes its etcd member.
+  /// Deletes the Node object, which makes k3s remove the corresponding etcd member.
   ///
-  /// A member without a node is removed directly.
+  /// If there is no Node object, the etcd member is removed directly.
   func deleteNode(_ found: Findings) -> [Step] {
     let server = found.server
     if let live = found.live {
@@ -95,7 +96,9 @@ extension NodeRemoval {
     [step(id, title, on: host, instructions, undo: undo, spends: spends, timeout: 300)]
   }
 
-  /// The cluster detects an unreachable node with a delay, and a node that keeps reporting is not lost.
+  /// Waits until the node is no longer Ready, to confirm that it is really lost.
+  ///
+  /// Kubernetes takes some time to detect an unreachable node.
   private var nodeStopsReporting: Wait {
     Wait(
       "node \(name) is no longer Ready",

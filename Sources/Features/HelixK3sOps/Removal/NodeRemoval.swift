@@ -19,18 +19,18 @@ struct NodeRemoval: Resource {
   let serverURLs: [ResourceAddress]
   let after: [ResourceAddress]
 
-  /// The facts about the node that select the steps.
+  /// The observed node state that determines which removal steps are needed.
   struct Findings {
     /// The remaining server through which the node is drained and deleted.
     let server: HostName
-    /// The node in the cluster; nil if it is deleted already.
+    /// The Node object, or nil if it has already been deleted.
     let live: LiveNode?
     /// The node, if k3s must be stopped and uninstalled on its machine.
     let installed: K3sNode?
-    /// Nil if the node cannot be drained.
+    /// The drain to perform, or nil if the node cannot be drained.
     let drain: NodeDrain?
     let isEtcdMember: Bool
-    /// Whether etcd needs this member's vote to remove it.
+    /// Whether etcd needs this member's vote to approve the removal.
     let isNeededForQuorum: Bool
   }
 
@@ -38,8 +38,8 @@ struct NodeRemoval: Resource {
   ///
   /// A phase that does not apply to the node has no steps.
   ///
-  /// k3s is stopped before the node is deleted. A server that is removed from etcd while it runs rejoins by itself, and
-  /// one that starts with its old data can create a second cluster (k3s issues 4023 and 13623).
+  /// k3s is stopped before the node is deleted, because a running server rejoins etcd automatically. A removed server
+  /// can also create a second cluster if it starts with its old data (k3s issues 4023 and 13623).
   private func steps(_ found: Findings) -> [Step] {
     guard found.isNeededForQuorum else {
       return inOrder([
@@ -49,7 +49,7 @@ struct NodeRemoval: Resource {
         uninstallK3s(found),
       ])
     }
-    // One of two voting members must keep running until etcd has removed it.
+    // With only two voting members, keep k3s running until etcd has removed the member.
     return inOrder([
       drainNode(found),
       saveSnapshot(found),
@@ -73,7 +73,9 @@ struct NodeRemoval: Resource {
       }
   }
 
-  /// The hosts that the node may run on; an undeclared node may belong to any of them.
+  /// The inventory hosts that may be running this node.
+  ///
+  /// If the node name is not in the inventory, every host is a candidate.
   private var possibleHosts: [HostName] {
     leaving.declared.map { [$0.host] } ?? (isLostHost ? [] : cluster.members.map(\.host))
   }
@@ -99,7 +101,9 @@ struct NodeRemoval: Resource {
     return try outcome(state, nil, &facts)
   }
 
-  /// Compares the node; `state` is nil if its machine is unreachable or in no inventory.
+  /// Plans the removal of the node.
+  ///
+  /// `state` is nil if the host is unreachable or not in the inventory.
   private func outcome(
     _ state: K3sHostState?, _ failure: Diagnostic?, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
@@ -120,7 +124,7 @@ struct NodeRemoval: Resource {
     if live == nil, state.map({ !$0.hasK3s }) ?? true, !clusterState.orphanedMembers.contains(name)
     {
       guard leaving.declared != nil || isLostHost else {
-        // An earlier run may have deleted it already.
+        // An unknown lost node is not an error, because an earlier run may have deleted it.
         return isLost ? .deferred(alreadyDeleted) : .refused(unknownNode(clusterState))
       }
       return .unchanged(reason: "node is not in the cluster")
@@ -131,7 +135,7 @@ struct NodeRemoval: Resource {
       drain = self.drain.awaiting(try facts.read(DisruptionBudgets.fact, on: server.host))
     }
     let isMember = live?.etcd != nil || clusterState.tracker.votes.members?.contains(name) == true
-    // After a machine was reinstalled, only its etcd member may remain.
+    // Skip the uninstall if only the etcd member remains, as happens after the machine is reinstalled.
     let isInstalled = state.map { live != nil || $0.hasK3s } ?? false
     let found = Findings(
       server: server.host, live: live, installed: isInstalled ? leaving.declared : nil,
@@ -161,7 +165,7 @@ struct NodeRemoval: Resource {
     return nil
   }
 
-  /// Whether only this node and one other are voting members after the earlier removals of this run.
+  /// Returns whether this node will be one of exactly two voting members when its removal starts.
   private func isOneOfTwoVoters(_ clusterState: ClusterState) -> Bool {
     let remaining = clusterState.tracker.votes.voters.filter { !removedEarlier.contains($0) }
     return remaining.count == 2 && remaining.contains(name)

@@ -11,7 +11,7 @@ extension K3sHostState {
 }
 
 extension ClusterState {
-  /// Returns the refusal to delete anything on a host that belongs to another cluster.
+  /// Returns an error if the host belongs to another cluster, whose data must not be deleted.
   func foreignCluster(of host: HostName, _ state: K3sHostState) -> Diagnostic? {
     guard ca != nil, let other = state.serverCA ?? state.agentCA, !isClusterCA(other) else {
       return nil
@@ -24,7 +24,9 @@ extension ClusterState {
       at: .host(host, address: address(of: host)))
   }
 
-  /// Returns the refusal to remove a node from an unsupported layout; the servers' layout does not affect an agent.
+  /// Returns an error if an unsupported installation layout prevents removing the node.
+  ///
+  /// For an agent, only the agent's own layout is checked.
   func layoutRefusal(forRemovalOf leaving: LeavingNode, _ state: K3sHostState?) -> Diagnostic? {
     guard let node = leaving.declared else {
       let isInEtcd = nodes[leaving.name]?.etcd != nil || orphanedMembers.contains(leaving.name)

@@ -49,10 +49,12 @@ package struct RemoveNodes: ClusterOperation {
   }
 }
 
-/// A node to remove, by its name in the cluster.
+/// A node selected for removal.
 struct LeavingNode: Sendable {
   var name: String
-  /// Nil for a node that is in no inventory, whose machine helix-infra cannot log in to.
+  /// The inventory entry for the node, if any.
+  ///
+  /// Without an entry, helix-infra cannot log in to the machine.
   var declared: K3sNode?
   /// The host name by which the user selected the node, if it differs from the node name.
   var hostArgument: String?

@@ -5,7 +5,7 @@ package import HelixSpec
 
 /// `reset`: uninstalls k3s from all hosts.
 package struct ResetCluster: ClusterOperation {
-  /// A local directory that receives a last snapshot; nil saves none.
+  /// The local directory for the final snapshot, or nil to skip the snapshot.
   let snapshotDirectory: String?
   let pools: any PoolCleanup
 

@@ -4,7 +4,8 @@ import HelixPlan
 
 /// Recovers etcd after most of its members were lost permanently.
 ///
-/// It runs the phases of `SnapshotRestore` on the remaining server with the newest data, which serves as the snapshot.
+/// Recovery runs the `SnapshotRestore` phases on the surviving server with the newest data. That server's data is used
+/// in place of a snapshot.
 struct QuorumRecovery: Resource {
   /// The cluster without its lost nodes.
   let cluster: K3sCluster
@@ -21,9 +22,9 @@ struct QuorumRecovery: Resource {
       + cluster.lostServerQueries
   }
 
-  /// The revision of a server's data, from the metrics that etcd reports even without a quorum.
+  /// A fact that reads a server's etcd revision from the metrics, which are available even without quorum.
   ///
-  /// mawk limits `%d` to 2^31 - 1, which a revision can exceed.
+  /// The script prints with `%.0f`, because a revision can exceed mawk's `%d` limit of 2^31 - 1.
   private static let revision = Fact<Int?>(
     "k3s-etcd-revision",
     command: """
@@ -101,7 +102,7 @@ extension K3sCluster {
     lost.addresses.isEmpty ? [] : members.map { FactQuery(lostServerProbes, on: $0.host) }
   }
 
-  /// Returns the refusal of a reset if any host still reaches a server that is declared lost.
+  /// Returns an error if any host can still reach a server marked as lost.
   func runningLostServer(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     guard !lost.addresses.isEmpty else { return nil }
     for member in members where facts.isReachable(member.host) {

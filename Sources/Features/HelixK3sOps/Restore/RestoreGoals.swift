@@ -19,7 +19,7 @@ extension SnapshotRestore {
         incomplete: failed)
     }
     var remaining: [String] = []
-    // The snapshot may have another CA than the cluster that it replaces.
+    // The kubeconfig may be outdated, because the snapshot can contain a different CA.
     if cluster.kubeconfig != nil { remaining.append("update the local kubeconfig") }
     if !cluster.agents.isEmpty {
       remaining.append("restart the containers of any agent that was not reached")
@@ -28,7 +28,7 @@ extension SnapshotRestore {
       remaining.isEmpty ? nil : "To \(remaining.joined(separator: " and ")), run: helix-infra apply"
     return Goal(
       resources: [address], reached: reached, next: next,
-      // Repeating the restore would discard the writes since the server started.
+      // Suggest `apply`, because repeating the restore would discard all writes since the server started.
       incomplete: "The snapshot was restored, but not all containers were restarted."
         + " To continue, run: helix-infra apply",
       notStarted: Goal.NotStarted(failed) { $0.name == Self.readTimeStep })
@@ -49,7 +49,7 @@ extension QuorumRecovery {
 }
 
 extension NodeRemoval {
-  /// The goal of all removals of lost nodes, which the last one reports.
+  /// Returns the combined goal for all lost nodes if this is the last removal in the run.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
     guard isLost, name == allRemoved.last else { return nil }
     let hosts = allRemoved.map { name in

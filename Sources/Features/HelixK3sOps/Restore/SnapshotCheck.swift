@@ -2,7 +2,9 @@ package import HelixCluster
 package import HelixModel
 package import HelixPlan
 
-/// Verifies on the first server that the token decrypts a snapshot in S3, without starting k3s or touching its data.
+/// Verifies that the cluster token can decrypt a snapshot in S3.
+///
+/// The check runs on the first server. It does not start k3s or modify the server's data.
 package struct SnapshotCheck: Resource {
   let cluster: K3sCluster
   let name: String
@@ -20,7 +22,7 @@ package struct SnapshotCheck: Resource {
   package var address: ResourceAddress { ResourceAddress(.cluster, kind: "snapshot-check") }
   package var requiredFacts: [FactQuery] { [] }
 
-  /// The resources that install k3s, which the restore also depends on.
+  /// The resources that install k3s, as for `SnapshotRestore`.
   package var dependencies: [Dependency] {
     SnapshotRestore(cluster: cluster, name: name, location: location).dependencies
   }

@@ -36,7 +36,9 @@ extension SnapshotRestore {
         + " cluster", at: server.place)
   }
 
-  /// The refusal that k3s would also report, but only after all servers are stopped (pkg/etcd/s3).
+  /// The error for restoring from S3 while `etcd-s3-config-secret` is set.
+  ///
+  /// k3s rejects this too, but only after all servers have been stopped (pkg/etcd/s3).
   var s3ConfigSecretRefusal: Diagnostic {
     Diagnostic(
       "k3s cannot download \(name) from S3",

@@ -8,7 +8,7 @@ extension SnapshotRestore {
   /// Whether the file name indicates a SQLite snapshot; the check on the host verifies the contents.
   var isSQLite: Bool { name.hasSuffix(SQLiteServer.snapshotSuffix) }
 
-  /// Stops k3s, saves the current data as another snapshot, and replaces it.
+  /// Stops k3s, backs up the current database, and replaces it with the snapshot.
   func replaceSQLite(with source: Source) -> [Step] {
     let host = source.server.host
     let script = renderScript(
@@ -26,7 +26,7 @@ extension SnapshotRestore {
     ]
   }
 
-  /// Returns the refusal to restore a snapshot of one datastore onto the other.
+  /// Returns an error if the snapshot's datastore type (SQLite or etcd) does not match the cluster.
   func datastoreMismatch(_ source: Source, _ clusterState: ClusterState) -> Diagnostic? {
     guard isSQLite else {
       guard let server = clusterState.sqliteServer?.node else { return nil }

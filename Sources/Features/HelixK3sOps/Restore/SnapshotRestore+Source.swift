@@ -5,7 +5,7 @@ import HelixSpec
 
 /// Finds the data that a restore starts from.
 extension SnapshotRestore {
-  /// The server that is reset, and the data that it is reset to.
+  /// The server and data to restore from.
   struct Source {
     var server: K3sCluster.Member
     /// The snapshot's path; nil to reset to the server's own data.
@@ -16,9 +16,10 @@ extension SnapshotRestore {
     var hasOldKeys = false
   }
 
-  /// The file that records a restored snapshot until k3s starts from it, so that an interrupted restore can resume.
+  /// The marker file that lets an interrupted restore resume.
   ///
-  /// It is in the restored data directory, so that it is moved or deleted with that data.
+  /// The marker exists from the time the data is restored until k3s starts. It is stored in the etcd directory, so it
+  /// is moved or deleted along with the data.
   static let markerFile = "\(K3sDataDirectory.onHost.etcd)/helix-restored"
 
   static let restoreMarkerFact = Fact<Bool>(
@@ -30,7 +31,7 @@ extension SnapshotRestore {
     SnapshotList.fact(of: cluster, on: server.host)
   }
 
-  /// Returns the first server that has restored data and has not started from it.
+  /// Returns the first server on which the data has been restored but k3s has not started yet.
   func findRestoredServer(_ facts: inout FactReader) throws(Diagnostic) -> K3sCluster.Member? {
     var first: K3sCluster.Member?
     for server in cluster.servers where try facts.read(Self.restoreMarkerFact, on: server.host) {
@@ -54,7 +55,7 @@ extension SnapshotRestore {
     let changed = keysChanged.min() ?? 0
     if sha256 != nil {
       let file = name.split(separator: "/").last.map(String.init) ?? name
-      // k3s appends the time to the name.
+      // Parse the timestamp that k3s appends to the snapshot name.
       let saved = file.split(separator: "-").last?.split(separator: ".").first.flatMap { Int($0) }
       return .success(
         Source(
@@ -74,7 +75,7 @@ extension SnapshotRestore {
           hasOldKeys: snapshot.savedAt <= changed))
     }
     if let foreign = found.first { return .failure(tokenMismatch(foreign.server)) }
-    // Only a running server can list the snapshots in S3.
+    // If S3 could not be listed, assume that the snapshot is there. Listing S3 requires a running server.
     guard !includesS3, cluster.serverSettings["etcd-s3"]?.texts == ["true"] else {
       return .failure(unknownSnapshot(all.map(\.snapshot.name)))
     }

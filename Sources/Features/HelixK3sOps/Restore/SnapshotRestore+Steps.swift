@@ -7,9 +7,9 @@ import HelixSpec
 
 /// The steps of each phase of a restore.
 extension SnapshotRestore {
-  /// Uploads a local file, and checks the snapshot.
+  /// Verifies the snapshot on the server, uploading it first if it is a local file.
   ///
-  /// Only a file on the server can be checked.
+  /// Snapshots in S3 cannot be verified here.
   func checkSnapshot(_ source: Source) -> [Step] {
     guard let path = source.path, !source.isRemote else { return [] }
     let script = renderScript(
@@ -27,13 +27,13 @@ extension SnapshotRestore {
     ]
   }
 
-  /// Stops all servers, and moves the data of the others aside.
+  /// Stops all servers, and moves the etcd data aside on every server except `host`.
   ///
-  /// The data is moved before the reset: after an interruption, the others could otherwise start the old cluster again.
-  /// An adopted server without a join address is also disabled, or a reboot before the next apply would start a new
-  /// cluster there.
+  /// Moving the data before the reset prevents those servers from restarting the old cluster after an interruption.
+  /// k3s is also disabled on adopted servers without a join address. Such a server would start a new cluster if it
+  /// rebooted before the next apply.
   func stopServers(keepingDataOf host: HostName) -> [Step] {
-    // If k3s is running, it has already started from any earlier restore, so the marker is obsolete.
+    // If k3s is running, delete the restore marker. It can only be left over from a completed restore.
     let stop = Instruction.run(
       script: """
         # stop k3s
@@ -94,7 +94,7 @@ extension SnapshotRestore {
           systemctl --no-block start k3s.service
           """),
       .wait(gate.apiReady),
-      // The snapshot may contain the node password of an earlier machine.
+      // Delete the node password, because the snapshot may contain the password of an earlier machine.
       .run(script: NodeDeletion(name: server.nodeName).deletePassword),
     ]
     let recordCA: [Instruction] = [
@@ -116,7 +116,9 @@ extension SnapshotRestore {
     ]
   }
 
-  /// Deletes the nodes whose names belong to other machines now, and unreachable nodes that are in no inventory.
+  /// Deletes stale Node objects.
+  ///
+  /// A Node is stale if another machine now has its name, or if it is both unreachable and absent from the inventory.
   func deleteStaleNodes(on host: HostName, _ peers: Peers) -> [Step] {
     let script = renderScript(
       PackageResources.restore_delete_nodes_sh,
@@ -160,8 +162,8 @@ extension SnapshotRestore {
 
   /// Restarts the containers on the restored server and the reachable agents, one node at a time.
   ///
-  /// A failure does not stop later nodes, which may run the cluster's DNS. `K3sContainers` restarts those of agents
-  /// that cannot connect until the next apply.
+  /// The remaining nodes continue after a failure, because they may run the cluster's DNS. If an agent cannot connect
+  /// yet, `K3sContainers` restarts its containers during the next apply.
   func restartContainers(_ server: K3sCluster.Member, _ peers: Peers) -> [Step] {
     let agents = cluster.agents.filter { peers.agents.contains($0.host) }.map { node($0, .agent) }
     var steps: [Step] = []
@@ -190,7 +192,7 @@ extension SnapshotRestore {
     ]
   }
 
-  /// The flag that selects where k3s looks for the snapshot; flags override its config.
+  /// Returns the flag that selects where k3s looks for the snapshot, overriding config.yaml.
   private func s3Flag(_ source: Source) -> String {
     guard source.isRemote else { return "--etcd-s3=false" }
     guard case .data(let folder) = part else { return "" }

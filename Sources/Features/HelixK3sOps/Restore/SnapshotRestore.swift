@@ -6,15 +6,15 @@ import HelixRollout
 
 /// Restores a cluster from a snapshot; `steps` lists the phases.
 ///
-/// One server is reset to the snapshot. The others keep their old data under another name, and join again with the next
-/// apply. This also restores a cluster on other machines (docs.k3s.io/cli/etcd-snapshot).
+/// One server is reset to the snapshot. The other servers move their old data aside and rejoin during the next apply.
+/// The same procedure can restore a cluster onto new machines (docs.k3s.io/cli/etcd-snapshot).
 package struct SnapshotRestore: Resource {
   let cluster: K3sCluster
   /// The name of a snapshot, or the path of a local file.
   let name: String
-  /// The checksum of the local file; nil for a name.
+  /// The checksum of the local file, or nil if `name` is a snapshot name.
   let sha256: String?
-  /// Whether a newer k3s than the installed one may have written the snapshot.
+  /// Whether to accept a snapshot saved by a k3s version newer than the installed version.
   let allowsNewerVersion: Bool
   let part: Part
   package let location: SourceLocation?
@@ -36,7 +36,7 @@ package struct SnapshotRestore: Resource {
   /// A failover runs them in two parts, and stops the former site in between.
   package enum Part: Sendable, Hashable {
     case whole
-    /// Restores a snapshot from this key prefix of the bucket, and starts nothing.
+    /// Restores a snapshot from the given S3 key prefix without starting k3s.
     case data(folder: String)
     /// Starts the server whose data is restored already.
     case start
@@ -50,10 +50,11 @@ package struct SnapshotRestore: Resource {
     var machines: [(name: String, id: String)] = []
   }
 
-  /// Whether this run restarts the containers; otherwise `K3sContainers` does, after the other nodes have joined.
+  /// Whether the restore itself restarts the containers.
   ///
-  /// The pods of stopped servers, which may include CoreDNS, leave their Services and are evicted after five minutes
-  /// (kubernetes.io/docs/concepts/scheduling-eviction/taint-and-toleration), so those servers rejoin first.
+  /// If false, `K3sContainers` restarts them after the other nodes have rejoined. Stopped servers must rejoin first,
+  /// because their pods (possibly CoreDNS) are removed from Services and then evicted after five minutes
+  /// (kubernetes.io/docs/concepts/scheduling-eviction/taint-and-toleration).
   var restartsContainers: Bool { part == .whole && cluster.servers.count == 1 }
 
   /// The phases of a restore, in order.
@@ -88,7 +89,7 @@ package struct SnapshotRestore: Resource {
     return cluster.facts.clusterState + lists + machines + cluster.lostServerQueries + markers
   }
 
-  /// The installation of k3s, if the same run installs the cluster.
+  /// The resources that install k3s, if this run creates the cluster from a snapshot.
   package var dependencies: [Dependency] {
     guard cluster.startsFromSnapshot, let first = cluster.servers.first else { return [] }
     return Dependency.on(K3sService(node: node(first)).parts.map(\.address))
@@ -101,7 +102,7 @@ package struct SnapshotRestore: Resource {
       return .refused(unreachable(host, clusterState.unreachableServers[host]))
     }
     if let refusal = try cluster.runningLostServer(&facts) { return .refused(refusal) }
-    // The restore deletes nodes that the inventory does not name.
+    // Refuse if a node is registered under another name, because the restore deletes nodes missing from the inventory.
     if let mismatch = clusterState.misnamedNodes.keys.min().flatMap(clusterState.nameMismatch) {
       return .refused(mismatch)
     }

@@ -5,15 +5,15 @@ import HelixSpec
 
 /// Replaces the cluster's certificate authorities; `RotateAuthorities` lists the phases.
 ///
-/// The old authorities sign the new ones, so nodes with either trust each other during a rolling restart. k3s first
-/// stores the new ones only in its datastore: a server loads them when it restarts, and so does an agent whose token
-/// names them.
+/// The old CAs cross-sign the new CAs, so all nodes trust each other during the rolling restart. At first, k3s stores
+/// the new CAs only in its datastore. A server loads them when it restarts. An agent loads them when it restarts with
+/// the new CA hash in its token.
 struct AuthorityRotation: Resource {
   static let address = ResourceAddress(.cluster, kind: "certificate-authorities")
   static let storeStep = StepID(address, "store")
   let cluster: K3sCluster
 
-  /// The directory in which one server creates the authorities, next to the current keys in the k3s data directory.
+  /// The staging directory for the new CAs, next to the current keys in the k3s data directory.
   fileprivate static let directory = "\(K3sDataDirectory.onHost.server)/rotate-ca"
   private static let recentlyReplaced = Fact.recentlyWritten(
     K3sDataDirectory.onHost.serverCA, id: "k3s-ca-replaced", using: [.dataDir])
@@ -30,17 +30,19 @@ struct AuthorityRotation: Resource {
   ) throws(Diagnostic) -> Bool {
     let clusterState = try ClusterState.read(cluster, &facts)
     guard clusterState.serversWithFormerCA.isEmpty else {
-      // If no server has the new CA, it was created but may not have been stored.
+      // Start over if no server has the new CA. The earlier run created it but may not have stored it.
       return !clusterState.states.values.contains { $0.serverCA == clusterState.caHistory.last }
     }
     return clusterState.agentsWithFormerCA(facts.observation).isEmpty
       && !wasJustReplaced(clusterState, facts)
   }
 
-  /// Whether the CA was just replaced, so that repeating the command for an unreachable agent starts no new rotation.
+  /// Returns whether the CA was replaced within the last hour.
+  ///
+  /// During that hour, rerunning the command for a previously unreachable agent does not start a new rotation.
   private static func wasJustReplaced(_ clusterState: ClusterState, _ facts: FactReader) -> Bool {
     let earlier = clusterState.caHistory.dropLast()
-    // A CA that the cluster had before was restored from a snapshot.
+    // If the current CA appears earlier in the history, it came from a snapshot restore, not a rotation.
     guard let ca = clusterState.ca, !earlier.isEmpty, !earlier.contains(ca) else { return false }
     return clusterState.cluster.servers.allSatisfy {
       facts.observation.value(of: recentlyReplaced, on: $0.host) == true
@@ -130,7 +132,9 @@ extension AuthorityRotation {
     ]
   }
 
-  /// Records the old and new CA hashes, so that a later plan does not report servers that differ as two clusters.
+  /// Records the old and new CA hashes on every server.
+  ///
+  /// Later plans can then recognize that servers with either CA belong to the same cluster.
   func recordBothHashes() -> [Step] {
     let record = StdinScript(
       "record the CA",
@@ -145,7 +149,7 @@ extension AuthorityRotation {
   }
 
   func storeInDatastore(on server: HostName) -> [Step] {
-    // The cause of a failure is only in the journal.
+    // On failure, print the journal entry, because k3s reports the cause only there.
     let script = """
       # store the new CA
       \(ScriptLibrary.dataDir)
@@ -162,7 +166,7 @@ extension AuthorityRotation {
   }
 }
 
-/// Saves the first snapshot with the new authorities, and deletes the directory in which they were created.
+/// Saves a snapshot after a CA rotation, and deletes the CA staging directory.
 struct NewAuthoritiesSnapshot: Resource {
   let cluster: K3sCluster
 

@@ -31,7 +31,7 @@ struct CertificateRotation: Resource {
     }
     let checks = RotationChecks(cluster: cluster, subject: "certificates")
     if let diagnostic = try checks.conflict(&facts) { return .refused(diagnostic) }
-    // k3s issue 9785.
+    // Older versions cannot rotate agent certificates (k3s issue 9785).
     if let version = clusterState.versions(of: cluster.agents, before: [28: 9, 29: 4]).min() {
       return .refused(
         Diagnostic(

@@ -3,16 +3,18 @@ import HelixModel
 import HelixPlan
 import HelixRollout
 
-/// The preflight checks of a rotation, which ensure that no server misses it and then fails to start.
+/// The preflight checks for a rotation.
+///
+/// A server that misses a rotation may fail to start afterwards.
 struct RotationChecks {
   let cluster: K3sCluster
-  /// The rotated item as messages name it, for example `the token`.
+  /// The name of the rotated item in messages, for example `the token`.
   let subject: String
   var place: Diagnostic.Place?
-  /// The text that a remedy appends to the `apply` command that must run first.
+  /// Extra text to append when an error message suggests running `apply` first.
   var remedySuffix = ""
 
-  /// Returns the refusal if a server is not running or `conflict` finds one; nil if the rotation may start.
+  /// Returns an error if any server is not running or the `conflict` check fails.
   func refusal(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     let running = Set(clusterState.runningServers.map(\.host))
@@ -28,9 +30,9 @@ struct RotationChecks {
     return try conflict(&facts)
   }
 
-  /// Returns the refusal if another change is in progress, or if the cluster has no etcd to snapshot.
+  /// Returns an error if another change is in progress, or if the cluster has no etcd to snapshot.
   ///
-  /// This check is sufficient for a rotation that an unreachable server can complete later.
+  /// If an unreachable server can catch up on the rotation later, this is the only check needed.
   func conflict(_ facts: inout FactReader) throws(Diagnostic) -> Diagnostic? {
     let clusterState = try ClusterState.read(cluster, &facts)
     if cluster.rotation?.subject != .secretsKey,
@@ -59,13 +61,14 @@ struct RotationChecks {
       at: place)
   }
 
-  /// Returns the refusal if k3s is too old for a change that the other servers must load from etcd when they restart.
+  /// Returns an error if the servers' k3s version cannot reliably load rotated keys from etcd.
   ///
-  /// In those versions, a server whose config names another server copies the keys from its disk (k3s issue 11233).
+  /// In old versions, a restarting server copies the keys from the disk of the server at its join address (k3s issue
+  /// 11233).
   func oldVersionRefusal(_ clusterState: ClusterState) -> Diagnostic? {
     let old = clusterState.versions(of: cluster.servers, before: [29: 15, 30: 11, 31: 7, 32: 3])
       .min()
-    // A single server loads its own keys, but may fail to start with another CA (k3s issue 11014).
+    // A single server copies no keys, so only a CA rotation can prevent it from starting (k3s issue 11014).
     guard cluster.servers.count > 1 || cluster.rotation?.subject == .authorities, let old else {
       return nil
     }
@@ -80,9 +83,10 @@ struct RotationChecks {
 }
 
 extension Fact where Value == Bool {
-  /// Returns a fact for whether a file was written in the last hour, the period in which a repeated rotation resumes.
+  /// Returns a fact that reports whether a file was written within the last hour.
   ///
-  /// With `notAfter`, the file must also not be newer than the file at that path.
+  /// A rotation command repeated within that hour resumes the previous rotation. If the file is newer than the file at
+  /// `notAfter`, the value is false.
   static func recentlyWritten(
     _ path: String, id: String, notAfter other: String? = nil, using libraries: [ScriptLibrary] = []
   ) -> Self {
@@ -96,9 +100,9 @@ extension Fact where Value == Bool {
 }
 
 extension ClusterState {
-  /// Returns the versions of nodes that lack a fix.
+  /// Returns the node versions that predate a k3s bug fix.
   ///
-  /// `patches` maps a minor version to its first patch with the fix; later minor versions all have it.
+  /// `patches` maps each minor version to its first fixed patch release. All later minor versions include the fix.
   func versions(of members: [K3sCluster.Member], before patches: [Int: Int]) -> [K3sVersion] {
     members.compactMap { nodes[$0.nodeName]?.version }.filter { version in
       version.minor <= patches.keys.max() ?? 0 && version.patch < patches[version.minor] ?? .max

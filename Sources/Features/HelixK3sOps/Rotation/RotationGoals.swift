@@ -15,7 +15,7 @@ extension TokenRotation {
         notStarted: .init("The token was not rotated.") { $0 == Self.rotateStep })
     }
     if try cluster.hasNodesWithFormerToken(&facts) {
-      // An edited token file looks like an interrupted rotation, so the message does not report a rotation.
+      // Do not report a rotation here. A manually edited token file looks the same as an interrupted rotation.
       return Goal(
         reached: "All nodes now use the token in the secret \(cluster.token.rawValue), which the"
           + " cluster already had before this run.",
@@ -24,7 +24,7 @@ extension TokenRotation {
     let next =
       "To rotate it, store a new value in the secret \(cluster.token.rawValue), then run the same"
       + " command again."
-    // A run that is repeated after a rotation, for example because its result was lost, succeeds.
+    // Succeed if the token was rotated recently. The user may be retrying because the first result was lost.
     let observation = facts.observation
     if cluster.servers.contains(where: {
       observation.value(of: Self.recentlyRotated, on: $0.host) == true
@@ -81,7 +81,9 @@ extension AuthorityRotation {
 }
 
 extension SecretsKeyRotation {
-  /// The goal of one round; the round that finds nothing to do reports the whole rotation.
+  /// Returns the goal of the current round.
+  ///
+  /// The final round makes no changes and reports the result of the whole rotation.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
     let incomplete = "The rotation of the Secrets encryption key is incomplete."
     let notRotated = "The Secrets encryption key was not rotated."
@@ -96,7 +98,7 @@ extension SecretsKeyRotation {
         notStarted: command == .prepare ? .init(notRotated) { $0 == first } : nil)
     }
     guard case .unchanged = outcome, stage.outdatedServers.isEmpty else {
-      // Another round follows the repair or restart of servers.
+      // Report no result yet, because another round follows after the servers are repaired or restarted.
       return Goal(reached: nil, incomplete: incomplete)
     }
     guard stage.name == Command.reencrypt.result else {

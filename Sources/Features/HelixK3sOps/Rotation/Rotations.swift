@@ -3,7 +3,8 @@ import HelixK3s
 package import HelixModel
 package import HelixPlan
 
-// The phases of each rotation. `restart` contains the files of every node and its rolling restart, servers first.
+// The phases of each rotation. The `restart` argument lists the resources that update and restart the nodes, with
+// servers first.
 
 // MARK: - Token
 
@@ -18,7 +19,7 @@ package struct RotateToken: KeyRotation {
     let isServerToken = { (resource: any Resource) in (resource as? K3sToken)?.node.role == .server
     }
     let changeToken = [TokenRotation(cluster: cluster)]
-    // Every server needs the new file before any restarts, because it cannot start with the old token.
+    // Write all server token files before any restart, because a server cannot start with the old token.
     let writeServerTokenFiles = restart.filter(isServerToken)
     let restartNodes = restart.filter { !isServerToken($0) }
     let saveSnapshot = [NewTokenSnapshot(cluster: cluster)]
@@ -69,7 +70,7 @@ package struct RotateSecretsKey: KeyRotation {
 
   /// Returns the operation of the next round.
   ///
-  /// A round that only repaired servers has not started the rotation, so the next round keeps `isNew`.
+  /// If the last round only repaired servers, the rotation has not started yet, so `isNew` is preserved.
   package func next(after plan: Plan) -> RotateSecretsKey {
     let commands = SecretsKeyRotation.Command.allCases.map { StepID(address, $0.rawValue) }
     let isRepair = plan.changes.contains {
@@ -82,7 +83,7 @@ package struct RotateSecretsKey: KeyRotation {
 extension SecretsKeyRotation {
   /// The steps of the phase `advanceStage`, in order.
   ///
-  /// Without a command, it only repairs servers that cannot start.
+  /// If `command` is nil, the steps only repair servers that cannot start.
   func steps(_ command: Command?, _ stage: SecretsKeyStage, on server: HostName) -> [Step] {
     inOrder([
       repairServers(stage.stuckServers) + (command == .prepare ? saveSnapshot(on: server) : []),

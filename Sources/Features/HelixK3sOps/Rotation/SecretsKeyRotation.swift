@@ -6,9 +6,9 @@ import HelixSpec
 
 /// Starts a rotation of the Secrets encryption key, or advances it by one stage; `RotateSecretsKey` lists the phases.
 ///
-/// A stage changes the keys of one server. The others load them when they restart, and only then may the next stage
-/// start. So a run performs one stage and its rolling restart, and reads the progress of the last run from the servers.
-/// `rotate-keys` would be one command, but a crash in it can lose the new key (k3s issue 13763).
+/// Each stage changes the keys on one server. The other servers must restart to load the keys before the next stage.
+/// Each run therefore reads the current stage from the servers, advances it, and performs a rolling restart. The
+/// one-step k3s command `rotate-keys` is not used, because a crash can lose the new key (k3s issue 13763).
 struct SecretsKeyRotation: Resource {
   static let address = ResourceAddress(.cluster, kind: "secrets-key")
   let cluster: K3sCluster
@@ -31,14 +31,14 @@ struct SecretsKeyRotation: Resource {
       return .refused(secretboxUnsupported)
     }
     if let host = stage.serverWithUnknownKey { return .refused(unknownKey(host)) }
-    // k3s compares the keys of all servers, including those that are in no inventory.
+    // Refuse if a server is missing from the inventory, because k3s requires matching keys on all servers.
     let declared = Set(cluster.servers.map(\.nodeName))
     if let node = clusterState.nodes.filter({ $0.value.encryptionConfigHash != nil }).keys.sorted()
       .first(where: { !declared.contains($0) })
     {
       return .refused(clusterState.nameMismatch(node) ?? undeclaredServer(node))
     }
-    // The first server of the rollout. If none is running, one must be repaired first.
+    // Run the stage on the first running server in rollout order. If no server is running, only do repairs.
     let server = clusterState.inRolloutOrder(clusterState.runningServers).first?.host
     let command = server == nil ? nil : stage.command(isNew: isNew)
     guard command != nil || !stage.stuckServers.isEmpty else {
@@ -166,7 +166,7 @@ extension SecretsKeyRotation {
 
     var number: Int { (Self.allCases.firstIndex(of: self) ?? 0) + 1 }
 
-    /// The stage that k3s reports afterwards.
+    /// The stage that k3s reports after this subcommand completes.
     var result: String { self == .reencrypt ? "reencrypt_finished" : rawValue }
 
     var title: String {
@@ -188,10 +188,10 @@ extension SecretsKeyRotation {
 // MARK: - Steps
 
 extension SecretsKeyRotation {
-  /// Restarts servers that cannot start, with the keys from the datastore.
+  /// Repairs servers that cannot start by reloading their encryption keys from the datastore.
   ///
-  /// k3s exits while its keys are newer than those in the datastore, which happens if a stage was interrupted before it
-  /// saved them. The datastore has all keys that are in use (k3s pkg/cluster/bootstrap.go, `ReconcileBootstrapData`).
+  /// An interrupted stage can leave the key file newer than the datastore's copy, which makes k3s exit at startup. The
+  /// datastore still has every key in use (k3s pkg/cluster/bootstrap.go, `ReconcileBootstrapData`).
   func repairServers(_ hosts: [HostName]) -> [Step] {
     let moveKeysAside = """
       # move the encryption keys aside

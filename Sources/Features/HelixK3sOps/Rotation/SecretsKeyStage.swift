@@ -9,7 +9,8 @@ struct SecretsKeyStage: Sendable {
   struct Keys: Sendable, Hashable {
     /// The modification time of the keys, in seconds since 1970.
     ///
-    /// k3s preserves the time of keys from the datastore (pkg/bootstrap/bootstrap.go, `WriteToDiskFromStorage`).
+    /// k3s preserves this time when it loads keys from the datastore (pkg/bootstrap/bootstrap.go,
+    /// `WriteToDiskFromStorage`).
     var modifiedAt: Int?
     /// Whether k3s fails to start because the keys are newer than those in the datastore.
     var isStuck: Bool
@@ -22,7 +23,9 @@ struct SecretsKeyStage: Sendable {
   private(set) var outdatedServers: Set<HostName> = []
   /// Servers that cannot start.
   private(set) var stuckServers: [HostName] = []
-  /// A stuck server whose keys are not just one stage ahead, and may include a key that no other server has.
+  /// A server that cannot start and may hold the only copy of a key.
+  ///
+  /// A server that is exactly one stage ahead of its peers does not count.
   private(set) var serverWithUnknownKey: HostName?
 
   static func requiredFacts(_ cluster: K3sCluster) -> [FactQuery] {
@@ -64,7 +67,7 @@ struct SecretsKeyStage: Sendable {
       let keys = try facts.read(Self.fact, on: server.host)
       guard let changed = keys.modifiedAt else { continue }
       isEncrypted = true
-      // The repair gives this server the keys of the others.
+      // Ignore a stuck server's keys, because the repair replaces them with the keys from the datastore.
       guard !keys.isStuck else {
         stuckServers.append(server.host)
         continue
@@ -82,7 +85,7 @@ struct SecretsKeyStage: Sendable {
       return hostKeys != latest.keys && Self.stage(hostKeys).hasPrefix("reencrypt")
         && name != "rotate"
     }
-    // A server that was interrupted during re-encryption returns to the previous stage when it restarts.
+    // Restart any server interrupted during re-encryption. The restart returns it to the previous stage.
     let interrupted = servers.filter {
       ["reencrypt_request", "reencrypt_active"].contains(Self.stage($0.keys))
     }
@@ -90,7 +93,7 @@ struct SecretsKeyStage: Sendable {
       outdatedServers = Set(interrupted.map(\.host))
       return
     }
-    // In a new cluster, the keys are newer than the first k3s process.
+    // Ignore timestamps in the "start" stage, because a new cluster writes its keys after k3s has started.
     outdatedServers = Set(
       servers.filter { $0.keys != latest.keys || name != "start" && !$0.isRestarted }.map(\.host))
   }

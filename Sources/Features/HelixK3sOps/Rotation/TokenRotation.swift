@@ -6,8 +6,8 @@ import HelixSpec
 
 /// Changes the token of a running cluster to the current value of its secret; `RotateToken` lists the phases.
 ///
-/// k3s re-encrypts the cluster's keys in etcd for all servers at once, and a server that starts with the old token then
-/// exits. After an interruption, the same command reads from etcd which token is current, and resumes.
+/// k3s re-encrypts the cluster's keys in etcd for all servers at once. From then on, no server can start with the old
+/// token. If the command is interrupted, rerunning it determines the current token from etcd and resumes.
 struct TokenRotation: Resource {
   static let address = ResourceAddress(.cluster, kind: "token")
   static let rotateStep = StepID(address, "rotate")
@@ -40,7 +40,7 @@ struct TokenRotation: Resource {
       cluster: cluster, subject: "the token", place: .source(cluster.version.location),
       remedySuffix: " with the secret set to the old token")
     if let diagnostic = try checks.refusal(&facts) { return .refused(diagnostic) }
-    // A server that did not receive the new token could not start again.
+    // Verify that every server's token file can be written. A server cannot restart without the new token.
     for file in cluster.serverTokens {
       switch try file.compare(&facts) {
       case .change, .unchanged: continue
@@ -77,9 +77,9 @@ extension K3sCluster {
   }
 }
 
-/// Saves the first snapshot that the new token decrypts, which a failover needs.
+/// Saves a snapshot after a token rotation, because a failover needs a snapshot that the new token can decrypt.
 ///
-/// k3s can save it only after it has restarted with that token.
+/// k3s must restart with the new token before it can save this snapshot.
 struct NewTokenSnapshot: Resource {
   let cluster: K3sCluster
 

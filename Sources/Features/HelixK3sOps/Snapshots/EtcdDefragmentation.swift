@@ -5,7 +5,7 @@ import HelixRollout
 
 /// Defragments etcd to reclaim disk space.
 ///
-/// A member serves no requests meanwhile, so it defragments one member at a time, and the leader last.
+/// A member serves no requests during defragmentation, so members are processed one at a time, with the leader last.
 struct EtcdDefragmentation: Resource {
   let cluster: K3sCluster
   let location: SourceLocation?
@@ -30,7 +30,7 @@ struct EtcdDefragmentation: Resource {
           at: server.member.place))
     }
     var members: [(server: K3sCluster.Member, etcd: EtcdMetrics)] = []
-    // A member that is over its quota responds, although it is unhealthy.
+    // Include unhealthy servers, because a member that has exceeded its quota is unhealthy but still responds.
     for server in cluster.servers where clusterState.unreachableServers[server.host] == nil {
       if let etcd = try facts.read(EtcdMetrics.fact, on: server.host) {
         members.append((server, etcd))
@@ -71,9 +71,10 @@ struct EtcdDefragmentation: Resource {
       ], spends: .voter(server.host), brings: server.host, timeout: 660)
   }
 
-  /// Also accepts a member that is unhealthy only until the other members are defragmented.
+  /// Relaxes a health check so that it also passes while a NOSPACE alarm is active.
   ///
-  /// Listing alarms goes through Raft, so a response shows that the member takes part in the quorum.
+  /// The alarm can persist until all members are defragmented. Listing alarms goes through Raft, so a response proves
+  /// that the member is part of the quorum.
   private static func toleratingNoSpace(_ healthy: Wait) -> Wait {
     var wait = healthy
     wait.script = """

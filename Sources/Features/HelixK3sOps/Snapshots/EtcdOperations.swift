@@ -6,7 +6,7 @@ package import HelixSpec
 /// `etcd save`: saves a snapshot now.
 package struct SaveSnapshot: ClusterOperation {
   let name: String
-  /// A local directory that receives a copy.
+  /// The local directory to download the snapshot to, if any.
   let copyDirectory: String?
 
   package init(name: String, copyDirectory: String?) {
@@ -24,7 +24,7 @@ package struct SaveSnapshot: ClusterOperation {
   }
 }
 
-/// `etcd prune`: deletes the oldest snapshots of one name on every server.
+/// `etcd prune`: deletes the oldest snapshots with the given name on every server.
 package struct PruneSnapshots: ClusterOperation {
   let name: String
   let keep: Int
@@ -48,7 +48,7 @@ package struct PruneSnapshots: ClusterOperation {
 package struct RestoreSnapshot: ClusterOperation {
   /// The name of a snapshot, or the path of a local file.
   let name: String
-  /// The checksum of the local file; nil for a name.
+  /// The checksum of the local file, or nil if `name` is a snapshot name.
   let sha256: String?
   let allowsNewerVersion: Bool
   package let leavesDrift = true

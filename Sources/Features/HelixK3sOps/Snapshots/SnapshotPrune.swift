@@ -2,7 +2,9 @@ import HelixCluster
 import HelixModel
 import HelixPlan
 
-/// Deletes the oldest snapshots on a server's disk; k3s removes its records of them, and copies in S3 are kept.
+/// Deletes the oldest snapshots from a server's disk.
+///
+/// k3s cleans up the corresponding snapshot records. Copies in S3 are kept.
 struct SnapshotPrune: Resource {
   let cluster: K3sCluster
   let host: HostName
@@ -37,7 +39,7 @@ struct SnapshotPrune: Resource {
         ]))
   }
 
-  /// Whether a file is named `NAME-NODE-TIME`, as k3s names it; other names with the same prefix do not match.
+  /// Returns whether a file name has the k3s snapshot format `NAME-NODE-TIME` for this exact name and node.
   private func matchesName(_ file: String) -> Bool {
     let prefix = "\(name)-\(cluster.nodeName(of: host))-"
     let time = file.dropFirst(prefix.count).prefix { $0 != "." }

@@ -8,11 +8,13 @@ struct SnapshotSave: Resource {
   let cluster: K3sCluster
   let name: String
   var copyDirectory: String?
-  /// Whether k3s is uninstalled afterwards, in which case a cluster without data needs no snapshot.
+  /// Whether this is the last snapshot before k3s is uninstalled.
+  ///
+  /// The final snapshot is skipped if the cluster has no data.
   var isFinalSnapshot = false
   /// Whether a failed upload to S3 is an error.
   ///
-  /// A snapshot that only guards another operation is restored from the server's disk, so S3 must not block it.
+  /// Safety snapshots for other operations are restored from the server's disk, so an S3 failure must not block them.
   var requiresUpload = false
 
   var address: ResourceAddress { ResourceAddress(.cluster, kind: "snapshot", name: name) }
