@@ -4,7 +4,9 @@ import Testing
 
 @Suite("the label of a Linode firewall")
 struct FirewallLabelTests {
-  @Test("has no consecutive hyphens, which Linode refuses", arguments: ["a-b", "a--b", "a---b"])
+  @Test(
+    "collapses consecutive hyphens, because Linode rejects them",
+    arguments: ["a-b", "a--b", "a---b"])
   func hyphens(cluster: String) {
     #expect(PoolFirewall.label(of: cluster) == "helix-a-b")
   }

@@ -32,7 +32,7 @@ struct JoinScriptTests {
       path: "/usr/local/bin/\(file)", mode: "0755")
   }
 
-  /// Runs the script below a scratch root, with stubs for the machine's programs.
+  /// Runs the join script in a temporary root directory, with stubs for the system commands.
   private func boot(_ join: JoinScript) throws -> ProcessResult {
     let stubs = [
       "cloud-init": #"case $2 in *label) echo burst-1 ;; *) echo 7 ;; esac"#,
@@ -70,7 +70,7 @@ struct JoinScriptTests {
   }
 
   @Test(
-    "the compacted scripts are valid sh, and leave room for the user's configuration")
+    "keeps the compacted scripts valid and within their size limit")
   func size() throws {
     let scripts =
       [NodeScripts.kill, MetadataRules.text].map(JoinScript.compact) + [try join().program]

@@ -6,7 +6,7 @@ import Testing
 @Suite("Linode's metadata service")
 struct MetadataRulesTests {
   @Test(
-    "blocks pods but not the host, and adds no duplicate rule when run again",
+    "blocks metadata access for pods only, and is idempotent",
     .needsRootOrUserNamespace)
   func rules() throws {
     let folder = try ScratchFolder()

@@ -28,14 +28,14 @@ struct PoolChecksTests {
     #expect(plan.graph.steps.isEmpty)
   }
 
-  @Test("only warns about a retired image while no machine is created")
+  @Test("only warns about a retired image if no machine has to be created")
   func retiredImage() throws {
     let plan = try PoolPlanCase(machine, "pool-image not-found").planned()
     #expect(plan.refusals.isEmpty)
     #expect(plan.warnings.map(\.summary) == ["unknown Linode image \"linode/debian12\""])
   }
 
-  @Test("warns about machines that may have a comma in a label, and keeps them")
+  @Test("warns about a comma in a node label without replacing existing machines")
   func commaInLabel() throws {
     let label = "agent-config node-label a=b,c=d"
     #expect(try PoolPlanCase(label).planned().warnings.isEmpty)

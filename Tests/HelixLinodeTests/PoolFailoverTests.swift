@@ -53,7 +53,7 @@ struct PoolFailoverTests {
     #expect(plan.graph.steps.isEmpty && plan.refusals.isEmpty)
   }
 
-  @Test("has no resources without linode.yaml")
+  @Test("does not query Linode if there is no linode.yaml")
   func noPools() throws {
     let cluster = try K3sCaseCluster("server master-1 server\n\(deletion)")
     let desired = try cluster.desired(hosts: ["master-1"])
@@ -86,7 +86,7 @@ struct PoolFailoverTests {
     #expect(String(describing: plan.graph.steps).contains("burst-1.node-password.k3s"))
   }
 
-  @Test("replaces stale Ready nodes after a site resumes, once they are confirmed unreachable")
+  @Test("confirms that stale Ready nodes are unreachable before replacing them")
   func staleNodes() throws {
     let plan = try PoolPlanCase(readyNode).planned(uptime: 20)
     #expect(
@@ -94,7 +94,7 @@ struct PoolFailoverTests {
     #expect(plan.graph.steps.filter { $0.after.isEmpty }.map(\.id.name) == ["confirm"])
   }
 
-  @Test("keeps nodes that are still ready long after the servers have started")
+  @Test("keeps a Ready node without a machine if the servers started long ago")
   func runningNodes() throws {
     let plan = try PoolPlanCase(readyNode).planned(uptime: 3600)
     #expect(plan.graph.steps.isEmpty)

@@ -3,7 +3,9 @@ import HelixModel
 import HelixPlan
 @testable import ResourceTestSupport
 
-/// A cluster with one server and the fixed pool `burst`, extended by lines in the format of cluster.txt.
+/// A test cluster with one server and a fixed-size pool named `burst`.
+///
+/// Tests add configuration as lines in the cluster.txt format.
 struct PoolPlanCase {
   let cluster: K3sCaseCluster
 

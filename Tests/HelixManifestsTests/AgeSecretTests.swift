@@ -29,7 +29,7 @@ struct AgeSecretTests {
     try encrypt("a.yaml", for: [alice, bob])
   }
 
-  @Test("installs only the project's keys, and other operators keep them")
+  @Test("installs only the project's keys, and keeps them when another operator applies")
   func twoOperators() throws {
     let created = try apply(.keep, as: [unrelated, alice])
     #expect(created.contains("a project key is safer") && !created.contains(unrelated.recipient))
@@ -38,7 +38,7 @@ struct AgeSecretTests {
     #expect(try installed() == [key(alice)])
   }
 
-  @Test("an operator without the file in secrets.identity keeps the Secret, and installs no key")
+  @Test("leaves the Secret unchanged if the secrets.identity file is missing")
   func absentProjectKey() throws {
     let (absent, refusal) = (
       project.file("absent.key"), "the project's age key is not on this machine"
@@ -49,7 +49,7 @@ struct AgeSecretTests {
     #expect(try apply(.replace, as: [bob], projectKey: absent) == refusal)
   }
 
-  @Test("apply warns about an unrelated key, and bootstrap removes it by name")
+  @Test("apply warns about an unrelated key, and bootstrap removes it")
   func unrelatedKey() throws {
     try install([alice, unrelated].map { "# public key: \($0.recipient)\n\(key($0))\n" }.joined())
     let kept = try apply(.keep, as: [bob])
@@ -61,7 +61,7 @@ struct AgeSecretTests {
     #expect(try apply(.keep, as: [bob]).contains("cannot decrypt"))
   }
 
-  @Test("apply keeps an unknown key, and adds a key if no installed key decrypts a file")
+  @Test("adds the operator's key if the installed keys cannot decrypt any file")
   func foreignSecret() throws {
     try install(key(unrelated))
     #expect(try apply(.keep, as: [bob]).contains("may be unrelated"))
@@ -69,14 +69,14 @@ struct AgeSecretTests {
     #expect(try installed() == [key(unrelated), key(alice)])
   }
 
-  @Test("a run that starts the cluster keeps a Secret that its plan could not read")
+  @Test("keeps the existing Secret if the cluster was not running during the plan")
   func startingCluster() throws {
     try install(key(alice))
     #expect(try apply(.keep, as: [bob], profile: "fresh").hasPrefix("changed"))
     #expect(try installed() == [key(alice)])
   }
 
-  @Test("rotates the key in SOPS_AGE_KEY, and refuses to remove one that is needed")
+  @Test("rotates keys, but refuses to remove a key that is still needed")
   func rotation() throws {
     try encrypt("b.yaml", for: [alice])
     try install(key(alice))

@@ -9,7 +9,7 @@ import Testing
 @Suite("the advice for an immutable field")
 struct ApplyFailureTests {
   @Test(
-    "names the resource type with its group, and warns if a deletion can lose data",
+    "suggests a delete command, and warns if the deletion can lose data",
     arguments: [
       ("v1 PersistentVolume", "persistentvolume", true),
       ("apps/v1 StatefulSet", "statefulset.apps", true),

@@ -36,7 +36,7 @@ struct ApplyScriptTests {
     #expect(calls == words(of: verbs))
   }
 
-  @Test("skips a Secret that was handed over before the cluster stopped")
+  @Test("skips a handed-over Secret at apply time")
   func handedOverSecret() throws {
     let script = renderScript(
       PackageResources.apply_secret_sh,

@@ -27,7 +27,7 @@ struct ChartWaitTests {
   }
 
   @Test(
-    "counts only a Job that was created for the new content",
+    "ignores an install Job from before the chart changed",
     arguments: [
       (["created": before, "complete": "True"], "waiting"),
       (["created": before, "failed": "True"], "waiting"),
@@ -35,7 +35,7 @@ struct ChartWaitTests {
       (["created": applied], "waiting"),
       (["created": applied, "failed": "True"], "failed"),
       (["created": applied, "complete": "True"], "ready"),
-      // Another server, whose clock is slightly behind, created the Job.
+      // The Job was created by another server whose clock is slightly behind.
       (["created": "2026-03-01T09:59:59Z", "complete": "True"], "ready"),
     ])
   func replacement(job: [String: String], expected: String) throws {
@@ -66,7 +66,7 @@ struct ChartWaitTests {
   }
 
   @Test(
-    "continues while the Job retries, and reports helm's error",
+    "keeps waiting while the Job retries, and reports helm's error",
     arguments: [
       ("Error: looks like \"https://charts.example.org\" is not a valid chart repository", false),
       ("Error: INSTALLATION FAILED: execution error at (web/templates/a.yaml:2:4): no CRD", false),

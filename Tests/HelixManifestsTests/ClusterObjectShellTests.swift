@@ -119,7 +119,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "does not force a conflict with another program, even if kubectl-edit also conflicts",
+    "does not force an apply that conflicts with both kubectl and another program",
     arguments: shells)
   func conflictWithProgram(shell: String) throws {
     let kubectl = try #require(kubectl)
@@ -260,7 +260,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "reports an unfinished rollout, but not a finished rollout with unavailable pods",
+    "distinguishes an unfinished rollout from a finished rollout with unavailable pods",
     arguments: [
       (
         "apps/v1 Deployment",
@@ -336,7 +336,7 @@ struct ClusterObjectShellTests {
     }
   }
 
-  @Test("a chart waits for the Job that installs it")
+  @Test("waits for a HelmChart's install Job")
   func chart() throws {
     let kubectl = try #require(kubectl)
     guard case .wait(let wait) = try instructions("helm.cattle.io/v1 HelmChart")[0] else {
@@ -348,7 +348,7 @@ struct ClusterObjectShellTests {
   }
 
   @Test(
-    "does not wait if an object has no automatic rollout or disables the wait",
+    "skips the wait if an object has no automatic rollout or opts out",
     arguments: [
       #"{"apiVersion":"apps/v1","kind":"DaemonSet","metadata":{"name":"a"},"spec":{"updateStrategy":{"type":"OnDelete"}}}"#,
       #"{"apiVersion":"batch/v1","kind":"Job","metadata":{"name":"a"},"spec":{"suspend":true}}"#,

@@ -18,7 +18,7 @@ struct HandedOverObjectsTests {
       + #""fieldsV1":{"f:spec":{"f:version":{}}}}]},"spec":{"version":"\#(version)"}}"#
   }
 
-  /// Returns the reason for each change by address, given the facts for the chart, phases and applied objects.
+  /// Plans the chart with the given fact outputs, and returns each change's reason by address.
   private func reasons(
     object: String, phases: String = "", applied: String = "", phase: [[String]],
     isListed: Bool = true
@@ -52,7 +52,7 @@ struct HandedOverObjectsTests {
   @Test(
     "does not compare a handed-over object with its manifest",
     arguments: [
-      // An earlier run handed the chart over, which still applies after the phases are removed.
+      // An earlier run handed the chart over. The handover stays in effect after the phases are removed.
       ("same", "left \(entry)\n", [[String]]()),
       ("live\n\(managedByFlux)\nafter\n\(managedByHelix)", "", [["network", "1", "once"]]),
       (
@@ -66,7 +66,7 @@ struct HandedOverObjectsTests {
     #expect(reasons[Self.chart] == "object was handed over to another manager")
   }
 
-  @Test("keeps managing a chart whose installation by helix-infra failed")
+  @Test("keeps managing a chart after helix-infra failed to install it")
   func failedInstall() throws {
     let reasons = try reasons(
       object: "live\n\(Self.managedByHelix)\nafter\n\(Self.live("helix-infra", version: "1.0.0"))",
@@ -74,7 +74,7 @@ struct HandedOverObjectsTests {
     #expect(reasons[Self.chart] == "object differs from the manifest")
   }
 
-  @Test("waits for an object that is added to a ready phase, and then hands it over")
+  @Test("hands over an object added to an apply-once phase that was already ready")
   func addedToReadyPhase() throws {
     let reasons = try reasons(
       object: "absent", phases: "ready network\n", phase: [["network", "1", "once"]])

@@ -95,7 +95,7 @@ struct ManifestSecretTests {
     #expect(KnownSecrets.names(usedBy: cluster.inventory).contains(SecretName("a")))
   }
 
-  @Test("redacts a value in data in both its base64 and decoded forms")
+  @Test("redacts both the base64 and the decoded form of a Secret value")
   func decodedValue() throws {
     var cluster = try cluster()
     let decoded = SecretName("a").coded(.decodedFromBase64)
@@ -106,7 +106,7 @@ struct ManifestSecretTests {
       ]))
   }
 
-  @Test("shows the image of a new workload, and each tracked object")
+  @Test("lists new container images and tracked objects in the plan")
   func preview() throws {
     let body = #"{"spec":{"template":{"spec":{"containers":[{"image":"web:1"}]}}}}"#
     let plan = try planned(cluster([object("apps/v1 Deployment shop web", body)]))
@@ -118,7 +118,7 @@ struct ManifestSecretTests {
   }
 
   @Test(
-    "hides values in the errors of an apply and a deletion", arguments: ["forced-apply", "delete"])
+    "hides Secret values in apply and delete errors", arguments: ["forced-apply", "delete"])
   func quotedValues(verb: String) throws {
     var cluster = try cluster()
     var applied = ""

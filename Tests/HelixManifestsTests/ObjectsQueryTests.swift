@@ -7,7 +7,9 @@ import HelixSpec
 import TestSupport
 import Testing
 
-/// Queries batches of objects from a stub that, like kubectl, fails if any object in the batch fails.
+/// Runs batched queries against a kubectl stub.
+///
+/// Like kubectl, the stub fails if any object in the batch fails.
 @Suite("batched object queries")
 struct ObjectsQueryTests {
   /// The state of an object in the fake cluster.

@@ -27,7 +27,7 @@ struct PodDiagnosisTests {
       (pod, "FailedCreatePodSandBox: Failed to create pod sandbox: rpc error", "sandbox"),
       (pod, "FailedAttachVolume: Multi-Attach error for volume \"data\"", "volume"),
       ("web-776447f6", "FailedCreate: Error creating: pods \"\(pod)\" \(violation)", "rejects"),
-      // A StatefulSet, DaemonSet or Job gets this event itself.
+      // For a StatefulSet, DaemonSet or Job, the event is recorded on the workload itself.
       ("web", "FailedCreate: create Pod web-0 in StatefulSet web failed error: pods", "rejects"),
     ])
   func events(object: String, event: String, cause: String) throws {
@@ -57,7 +57,7 @@ struct PodDiagnosisTests {
     #expect(evidence.count == 2 && evidence.last?.contains("wmfgd") == true, "\(evidence)")
   }
 
-  @Test("a rollout past its deadline fails with the state of its pods")
+  @Test("reports the pod states when a rollout exceeds its deadline")
   func deadline() throws {
     try cluster.state(["generation": "1", "seen": "1", "reason": "ProgressDeadlineExceeded"])
     try cluster.answer("pods", "\(Self.pod)\t ImagePullBackOff\t ")

@@ -106,7 +106,7 @@ struct PruningShellTests {
     #expect(try other.perform(scripts[0]).status == 1)
   }
 
-  @Test("only the key of a deleted object is removed from the record")
+  @Test("removes only the deleted object's key from the record")
   func removesRecordEntry() throws {
     let kubectl = try #require(kubectl)
     _ = try kubectl.perform(try removal("rbac.authorization.k8s.io/v1 ClusterRole - system:a")[2])

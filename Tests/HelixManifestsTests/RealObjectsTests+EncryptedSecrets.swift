@@ -65,7 +65,7 @@ extension RealObjectsTests {
   }
 }
 
-/// A project whose manifests are one encrypted file, or none.
+/// A test project with at most one encrypted manifest file.
 private struct EncryptedProject {
   private let api: RealAPI
   private let directory: ScratchFolder
@@ -78,7 +78,7 @@ private struct EncryptedProject {
     key = try AgeKeyPair(.x25519, using: &random)
   }
 
-  /// Deletes the record of applied objects, which the tests of the suite share.
+  /// Deletes the record of applied objects, because all tests in the suite share it.
   func deleteAppliedObjectsRecord() throws {
     try api.perform(
       .run(

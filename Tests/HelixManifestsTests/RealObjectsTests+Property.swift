@@ -15,7 +15,7 @@ extension RealObjectsTests {
     let api = try RealAPI(version)
     var random = RandomManifests(seed: seed)
     var slots: [RandomManifests.Slot] = []
-    // Only an object that another program co-owns may be deferred.
+    // Track the objects co-owned by another program, because only they may be deferred.
     var coOwned: [String] = []
     for tool in ["apply", "apply --server-side", "create", "helm"] {
       let isProgram = ["apply --server-side", "helm"].contains(tool)
@@ -69,7 +69,8 @@ extension RealObjectsTests {
       if case .deferred(let why) = change.status {
         let isConflict =
           why.summary.contains(" has field conflicts with ") && !object.options.forcesConflicts
-        // The other manager owns the probe's defaulted fields, so the probe remains after its port is removed.
+        // Also accept an invalid probe. The other manager owns the probe's default fields, so removing the probe from
+        // the manifest leaves a probe without a port.
         let isIncomplete = why.reason?.contains("httpGet.port: Invalid value: 0") == true
         #expect(
           coOwned.contains(object.manifest.name) && (isConflict || isIncomplete),
@@ -140,7 +141,7 @@ private struct FlattenedObject {
 
 /// Generates manifests in which each optional field is missing or has one of a few values.
 private struct RandomManifests {
-  /// An object's identity, which all of its manifests share.
+  /// The identity of one object, shared by all manifests generated for it.
   struct Slot {
     let kind: String
     let name: String
@@ -163,7 +164,9 @@ private struct RandomManifests {
     one(of: ["Deployment", "Deployment", "StatefulSet", "DaemonSet"])
   }
 
-  /// Returns a manifest for helix-infra to apply, which forces conflicts if the slot requires it.
+  /// Returns a random manifest for helix-infra to apply.
+  ///
+  /// If `slot.isForced` is true, the manifest has the force-conflicts annotation.
   mutating func file(_ slot: Slot) -> String {
     manifest(slot, annotations: slot.isForced ? [#""helix.infra/force-conflicts":"true""#] : [])
   }
@@ -222,7 +225,9 @@ private struct RandomManifests {
       ])
   }
 
-  /// Joins the required JSON fragments and some optional ones, in which `%` becomes 1 or 2.
+  /// Joins the required JSON fragments with a random subset of the optional fragments.
+  ///
+  /// Each `%` in an optional fragment is replaced with 1 or 2.
   private mutating func randomFragments(_ optional: [String], and required: [String] = []) -> String
   {
     var chosen = required

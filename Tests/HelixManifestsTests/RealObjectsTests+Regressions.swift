@@ -14,7 +14,7 @@ import Testing
 
 extension RealObjectsTests {
   @Test(
-    "adoption keeps the fields that the manifest omits, and later changes are applied",
+    "keeps fields that are not in the manifest when it adopts and updates an object",
     arguments: RealAPI.versions, cases(["apply"], long: ["create", "create --save-config"]))
   func adoption(version: String, command: String) throws {
     let api = try RealAPI(version)
@@ -47,7 +47,9 @@ extension RealObjectsTests {
         == ["spec.template.spec.containers[app].args"])
   }
 
-  @Test("waiting for a rollout again changes nothing", .long, arguments: RealAPI.versions)
+  @Test(
+    "does not modify an object when it resumes waiting for the rollout", .long,
+    arguments: RealAPI.versions)
   func unfinishedRollout(version: String) throws {
     let api = try RealAPI(version)
     let object = try api.object(Self.workload("StatefulSet", "db"))
@@ -83,7 +85,7 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "adopts an upgrade controller that was installed manually and has replaced the Plan CRD",
+    "adopts a manually installed upgrade controller without overwriting its CRD",
     .long,
     arguments: RealAPI.versions)
   func upgradeController(version: String) throws {
@@ -131,7 +133,8 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "a Job with a TTL runs once, and again when its pods change", .long, arguments: RealAPI.versions
+    "reruns a completed Job with a TTL if its pod template changes", .long,
+    arguments: RealAPI.versions
   )
   func jobWithTTL(version: String) throws {
     let api = try RealAPI(version)
@@ -177,7 +180,7 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "a Job with a TTL runs in a recreated namespace after an interrupted run", .long,
+    "reruns a Job with a TTL after its namespace is recreated", .long,
     arguments: RealAPI.versions)
   func recreatedNamespace(version: String) throws {
     let api = try RealAPI(version)
@@ -197,7 +200,7 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "a phase that was ready before does not wait for a Job that is gone", .long,
+    "does not wait for a deleted Job if its phase was ready before", .long,
     arguments: RealAPI.versions)
   func reopenedPhase(version: String) throws {
     let api = try RealAPI(version)
@@ -285,7 +288,7 @@ extension RealObjectsTests {
     let plan = try api.plan([
       unchanged, api.object(Self.manifest("v1 ConfigMap", "web", #""data":{"a":"1"}"#)),
       api.object(Self.workload("Deployment", "web")),
-      // kubectl prints identical warnings once.
+      // This Deployment adds no second warning, because kubectl deduplicates identical warnings.
       api.object(Self.workload("Deployment", "twin")),
     ])
     #expect(
@@ -300,7 +303,7 @@ extension RealObjectsTests {
   }
 
   @Test(
-    "shows every changed field, without counters and addresses that the server assigns",
+    "shows every changed field, but hides server-assigned counters and addresses",
     .long,
     arguments: RealAPI.versions)
   func shownFields(version: String) throws {

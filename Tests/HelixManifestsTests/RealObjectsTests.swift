@@ -26,7 +26,9 @@ struct RealObjectsTests {
         + #""spec":{"containers":[{\#(container)"name":"app","image":"app:1"}]}}}"#)
   }
 
-  /// Applies resources, expects an empty second plan, and returns the first.
+  /// Applies resources and expects the next plan to be empty.
+  ///
+  /// Returns the plan that was applied.
   @discardableResult
   func converge(_ resources: [any Resource], on api: RealAPI) throws -> Plan {
     let plan = try api.plan(resources)
@@ -36,7 +38,9 @@ struct RealObjectsTests {
     return plan
   }
 
-  /// Returns the changed fields of each object, omitting rollout waits, which never finish without nodes.
+  /// Returns the changed fields of each object.
+  ///
+  /// Rollout waits are omitted, because rollouts never finish in a cluster without nodes.
   static func changedFields(in plan: Plan) -> [[FieldChange]] {
     plan.pending.map(\.fields).filter { $0.map(\.name) != ["rollout"] }
   }

@@ -10,7 +10,7 @@ struct RolloutWaitTests {
 
   init() throws { cluster = try WaitCase() }
 
-  // The reasons are those of kube-controller-manager 1.29.4; `a` and `b` replace the UIDs of two Jobs.
+  // The event reasons come from kube-controller-manager 1.29.4. `a` and `b` are the UIDs of two Jobs.
   @Test(
     "a ready check reads the result of a deleted Job from its events",
     arguments: [
@@ -27,7 +27,7 @@ struct RolloutWaitTests {
   }
 
   @Test(
-    "does not wait for the status of Flux objects that have none", arguments: ["Alert", "Provider"])
+    "skips the status wait for Flux kinds without a status", arguments: ["Alert", "Provider"])
   func fluxWithoutStatus(kind: String) throws {
     let group = "notification.toolkit.fluxcd.io"
     #expect(ObjectRollout(of: try WaitCase.manifest("\(group)/v1beta3 \(kind)")) == nil)
@@ -76,7 +76,7 @@ struct RolloutWaitTests {
     #expect(try !cluster.host.calls.contains { $0.contains(#""done."#) })
   }
 
-  @Test("a saved plan depends on which Jobs have completed")
+  @Test("includes completed Jobs in the fact summary of a saved plan")
   func summary() {
     #expect(
       PhaseRecord.fact.summary(PhaseRecord(ready: ["a"], handedOverKeys: ["b"]))
@@ -84,7 +84,7 @@ struct RolloutWaitTests {
     #expect(PhaseRecord.fact.summary(PhaseRecord(completedJobs: ["job 1"])) == "done job 1")
   }
 
-  @Test("a phase that is not ready waits for a rollout that an earlier run left unfinished")
+  @Test("an unready phase waits for an unfinished rollout from an earlier run")
   func unfinishedRollout() throws {
     let steps = try WaitCase.steps(
       try WaitCase.manifest("apps/v1 Deployment"), live: "same\nunfinished\nno pod is available")

@@ -8,7 +8,7 @@ import HelixSpec
 import TestSupport
 import Testing
 
-/// Plans one object named `shop/web`, and runs its waits against a kubectl with prepared answers.
+/// Plans one object named `shop/web`, and runs its wait scripts against a kubectl stub.
 struct WaitCase {
   let host: ShellHost
 
@@ -61,7 +61,9 @@ struct WaitCase {
       location: SourceLocation(file: "web.yaml"))
   }
 
-  /// Returns the steps for the object and its phase `apps`, given the output of their facts.
+  /// Returns the planned steps for an object in the phase `apps`.
+  ///
+  /// `live` and `phases` are the outputs of the object fact and the phase record fact.
   static func steps(_ manifest: ManifestObject, live: String, phases: String = "") throws -> [Step]
   {
     var cluster = try K3sCaseCluster(
@@ -101,7 +103,7 @@ struct WaitCase {
     return ("ready", "")
   }
 
-  /// Runs the diagnosis of the first wait that has one.
+  /// Runs the first diagnosis found among the wait instructions.
   func diagnose(_ instructions: [Instruction]) throws -> WaitPolicy {
     var policy = WaitPolicy(interval: .seconds(1), backsOff: false)
     for case .wait(let wait) in instructions {

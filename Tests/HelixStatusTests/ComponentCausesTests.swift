@@ -54,7 +54,7 @@ struct ComponentCausesTests {
       ])
   }
 
-  @Test("a chart has failed only when its Job has, however often the installer restarts")
+  @Test("reports a chart as failed only if its Job has failed, regardless of restarts")
   func charts() throws {
     let rows = [
       row("HelmChart", "good", ready: "", observedGeneration: ""),

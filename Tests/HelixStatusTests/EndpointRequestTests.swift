@@ -5,9 +5,9 @@ import ResourceTestSupport
 import TestSupport
 import Testing
 
-@Suite("the endpoint check of status")
+@Suite("the cluster endpoint check in status")
 struct EndpointRequestTests {
-  @Test("an endpoint that serves only its CA makes the cluster unhealthy")
+  @Test("reports the cluster as unhealthy if the endpoint serves only the CA certificate")
   func withoutEtcd() throws {
     let fixture = StatusCase.all.first { $0.testDescription == "endpoint-without-etcd" }
     let report = try #require(fixture).report()
@@ -23,7 +23,7 @@ struct EndpointRequestTests {
     #expect(!harmless.contains(where: EndpointRequest.indicatesOutage))
   }
 
-  // curl(1): 28 is a timeout, and 58 a problem with the client certificate.
+  // curl exits with 28 on a timeout, and with 58 on a client certificate problem; see curl(1).
   @Test(
     "counts a request as served only if an authenticated read succeeds",
     arguments: [

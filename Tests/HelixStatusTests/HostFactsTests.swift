@@ -18,7 +18,9 @@ struct HostFactsCase: CustomTestStringConvertible, Sendable {
     return names.sorted().map { HostFactsCase(folder: root.appending(path: $0)) }
   }()
 
-  /// Reads the facts that have a file; its first line is the exit status, and the rest is the output.
+  /// Reads the fact responses from the fixture's files, skipping missing files.
+  ///
+  /// Each file contains the exit status on its first line, followed by the output.
   func answers() throws -> [FactID: FactAnswer] {
     var answers: [FactID: FactAnswer] = [:]
     for request in HostFacts.requests {
@@ -35,7 +37,7 @@ struct HostFactsCase: CustomTestStringConvertible, Sendable {
 
 @Suite("general host facts")
 struct HostFactsTests {
-  @Test("parses a host's output into the recorded facts", arguments: HostFactsCase.all)
+  @Test("parses a host's output into the expected facts", arguments: HostFactsCase.all)
   func recorded(_ fixture: HostFactsCase) throws {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]

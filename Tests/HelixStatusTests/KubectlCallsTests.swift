@@ -8,10 +8,10 @@ import ResourceTestSupport
 import TestSupport
 import Testing
 
-/// Each call costs a real server 0.1 to 0.3 s of CPU time.
+/// Limits the number of kubectl calls, because each call costs a real server 0.1 to 0.3 s of CPU time.
 @Suite("the number of kubectl calls")
 struct KubectlCallsTests {
-  @Test("a plan of the example makes at most three calls on each server")
+  @Test("planning the example project calls kubectl at most three times per server")
   func plan() throws {
     let request = PlanRequest(
       inventory: releasedExample.appending(path: "inventory").path,
@@ -24,7 +24,7 @@ struct KubectlCallsTests {
     }
   }
 
-  @Test("status makes one call on each server, and at most six more on one of them")
+  @Test("status calls kubectl seven times on the first server and once on each other server")
   func status() throws {
     let rounds = try fixture("snapshot-too-old").observe().rounds
     let counts = try ["master-1", "master-2", "master-3"].map { (server: HostName) in
@@ -43,7 +43,9 @@ struct KubectlCallsTests {
     try #require(StatusCase.all.first { $0.testDescription == name })
   }
 
-  /// Runs the facts that use kubectl on a server that has Flux, charts, UpgradePlans and a failed pod of a Job.
+  /// Runs the fact scripts against a kubectl stub, and returns the kubectl calls.
+  ///
+  /// The stub simulates a cluster with Flux, charts, UpgradePlans and a failed Job pod.
   private func calls(for requests: [FactRequest]) throws -> [String] {
     let root = try ScratchFolder()
     try root.program(

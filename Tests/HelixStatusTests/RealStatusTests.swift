@@ -96,7 +96,7 @@ struct RealStatusTests {
     try api.kubectl("patch pod installer --subresource=status --type=merge -p '\(status)'")
   }
 
-  /// Makes every list of Buckets fail: their conversion webhook is down.
+  /// Makes list requests for Buckets fail by configuring an unreachable conversion webhook.
   private func breakResourceType(on api: RealAPI) throws {
     let type = "buckets.source.toolkit.fluxcd.io"
     try define("Bucket", "buckets", "source.toolkit.fluxcd.io", ["v1beta2", "v1"], on: api)
@@ -112,7 +112,9 @@ struct RealStatusTests {
       try pollBlocking { try api.attempt("kubectl get \(type)").errors.contains("webhook") })
   }
 
-  /// Creates a CRD without a schema or a status subresource; the first version is the stored one.
+  /// Creates a CRD without a schema or a status subresource.
+  ///
+  /// The first entry in `versions` is the storage version.
   private func define(
     _ kind: String, _ plural: String, _ group: String, _ versions: [String] = ["v1"],
     on api: RealAPI

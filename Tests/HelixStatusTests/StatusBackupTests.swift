@@ -13,7 +13,7 @@ struct StatusBackupTests {
   private static let yesterday = "2023-11-13T02:00:00Z"
   private static let longAgo = "2023-01-01T00:00:00Z"
 
-  @Test("warns about a failed backup only if it is the newest finished one")
+  @Test("warns about a failed backup only if no later backup has completed")
   func failures() throws {
     let old = backup("Completed", Self.yesterday)
     let running = backup("InProgress", "2023-11-14T22:00:00Z")
@@ -24,7 +24,7 @@ struct StatusBackupTests {
     #expect(try warnings(schedule(), recovered, backup("Failed", Self.yesterday)) == [])
   }
 
-  @Test("a backup that failed validation is dated by its creation, and its error is reported")
+  @Test("reports the validation error of a backup that never started")
   func failedValidation() throws {
     let invalid = backup("FailedValidation", "", message: "no location")
     let status = try report([schedule(), invalid, backup("Completed", Self.today)])
@@ -45,7 +45,7 @@ struct StatusBackupTests {
     #expect(try warnings(schedule(paused: "true"), late) == [])
   }
 
-  @Test("a schedule without completed backups is overdue only if it had time to complete one")
+  @Test("gives a schedule time to complete a backup before reporting it as overdue")
   func noCompletedBackup() throws {
     #expect(try warnings(schedule(created: Self.today)) == [])
     #expect(try warnings(schedule(lastRun: Self.today)) == [])
@@ -54,7 +54,7 @@ struct StatusBackupTests {
     #expect(try warnings(schedule(lastRun: Self.today), stuck) == [Self.overdue])
   }
 
-  @Test("backups of other schedules and manual backups do not count")
+  @Test("ignores manual backups and backups of other schedules")
   func otherBackups() throws {
     let weekly = backup("Completed", Self.today, of: "weekly")
     #expect(

@@ -45,7 +45,7 @@ struct StatusCrashLoopTests {
       remedies.contains { $0.hasSuffix(": helix-infra apply --lost master-2") }, "\(remedies)")
   }
 
-  @Test("the fix for a full disk examines the file system of the k3s data")
+  @Test("suggests running du on the k3s data file system if the disk is full")
   func fullDisk() throws {
     let remedy = try #require(report.problems.first { $0.summary.hasPrefix("low disk") }?.remedy)
     let script = shellQuoted("du -ahx -d 4 '/srv/k3s data' | sort -h | tail -n 20")

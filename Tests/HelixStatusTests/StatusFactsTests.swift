@@ -230,7 +230,7 @@ extension StatusFactsTests {
   }
 
   @Test(
-    "reports a failed discovery or list, unless only an unrelated API is down",
+    "reports discovery and list errors, but ignores errors of unrelated APIs",
     arguments: [
       ("*api-resources*) echo 'error: timeout' >&2; exit 1 ;;", "error: timeout"),
       ("*jobs*) echo 'Error from server: webhook' >&2; exit 1 ;;", "Error from server: webhook"),
@@ -270,7 +270,7 @@ extension StatusFactsTests {
     #expect(try ask(fact, in: shell).apiIsReady)
   }
 
-  @Test("facts that share the list of nodes each get their own rows", arguments: shells)
+  @Test("splits the output of a shared node query between its facts", arguments: shells)
   func sharedNodes(shell: String) throws {
     let requests = ["a", "b", "c"].map {
       FactRequest(id: FactID($0), command: "{.\($0)}", together: NodeQuery.program)
@@ -309,7 +309,9 @@ extension StatusFactsTests {
     try fact.parse(host.answer(to: fact.request, in: shell))
   }
 
-  /// Stubs an active k3s service, and a `stubK3s` program that matches its arguments against these `case` branches.
+  /// Stubs an active k3s service and the `k3s` command.
+  ///
+  /// `cases` contains the shell `case` branches that match the command's arguments.
   private func stubK3s(_ cases: String) throws {
     try host.program("systemctl", #"printf '%s\n' Id=k3s.service ActiveState=active ''"#)
     try host.program("k3s", "case \"$*\" in\n\(cases)\nesac")

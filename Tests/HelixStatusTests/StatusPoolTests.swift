@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Linode pools in status")
 struct StatusPoolTests {
-  @Test("at a failover target a pool is paused, and its deleted machines are not a problem")
+  @Test("shows a pool as paused after a failover, and ignores its deleted machines")
   func paused() throws {
     let status = try report(at: "pilot-light")
     #expect(status.pools.map(\.pausedBy) == ["pilot-light"])
@@ -15,7 +15,7 @@ struct StatusPoolTests {
       StatusText().render(status).contains("burst: paused while the cluster is at pilot-light"))
   }
 
-  @Test("at the primary site a pool's nodes are counted and checked")
+  @Test("counts and checks a pool's nodes at the primary site")
   func active() throws {
     let status = try report(at: "home")
     #expect(status.pools.map(\.pausedBy) == [nil])

@@ -35,7 +35,7 @@ struct StatusTests {
     #expect(report.problems.map { "\($0.severity): \($0.summary)" } == [expected])
   }
 
-  @Test("prints equal warnings of several hosts once, unless their fixes differ")
+  @Test("merges identical warnings from several hosts, unless their fixes differ")
   func equalWarnings() throws {
     var report = try healthy()
     report.problems = (1...4).map { number in
@@ -71,10 +71,10 @@ struct StatusTests {
     #expect(coloured.replacing(/\u{1B}\[[0-9;]*m/, with: "") == StatusText().render(report))
   }
 
-  @Test("the cluster and its nodes fit 80 columns", arguments: StatusCase.all)
+  @Test("keeps the cluster and node rows within 80 columns", arguments: StatusCase.all)
   func width(_ fixture: StatusCase) throws {
     let report = try fixture.report()
-    // Version differences and long node names may exceed the width.
+    // Skip fixtures with version differences or long node names, which may exceed 80 columns.
     guard report.nodes.allSatisfy({ $0.version == report.release && $0.name.count < 10 }) else {
       return
     }
@@ -114,7 +114,7 @@ struct StatusTests {
     #expect(text.contains("  and 99 more nodes, all ready\n"))
   }
 
-  @Test("reports a lock as stale if its process on this machine has exited")
+  @Test("reports a lock as stale if the local process holding it has exited")
   func endedRun() throws {
     let held = try #require(StatusCase.all.first { $0.testDescription == "lock-held" })
     #expect(try held.report().lock?.state == .live)

@@ -133,7 +133,7 @@ struct ControllerFilesTests {
   }
 
   @Test(
-    "UpgradePlan features depend on the image tag, or on the version setting if there is no tag",
+    "takes the controller version from the image tag, falling back to the version setting",
     arguments: [
       ("rancher/system-upgrade-controller:v0.13.4", nil, false),
       ("rancher/system-upgrade-controller:v0.16.3@sha256:12ab", nil, true),

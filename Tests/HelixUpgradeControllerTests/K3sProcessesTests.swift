@@ -5,7 +5,7 @@ import HelixPlan
 @testable import ResourceTestSupport
 import Testing
 
-/// Searches a fake /proc, in a real shell, for the process that k3s-upgrade would select.
+/// Runs the k3s process search in a real shell, against a fake /proc.
 @Suite("k3s process detection for k3s-upgrade")
 struct K3sProcessesTests {
   private let proc = FileManager.default.temporaryDirectory
@@ -65,7 +65,7 @@ struct K3sProcessesTests {
     #expect(both.chosen.map(\.unit) == ["k3s-agent.service"])
   }
 
-  @Test("reports a missing binary and a session scope for k3s started manually without a path")
+  @Test("detects a k3s process started manually without an absolute path")
   func startedManually() throws {
     try addProcess(1, "/sbin/init|")
     try addProcess(812, "k3s server|", cgroup: "0::/user.slice/user-0.slice/session-3.scope")

@@ -21,7 +21,9 @@ struct UpgradeBlockersTests {
     "2026-03-01T10:\(10 + number / 60):\(10 + number % 50)Z"
   }
 
-  /// Returns the pod rows; pod 41 is the newest, so sorting by name does not find it.
+  /// Returns the pod rows.
+  ///
+  /// Pod 41 is the newest, so that name order differs from creation order.
   private static func pods(_ row: (String, String) -> String) -> String {
     (0..<count).map { row("apply-m1-\($0)", $0 == 41 ? "2026-03-01T11:00:00Z" : date($0)) }
       .joined(separator: "\n")
@@ -63,7 +65,7 @@ struct UpgradeBlockersTests {
     #expect(calls.contains { $0.contains(" logs apply-m1-41 ") }, "\(calls)")
   }
 
-  @Test("a failed pod is ignored once a later one has succeeded")
+  @Test("ignores a failed pod after a later pod has succeeded")
   func diagnosisAfterSuccess() throws {
     try kubectl(
       pods: """

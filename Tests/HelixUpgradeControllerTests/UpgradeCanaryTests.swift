@@ -7,12 +7,14 @@ import HelixSpec
 import TestSupport
 import Testing
 
-@Suite("canaries of an upgrade by the controller")
+@Suite("canaries in controller-based upgrades")
 struct UpgradeCanaryTests {
   private static let old = "v1.30.14+k3s2"
   private static let new = "v1.31.14+k3s1"
 
-  /// Plans three servers and three agents, of which the first `upgraded` run the new version.
+  /// Plans an upgrade of three servers and three agents.
+  ///
+  /// `upgraded` is the number of nodes, starting with the servers, that already run the new version.
   private func planned(upgraded: Int = 0, _ lines: String...) throws -> Plan {
     let names = ["master-1", "master-2", "master-3", "worker-1", "worker-2", "worker-3"]
     let nodes = names.enumerated().map { index, name -> String in
@@ -34,7 +36,7 @@ struct UpgradeCanaryTests {
     "\(node)/upgrade-plan:\(node.hasPrefix("master") ? "servers" : "agents")#\(step)"
   }
 
-  @Test("watches and checks the first server and the first agent before it releases others")
+  @Test("verifies the first node of each role before upgrading the remaining nodes")
   func canaries() throws {
     let plan = try planned("check test -e /srv/shop")
     let watched = plan.graph.steps.filter { $0.watch == 60 }
@@ -46,7 +48,7 @@ struct UpgradeCanaryTests {
     #expect(try !plan.runs(id("worker-3", "upgrade"), after: id("worker-2", "upgrade")))
   }
 
-  @Test("warns that containers restart and that there is no rollback, and reports the version")
+  @Test("warns that containers restart and that there is no rollback")
   func announcements() throws {
     let plan = try planned()
     let disruptions = plan.changes.compactMap(\.disruption)
@@ -58,7 +60,7 @@ struct UpgradeCanaryTests {
     #expect(try planned(upgraded: 6).notes.goals.isEmpty)
   }
 
-  @Test("repeats failed checks before it releases another node, and on the last node")
+  @Test("repeats a node's failed checks before continuing or finishing the upgrade")
   func repeats() throws {
     let first = try planned(upgraded: 1, "components-unchecked master-1")
     #expect(try first.runs(id("master-2", "upgrade"), after: id("master-1", "components")))
@@ -69,12 +71,12 @@ struct UpgradeCanaryTests {
     #expect(last.notes.goals.compactMap(\.reached) == ["Upgraded to \(Self.new)."])
   }
 
-  @Test("a cancelled upgrade leaves nothing to verify")
+  @Test("plans no verification after a cancelled upgrade")
   func cancelled() throws {
     #expect(try planned(upgraded: 6, "unverified worker-1 \(Self.new)").graph.steps.isEmpty)
   }
 
-  @Test("a failed check stays pending on the host until it passes")
+  @Test("keeps a host marked as unverified until its check passes")
   func pendingOnHost() throws {
     var scenario = try RestartScenario()
     scenario.node.cluster.rollout.checks = [HookCommand("grep -q old \(K3sPaths.config)")]

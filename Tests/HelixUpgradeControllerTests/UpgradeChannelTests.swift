@@ -6,12 +6,14 @@ import HelixSpec
 import TestSupport
 import Testing
 
-/// Runs the scripts that precede a server's upgrade to a channel's version, in a real shell with a k3s stub.
+/// Runs the pre-upgrade scripts for release channels in a real shell, with a k3s stub.
 @Suite("upgrade channel scripts")
 struct UpgradeChannelTests {
   private static let channel = "https://example.org/v1.30"
   private static let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
-  /// The status row of an UpgradePlan that has resolved the channel, without the trailing version.
+  /// The status row of an UpgradePlan with a resolved channel.
+  ///
+  /// Tests append the resolved version.
   private static let resolvedStatusPrefix = "\(channel)||True|Channel|"
   private let host: ShellHost
 
@@ -100,7 +102,7 @@ struct UpgradeChannelTests {
     #expect(try host.run(scripts().checkChannel).status == 1)
   }
 
-  @Test("releases servers that already run the channel's version once it is resolved")
+  @Test("removes the hold from up-to-date servers after the channel is resolved")
   func releasesUpgradedServers() throws {
     try host.program(
       "k3s",
@@ -137,7 +139,7 @@ struct UpgradeChannelTests {
   }
 
   @Test(
-    "polls a new channel immediately, and only then removes the pending-poll annotation",
+    "triggers a poll of a new channel before removing the pending-poll annotation",
     arguments: [true, false])
   func pollsNewChannel(_ isPollPending: Bool) throws {
     try host.program(

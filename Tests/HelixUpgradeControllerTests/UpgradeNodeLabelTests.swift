@@ -6,7 +6,7 @@ import HelixSpec
 import TestSupport
 import Testing
 
-/// Runs the scripts that label nodes before and after an UpgradePlan changes, with a k3s stub that records its calls.
+/// Runs the node labelling scripts against a k3s stub that records its calls.
 @Suite("node labels during an upgrade")
 struct UpgradeNodeLabelTests {
   private static let location = SourceLocation(file: "inventory/cluster.yaml", line: 9, column: 3)
@@ -22,7 +22,9 @@ struct UpgradeNodeLabelTests {
       registry: nil, release: nil, taints: [])
   }
 
-  /// Returns a script's label and annotate calls; each node row has name, version, label, hold, ready and hostname.
+  /// Runs a script and returns its `kubectl label` and `kubectl annotate` calls.
+  ///
+  /// Each row describes a node as `name|version|label|hold|ready|hostname`.
   private func labelAndAnnotateCalls(
     _ script: Instruction, _ rows: [String], applying: String = "", latest: String = ""
   ) throws -> [String] {
@@ -94,7 +96,7 @@ struct UpgradeNodeLabelTests {
       ])
   }
 
-  @Test("no agent is released before the channel is resolved")
+  @Test("holds all agents until the channel is resolved")
   func channel() throws {
     let channel = UpgradePlanObject.Target.channel("https://example.org/v1.29")
     let script = UpgradeScripts(plan: plan(.agent, channel)).mark

@@ -59,7 +59,7 @@ struct UpgradePathTests {
         ["v1.29.15+k3s1"], ["v1.29.15+k3s1"], ["v1.29.15+k3s1"], "v1.30.14+k3s2",
         "v1.29.15+k3s1 to v1.30.14+k3s2, hop 1 of 1"
       ),
-      // An intermediate version that all nodes have passed is ignored.
+      // An intermediate version is ignored if all nodes are already newer.
       (
         ["v1.29.15+k3s1"], [], ["v1.29.1+k3s2"], "v1.30.14+k3s2",
         "v1.29.15+k3s1 to v1.30.14+k3s2, hop 1 of 1"
@@ -146,7 +146,9 @@ struct UpgradePathTests {
     #expect(inProgress == "\(from) to \(to), hop 1 of 1")
   }
 
-  @Test("etcd 3.6 starts with v1.33.11", arguments: [(8, 5), (9, 5), (10, 5), (11, 6)])
+  @Test(
+    "v1.33.11 is the first k3s version with etcd 3.6",
+    arguments: [(8, 5), (9, 5), (10, 5), (11, 6)])
   func firstWithEtcd36(patch: Int, etcdMinor: Int) {
     let version = K3sVersion(major: 1, minor: 33, patch: patch, build: 1)
     #expect(KnownReleases.etcd(of: version).minor == etcdMinor)
@@ -183,8 +185,10 @@ struct UpgradePathTests {
     }
   }
 
-  /// Members may differ by at most one etcd minor version, and a new minor version requires that all members have
-  /// the fix for removed members that reappear (etcd's upgrade guides, and its blog on "zombie members").
+  /// Checks two rules from etcd's upgrade guides and its blog post on "zombie members".
+  ///
+  /// Members may differ by at most one etcd minor version. Before a minor upgrade, all members must have the fix that
+  /// stops removed members from reappearing.
   @Test(
     "etcd's upgrade rules hold across interrupted runs, replaced servers and changed targets"
   )

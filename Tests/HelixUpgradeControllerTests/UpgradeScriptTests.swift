@@ -73,12 +73,12 @@ struct UpgradeScriptTests {
     }
     let commandLines = try host.calls
     #expect(commandLines.count == 3)
-    // The pattern of k3s-io/k3s-upgrade, scripts/upgrade.sh, `get_k3s_process_info`.
+    // k3s-upgrade finds k3s with this pattern (k3s-io/k3s-upgrade scripts/upgrade.sh, `get_k3s_process_info`).
     #expect(commandLines.filter { $0.firstMatch(of: /k3s .*(server|agent)/) != nil } == [])
   }
 
   @Test(
-    "detects in a single call whether the controller has finished a node",
+    "detects with one kubectl call whether a node's upgrade has finished",
     arguments: [
       ("abc|abc||", true), ("abc|old||", false), ("|||", false), ("abc|abc|true|open", false),
       ("abc|abc|true|", true), ("abc|abc||open", true), ("", false),
@@ -91,7 +91,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "waits until an agent runs the version, is ready and is schedulable",
+    "waits until an agent is upgraded, ready and schedulable",
     arguments: [
       ("v1.29.15+k3s1|True||", true), ("v1.29.1+k3s2|True||", false),
       ("v1.29.15+k3s1|False||", false), ("v1.29.15+k3s1|True|true|due", false),
@@ -118,7 +118,8 @@ struct UpgradeScriptTests {
       jobs: "master-1|True|\nmaster-2||\nmaster-4||\nmaster-5||True",
       nodes: (1...5).map { "master-\($0)|\(old)|||True|master-\($0)||" }
         .joined(separator: "\n"))
-    // master-1's Job failed, 2's is running, 3 has no Job yet, 4 is not in `applying`, and 5's Job is complete.
+    // Only master-2 is being upgraded. master-1 has a failed Job, master-3 has no Job yet, master-4 is not in
+    // `applying`, and master-5 has a completed Job.
     #expect(
       try heldNodes(mutatingCalls(scripts(.server).mark)) == [
         "master-1", "master-3", "master-4", "master-5",
@@ -137,7 +138,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "records a server's cordon state once, when it is released to the controller",
+    "records a server's cordon state only on its first release to the controller",
     arguments: [
       ("server-plan||", "open"), ("server-plan||true", "cordoned"), ("server-plan|open|true", nil),
       ("server-plan|cordoned|", nil), ("||true", nil), ("server-plan||trueupgrade", "open"),
@@ -154,14 +155,15 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "attributes an agent's cordon to a user if no Job can have set it",
+    "attributes an agent's cordon to a user unless a Job could have set it",
     arguments: [
-      // Before the UpgradePlan targets the new version, a cordon is a user's unless the controller selected the node.
+      // While the UpgradePlan has the old version, a user set the cordon unless the controller selected the node.
       ("[]|v1.29.1+k3s2", "", "", true), ("", "", "", true),
       ("[]|v1.29.1+k3s2", "worker-1|True|", "", false),
       ("[]|v1.29.1+k3s2", "worker-1||", "", false),
       (#"["worker-1"]|"#, "", "", false),
-      // Afterwards, a deleted Job may have left the cordon, unless the node was held the whole time.
+      // Once the UpgradePlan has the new version, a deleted Job may have left the cordon. The cordon is then attributed
+      // to a user only if the node was on hold the whole time.
       ("[]|v1.29.15+k3s1", "", "", false), ("[]|v1.29.15+k3s1", "", "disabled|agent-plan", true),
     ])
   func recordsAgentCordon(_ plan: String, _ jobs: String, _ hold: String, _ isRecorded: Bool) throws
@@ -197,7 +199,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "deletes a completed Job before cordoning its node, so that the controller cannot uncordon it",
+    "deletes a node's completed Job before restoring the node's cordon",
     arguments: [true, false])
   func deletesCompletedJobs(_ wasInterrupted: Bool) throws {
     let row =
@@ -211,7 +213,7 @@ struct UpgradeScriptTests {
     #expect(calls[1] == "cordon worker-1", "\(calls)")
   }
 
-  @Test("holds a node until its Job for a cancelled version is deleted")
+  @Test("keeps a node on hold until its obsolete Job is deleted")
   func cancelsJobs() throws {
     let row = "master-1|v1.29.15+k3s1|||True|master-1|true|"
     try kubectl(
@@ -228,7 +230,7 @@ struct UpgradeScriptTests {
   }
 
   @Test(
-    "a node that an unfinished job left cordoned is uncordoned",
+    "uncordons a node left cordoned by an unfinished Job",
     arguments: [
       ("disabled|server-plan", "open", "", true), ("|", "open", "", true),
       // A cordon is attributed to a user if the node is done, or was not recorded as schedulable.
@@ -249,7 +251,7 @@ struct UpgradeScriptTests {
   /// The label value of a node that has been upgraded to v1.29.15-k3s1.
   private static let hash = "59d1797a56ad1e8f6fdd848c413812b6040ff19b489588930a0e545a"
 
-  @Test("an agent that cannot be drained is held despite its Job, until its own step releases it")
+  @Test("holds an agent with a blocked drain until its upgrade step releases it")
   func marksAgents() throws {
     let nodes = ["worker-1", "worker-2"].map { "\($0)|v1.29.1+k3s2|old||True|\($0)||" }
     try kubectl(

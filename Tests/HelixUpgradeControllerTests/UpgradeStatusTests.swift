@@ -39,7 +39,9 @@ struct UpgradeStatusTests {
     #expect(status.state == .underWay)
   }
 
-  @Test("reports a blocking budget only if servers are drained", arguments: ["servers", "agents"])
+  @Test(
+    "reports a disruption budget only if the running Job drains its node",
+    arguments: ["servers", "agents"])
   func drains(_ role: String) throws {
     let status = try status(
       """

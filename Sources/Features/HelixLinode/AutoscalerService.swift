@@ -6,9 +6,10 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// Installs `helix-autoscaler` on a server, where it creates and deletes pool machines for cluster-autoscaler.
+/// Installs the `helix-autoscaler` service on a server.
 ///
-/// `PoolConfiguration` in HelixLinodeAPI reads the files that this resource writes.
+/// The service creates and deletes pool machines on behalf of cluster-autoscaler. It reads its configuration files with
+/// `PoolConfiguration` in HelixLinodeAPI.
 package struct AutoscalerService: Resource {
   package static let kind = "autoscaler"
   package static let address = "127.0.0.1:8086"
@@ -145,7 +146,9 @@ extension AutoscalerService {
     FileWrite(path: path, content: content, mode: "0600")
   }
 
-  /// The script that uninstalls the service, after deleting cluster-autoscaler if the API is reachable.
+  /// The script that uninstalls the service.
+  ///
+  /// If the Kubernetes API is reachable, the script deletes cluster-autoscaler first.
   fileprivate static let removal = """
     # remove helix-autoscaler, and cluster-autoscaler with it
     \(ScriptLibrary.kubectl)
@@ -161,8 +164,8 @@ extension AutoscalerService {
 
   /// The socket and service units.
   ///
-  /// systemd holds the socket, so that requests wait while the service restarts: cluster-autoscaler 1.29 exits if its
-  /// connection is refused while it drains a node.
+  /// systemd holds the socket, so requests wait while the service restarts. This is needed because cluster-autoscaler
+  /// 1.29 exits if a connection is refused during a node drain.
   private static let units = [
     FileWrite(
       path: "/etc/systemd/system/\(socket)",
@@ -225,7 +228,7 @@ extension LinodePool {
   }
 }
 
-/// Removes `helix-autoscaler` from a server when no pool may grow or shrink.
+/// Removes `helix-autoscaler` from a server when no pool uses autoscaling.
 struct AutoscalerRemoval: Resource {
   let host: HostName
 
@@ -252,7 +255,7 @@ struct AutoscalerRemoval: Resource {
 
 /// The state of `helix-autoscaler` on a server.
 struct InstalledAutoscaler: Sendable, Hashable {
-  /// Keyed fingerprints by path.
+  /// The keyed fingerprint of each installed file, by path.
   var files: [String: String]
   var binary: String?
   var isActive: Bool

@@ -7,7 +7,7 @@ package import HelixSpec
 
 /// Deletes all machines of the cluster's pools after a failover, because Linode also bills idle machines.
 ///
-/// Nodes are not drained: the machines belong to the stopped site, and cannot reach the API at the target.
+/// Nodes are not drained, because the machines belong to the stopped site and cannot reach the failover site's API.
 package struct DeletePoolMachines: ClusterOperation {
   package init() {}
 
@@ -15,7 +15,8 @@ package struct DeletePoolMachines: ClusterOperation {
     -> [any Resource]
   {
     guard let linode = inventory.linode else { return [] }
-    // A drill's copy has the name and the CA of the live cluster, so the live machines would match.
+    // Refuse to run in a drill. The drill cluster has the same name and CA as the live cluster, so the live cluster's
+    // machines would be deleted.
     guard PoolPause(inventory) != .drill else {
       throw Diagnostics(
         Diagnostic(
@@ -29,10 +30,12 @@ package struct DeletePoolMachines: ClusterOperation {
   }
 }
 
-/// Removes the pool machines that a failover has left without a cluster, with their nodes and node passwords.
+/// Deletes the pool machines left behind by a failover, together with their nodes and node passwords.
 struct StrandedMachines: Resource {
   let api: ClusterAPI
-  /// The pools that linode.yaml declares; the machines of removed pools are also deleted.
+  /// The pools declared in linode.yaml.
+  ///
+  /// Machines are also deleted if their pool is no longer declared.
   let pools: [String]
 
   var address: ResourceAddress { ResourceAddress(.provider("linode"), kind: "machines") }
@@ -42,7 +45,7 @@ struct StrandedMachines: Resource {
   var requiredFacts: [FactQuery] { api.requiredFacts + [FactQuery(machines, on: .linode)] }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    // Refused, not deferred: the caller must report that the machines are still billed.
+    // Refuse instead of deferring, so that the caller reports that the machines are still billed.
     if let failure = facts.observation.unreachableReason(of: .linode) { return .refused(failure) }
     let clusterState = try ClusterState.read(api.cluster, &facts)
     guard let identity = clusterState.identity, let server = clusterState.runningServers.first
@@ -69,7 +72,9 @@ struct StrandedMachines: Resource {
         steps: steps(clusterMachines, nodes, clusterState, on: server.host)))
   }
 
-  /// Returns the deletion steps; machines are deleted first, so that billing stops even if the Kubernetes API fails.
+  /// Returns the deletion steps.
+  ///
+  /// Machines are deleted before their nodes, so billing stops even if the Kubernetes API fails.
   private func steps(
     _ machines: [LinodeMachine], _ nodes: [String: LiveNode], _ clusterState: ClusterState,
     on server: HostName

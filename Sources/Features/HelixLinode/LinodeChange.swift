@@ -18,7 +18,9 @@ package enum LinodeChange: Hashable, Sendable {
   case write(LinodeFirewall)
 }
 
-/// The machines to create from one template; names that already exist are skipped.
+/// A request to create machines from one template.
+///
+/// A machine is skipped if its name already exists.
 package struct MachineCreation: Hashable, Sendable, Codable {
   package var names: [String]
   package var template: MachineTemplate

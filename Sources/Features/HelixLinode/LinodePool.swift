@@ -5,14 +5,13 @@ package import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// A pool of machines at Linode, which join the cluster as agents.
+/// A pool of Linode machines that join the cluster as agents.
 ///
-/// Any size between the minimum and the maximum is up to date, because cluster-autoscaler decides the number of
-/// machines.
+/// cluster-autoscaler decides the number of machines, so the plan accepts any size between the minimum and the maximum.
 package struct LinodePool: Resource {
   package static let kind = "pool"
   static let joinToken = LearnedName("join token")
-  /// The period after a server starts in which node statuses may be stale, in seconds.
+  /// The number of seconds for which node statuses may be stale after a server starts.
   private static let staleStatusPeriod = 300
 
   let api: ClusterAPI
@@ -20,7 +19,7 @@ package struct LinodePool: Resource {
   let spec: LinodeSpec
   /// The base URL of the k3s release files.
   let mirror: String
-  /// The size that a command requests; nil keeps the current size.
+  /// The size requested by `pool scale`, or nil to keep the current size.
   var size: Int?
   let firewall: LinodeFirewall
   let after: [ResourceAddress]
@@ -52,7 +51,7 @@ package struct LinodePool: Resource {
   }
 
   package func artifacts(_ facts: inout FactReader) -> [ArtifactReference] {
-    // Linode offers no other architecture.
+    // Linode offers only x86_64 machines.
     JoinScript.artifacts(of: cluster, machine: "x86_64", &facts)
   }
 
@@ -64,7 +63,7 @@ package struct LinodePool: Resource {
     case .available(let server), .starting(let server): host = server
     }
     let clusterState = try ClusterState.read(cluster, &facts)
-    // Without the node list, every machine would appear not to have joined.
+    // Defer if no server can list the nodes. Otherwise every machine would look as if it had failed to join.
     guard clusterState.isNew || !clusterState.runningServers.isEmpty else {
       return .deferred(Self.nodeListUnavailable(of: cluster))
     }
@@ -79,8 +78,9 @@ package struct LinodePool: Resource {
       pool, machines: clusterMachines, nodes: clusterState.nodes,
       taken: Set(all.otherNames + others.map(\.name)), digest: template.digest, size: size,
       now: now)
-    // A site that resumes with its own etcd data lists the nodes of deleted machines as ready, until
-    // kube-controller-manager's --node-monitor-grace-period has elapsed.
+    // If a server has just started, assume that nodes without a machine are lost. When a site resumes from its own etcd
+    // data, the nodes of deleted machines stay Ready until kube-controller-manager's --node-monitor-grace-period has
+    // elapsed.
     let starts = clusterState.states.values.compactMap { $0.startTime }
     if let latest = starts.max(), now - latest < Self.staleStatusPeriod {
       state.presumeUnknownNodesLost()
@@ -149,7 +149,7 @@ extension LinodePool {
         error.summary, reason: error.reason, remedy: error.remedy,
         at: pool.userData?.location ?? pool.name.location)
     }
-    // The digest covers the settings, not the generated script, so that upgrading helix-infra replaces no machine.
+    // Hash the settings instead of the generated script, so that upgrading helix-infra does not replace machines.
     let parts = [
       pool.type.value, pool.region.value, pool.image.value, script.unsplitSettings.displayText,
       pool.userData?.value.displayText ?? "", cluster.registries?.content.displayText ?? "",
@@ -183,9 +183,10 @@ extension LinodePool {
       at: spec.token.location)
   }
 
-  /// Returns a warning if existing machines may have been created with several labels in one `node-label` item.
+  /// Returns a warning if a `node-label` item contains a comma and the pool already has machines.
   ///
-  /// A machine's config cannot be read or corrected, and its template digest does not show whether labels were split.
+  /// Those machines may have been created without splitting the item into separate labels. The template digest does not
+  /// show this, and a machine's config cannot be read or corrected.
   private func commaInLabel(_ template: PoolTemplate, _ machines: [LinodeMachine]) -> Diagnostic? {
     let labels = template.script.unsplitSettings["node-label"]?.texts ?? []
     guard labels.contains(where: { $0.contains(",") }),
@@ -215,7 +216,7 @@ extension LinodePool {
 /// The machines of all pools of a cluster, read from Linode with one query.
 struct PoolMachines: Sendable, Hashable {
   var machines: [LinodeMachine]
-  /// The labels of unrelated machines that a new pool machine could conflict with.
+  /// The names of unrelated Linode machines, which new pool machines must not reuse.
   var otherNames: [String]
 
   static func fact(cluster: String, pools: [String]) -> Fact<PoolMachines> {

@@ -3,7 +3,7 @@ import HelixK3sOps
 package import HelixPlan
 package import HelixSpec
 
-/// The part of a reset that concerns Linode pools.
+/// The Linode pool cleanup that runs during a cluster reset.
 package struct LinodePoolCleanup: PoolCleanup {
   package init() {}
 

@@ -48,7 +48,7 @@ package enum LinodePoolRole: BuiltInRole {
     return (firewall, pools, cluster)
   }
 
-  /// Returns the autoscaler's resources; none if every pool has a fixed size.
+  /// Returns the autoscaler's resources, or an empty array if every pool has a fixed size.
   private static func autoscaler(
     _ pools: [LinodePool], _ call: RoleCall, _ inventory: Inventory
   ) throws(Diagnostics) -> [any Resource] {

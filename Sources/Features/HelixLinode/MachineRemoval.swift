@@ -27,7 +27,9 @@ struct MachineRemoval {
         location: location), purpose: "removal", drain: UpgradeSpec.Drain())
   }
 
-  /// Returns the removal as a step of the resource at `address`, which runs on a reachable server.
+  /// Returns the step that removes the machine.
+  ///
+  /// The step belongs to the resource at `address` and runs on `server`, which must be reachable.
   func step(of address: ResourceAddress, on server: HostName, after: [StepID]) -> Step {
     let deletion = NodeDeletion(name: machine.name)
     var instructions: [Instruction] = []
@@ -35,7 +37,7 @@ struct MachineRemoval {
       if node.isReporting { instructions += drain.cordonAndDrain }
       instructions += deletion.deletion(machineID: node.machineID)
     } else {
-      // k3s keeps the password of a machine that requested certificates and never became a node.
+      // Delete the node password. k3s stores it when a machine requests certificates, even if the machine never joins.
       instructions.append(.run(script: deletion.deletePassword))
     }
     return Step(
@@ -45,7 +47,7 @@ struct MachineRemoval {
   }
 }
 
-/// Removes the cluster's machines whose pools are no longer in linode.yaml.
+/// Removes the machines of pools that are no longer in linode.yaml.
 struct FormerPools: Resource {
   let api: ClusterAPI
   /// The pools that linode.yaml still declares.
@@ -84,7 +86,9 @@ struct FormerPools: Resource {
   }
 }
 
-/// Refuses a reset while pools have machines, because nothing would delete them once the cluster is gone.
+/// Refuses a cluster reset while any pool has machines.
+///
+/// After the reset, helix-infra could no longer delete those machines.
 struct PoolEmptinessCheck: Resource {
   let cluster: K3sCluster
 

@@ -3,7 +3,9 @@ import HelixKubernetes
 import HelixModel
 import HelixSpec
 
-/// The cluster-autoscaler of the pools, which calls the `helix-autoscaler` on the loopback address of its server.
+/// The Kubernetes objects that run cluster-autoscaler for the pools.
+///
+/// cluster-autoscaler calls `helix-autoscaler` on the same server, over the loopback interface.
 struct PoolAutoscaler {
   static let name = "cluster-autoscaler"
   static let configMap = "\(name)-externalgrpc"
@@ -16,7 +18,8 @@ struct PoolAutoscaler {
   var all: [ManifestObject] {
     var objects = AutoscalerObjects(name: Self.name, minor: version.minor, location: location)
     objects.configuration = [configuration]
-    // The priority expander grows the cheapest pool that fits, because `helix-autoscaler` saves prices as priorities.
+    // Use the priority expander to grow the cheapest suitable pool. `helix-autoscaler` derives the priorities from the
+    // prices.
     objects.flags = [
       "--cloud-provider=externalgrpc", "--cloud-config=\(Self.configPath)/cloud-config",
       "--address=127.0.0.1:\(objects.port)", "--expander=priority,least-waste",
@@ -28,7 +31,7 @@ struct PoolAutoscaler {
     objects.volumes = [
       ["name": "config", "projected": ["defaultMode": 0o440, "sources": sources]]
     ]
-    // This group owns the files in the volumes, which are not world-readable.
+    // Set `fsGroup` so that the pod can read the mounted files, which are not world-readable.
     let owner: ManifestValue = ["fsGroup": .number(AutoscalerObjects.user)]
     objects.podFields = ControlPlanePods.placement + [("securityContext", owner)]
     objects.containerFields = [
@@ -37,7 +40,9 @@ struct PoolAutoscaler {
     return objects.all
   }
 
-  /// The externalgrpc provider's configuration; the certificate is self-signed, so it is also the CA.
+  /// The ConfigMap that configures the externalgrpc provider.
+  ///
+  /// The certificate is self-signed, so it also serves as the CA certificate.
   private var configuration: ManifestObject {
     let text = """
       address: \(AutoscalerService.address)

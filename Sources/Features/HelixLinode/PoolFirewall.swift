@@ -4,7 +4,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The firewall of all pool machines, which allows inbound traffic from the cluster's hosts and the listed networks.
+/// The Linode firewall shared by all pool machines.
+///
+/// It allows inbound traffic from the cluster's hosts and from the networks listed in linode.yaml.
 struct PoolFirewall: Resource {
   let firewall: LinodeFirewall
   let location: SourceLocation?
@@ -60,7 +62,7 @@ struct PoolFirewall: Resource {
 
 /// A firewall as Linode reports it.
 struct FirewallState: Sendable, Hashable {
-  /// The networks that its rules allow.
+  /// The networks allowed by the firewall's rules.
   var networks: [String]
   var isDisabled: Bool
 
@@ -68,7 +70,9 @@ struct FirewallState: Sendable, Hashable {
     (networks + (isDisabled ? ["disabled"] : [])).joined(separator: " ")
   }
 
-  /// Returns the fact about a firewall; its value is nil if no firewall has that label.
+  /// Returns the fact that reads a firewall by label.
+  ///
+  /// The fact's value is nil if the firewall does not exist.
   static func fact(_ label: String) -> Fact<FirewallState?> {
     Fact<FirewallState?>(
       "linode-firewall:\(label)", command: LinodeQuery.firewall(label).description,

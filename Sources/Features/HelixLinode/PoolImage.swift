@@ -19,8 +19,8 @@ extension LinodePool {
 
   /// Returns the error or warning about the pool's image; nil if there is none.
   ///
-  /// A missing image is an error only if the plan creates machines, so that a pool whose image Linode has retired can
-  /// still shrink.
+  /// A missing image is an error only if the plan creates machines. A pool can therefore still shrink after Linode has
+  /// retired its image.
   func imageProblem(_ support: LinodeImageSupport, _ state: PoolState) -> Diagnostic? {
     let remedy =
       "set image in linode.yaml to an image with cloud-init, such as \(LinodeSpec.Pool.defaultImage)"

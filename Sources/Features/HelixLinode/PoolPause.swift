@@ -2,14 +2,16 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The reason that pools are paused: the inventory's hosts are not those of the primary site.
+/// The reason that pools are paused.
+///
+/// Pools are paused whenever the inventory does not describe the primary site.
 enum PoolPause: Sendable, Hashable {
   case failover(target: String)
   case drill
 
   static let reason = "pool instances can only join the cluster at the primary site"
 
-  /// Returns nil for the inventory of the primary site.
+  /// Returns nil if the inventory describes the primary site.
   init?(_ inventory: Inventory) {
     if let target = inventory.target {
       self = .failover(target: target)
@@ -36,7 +38,9 @@ enum PoolPause: Sendable, Hashable {
   }
 }
 
-/// Replaces all resources of the role while pools are paused, and reports the reason.
+/// A placeholder resource that warns that pools are paused.
+///
+/// The role returns it instead of its usual resources.
 struct PausedPools: Resource {
   let pause: PoolPause
   /// The location of the role in the playbook.

@@ -4,7 +4,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The pools of linode.yaml with their machines, as Linode and the cluster list them.
+/// A report of each pool in linode.yaml and the current status of its machines.
 package struct PoolReport: Sendable {
   package struct Machine: Sendable, Hashable, Encodable {
     package var name: String
@@ -29,7 +29,7 @@ package struct PoolReport: Sendable {
     package var region: String
     package var minimum: Int
     package var maximum: Int
-    /// The hourly price of all its machines, in millionths of a US dollar.
+    /// The total hourly price of the pool's machines, in millionths of a US dollar.
     package var price: Int
     package var machines: [Machine]
   }
@@ -42,7 +42,9 @@ package struct PoolQuery: Sendable {
   private let cluster: K3sCluster
   private let spec: LinodeSpec
 
-  /// Creates the query, or throws all errors in the cluster's declaration.
+  /// Creates the query.
+  ///
+  /// - Throws: All errors in the cluster's configuration.
   package init(
     _ cluster: ClusterSpec, _ spec: LinodeSpec, inventory: Inventory
   ) throws(Diagnostics) {

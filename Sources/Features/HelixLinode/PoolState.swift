@@ -3,9 +3,13 @@ import HelixLinodeAPI
 import HelixModel
 import HelixSpec
 
-/// The machines and nodes of one pool, and which of them to create and delete, computed without side effects.
+/// The current state of one pool, and the machines to create and delete.
+///
+/// Computing the state has no side effects.
 struct PoolState: Sendable {
-  /// The timeout in seconds for a machine to join the cluster, which matches cluster-autoscaler's.
+  /// The number of seconds that a machine may take to join the cluster.
+  ///
+  /// cluster-autoscaler uses the same timeout.
   static let joinTimeout = 900
 
   /// The reason to delete a machine.
@@ -23,7 +27,7 @@ struct PoolState: Sendable {
     var reason: RemovalReason
   }
 
-  /// The machines that count towards the size: nodes, and machines that are still joining.
+  /// The machines that have joined or are still joining, which count towards the pool's size.
   private(set) var members: [LinodeMachine] = []
   private(set) var joining: [LinodeMachine] = []
   /// The names of the machines to create.
@@ -31,7 +35,7 @@ struct PoolState: Sendable {
   private(set) var removals: [Removal] = []
   /// Nodes whose machines are gone.
   private(set) var lostNodes: [String] = []
-  /// Running nodes whose machines Linode does not list.
+  /// The running nodes that have no matching machine at Linode.
   private(set) var unknownNodes: [String] = []
   /// The lost nodes that the cluster has not marked as unreachable yet.
   private(set) var unconfirmedNodes: [String] = []
@@ -62,14 +66,14 @@ struct PoolState: Sendable {
     }
     let known = Set(machines.map(\.providerID))
     for (node, live) in nodes.sorted(by: { $0.key < $1.key }) where live.pool == name {
-      // An inventory host may also have the pool's label.
+      // Check the provider ID, because an inventory host may also have the pool's label.
       guard let id = live.providerID, id.hasPrefix("linode://"), !known.contains(id) else {
         continue
       }
       if live.isReporting { unknownNodes.append(node) } else { lostNodes.append(node) }
     }
     let wanted = min(max(size ?? members.count, pool.minimum), pool.maximum)
-    // Prefer to keep ready machines over joining ones, and then low numbers over high ones.
+    // When shrinking, keep ready machines first. Break ties by keeping the lower-numbered machine.
     let current = members.filter { $0.template == digest }.sorted { left, right in
       let isReady = { nodes[$0]?.isReady == true }
       guard isReady(left.name) == isReady(right.name) else { return isReady(left.name) }
@@ -83,7 +87,9 @@ struct PoolState: Sendable {
       taken: taken.union(machines.map(\.name)).union(nodes.keys))
   }
 
-  /// Counts the unknown nodes as lost, on the condition that the cluster marks them as unreachable first.
+  /// Treats the unknown nodes as lost.
+  ///
+  /// They are also added to `unconfirmedNodes`, so the run first waits until the cluster marks them as unreachable.
   mutating func presumeUnknownNodesLost() {
     lostNodes = (lostNodes + unknownNodes).sorted()
     unconfirmedNodes = unknownNodes

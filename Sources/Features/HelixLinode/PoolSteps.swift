@@ -95,7 +95,8 @@ package struct PoolSteps {
 
   /// The step that waits until the unconfirmed nodes are unreachable; empty if there are none.
   ///
-  /// It fails if the nodes are running, so that a token for the wrong account cannot delete or duplicate them.
+  /// The step fails if the nodes are still running. This prevents an API token for the wrong account from causing
+  /// running nodes to be deleted or duplicated.
   private var confirmation: [Step] {
     let nodes = state.unconfirmedNodes
     guard !nodes.isEmpty else { return [] }
@@ -120,9 +121,10 @@ package struct PoolSteps {
     ]
   }
 
-  /// Deletes stale node passwords with the new machines' names, which would make k3s reject those machines.
+  /// Deletes stale node passwords stored under the new machines' names.
   ///
-  /// A password remains if its machine was deleted while the cluster ran at another site.
+  /// A stale password would make k3s reject the new machine. Passwords are left behind when machines are deleted while
+  /// the cluster runs at another site.
   private var deleteStalePasswords: Instruction {
     let secrets = state.namesToCreate.map { shellQuoted("\($0).node-password.k3s") }
     return .run(
@@ -130,7 +132,9 @@ package struct PoolSteps {
         + "\(secrets.joined(separator: " ")) --ignore-not-found --wait=false")
   }
 
-  /// The step that saves the size; it precedes all changes, which cluster-autoscaler would otherwise revert.
+  /// The step that saves the pool's desired size.
+  ///
+  /// It must run before any machine is created or deleted, or cluster-autoscaler would revert the change.
   private var saveSize: Step {
     let token = Instruction.learn(
       LinodePool.joinToken,
@@ -181,7 +185,9 @@ package struct PoolSteps {
       NodeDeletion(name: name).deletion(machineID: clusterState.nodes[name]?.machineID ?? ""))
   }
 
-  /// The diagnosis of a join timeout, which points to the console because such a machine cannot be logged in to.
+  /// The diagnosis for a machine that does not join in time.
+  ///
+  /// The remedy refers to the Linode console, because logging in to the machine is not possible.
   package static let diagnosis = TimeoutDiagnosis(
     name: "linode-join",
     script: """

@@ -18,9 +18,10 @@ extension JoinScript {
     self.init(cluster: cluster, group: group, mirror: mirror, installs: installs, token: token)
   }
 
-  /// Returns a MIME document with the user's part and the join script; the first line of each part determines its type.
+  /// Returns a multipart MIME document that contains the pool's user data and the join script.
   ///
-  /// cloud-init runs scripts in the order of their names, and names the script of a cloud-config `runcmd`.
+  /// cloud-init detects each part's type from its first line, and runs scripts in name order. The join script's name
+  /// sorts after `runcmd`, the script that cloud-init generates from a cloud-config.
   func userData(of pool: LinodeSpec.Pool) -> TemplateText {
     let parts = [pool.userData?.value, script].compactMap(\.self)
     let boundary = "==helix-infra=="
@@ -46,15 +47,18 @@ extension JoinScript {
   }
 }
 
-/// Blocks pods from Linode's metadata service, which returns a machine's user data to any process on it.
+/// The routing rules that block pods from Linode's metadata service.
 ///
-/// The addresses come from cloud-init's DataSourceAkamai.py. The rules are routing rules because Cilium's host routing
-/// bypasses iptables (docs.cilium.io, "eBPF Host-Routing") and looks up routes in the kernel (bpf/lib/fib.h).
-/// systemd-networkd deletes foreign rules unless their protocol is `kernel` (networkd-routing-policy-rule.c).
+/// The service returns a machine's user data to any process on the machine. Its addresses are taken from cloud-init's
+/// DataSourceAkamai.py.
+///
+/// iptables rules would not work: Cilium's host routing bypasses iptables (docs.cilium.io, "eBPF Host-Routing"), but
+/// still looks up routes in the kernel (bpf/lib/fib.h). The rules use the protocol `kernel`, because systemd-networkd
+/// would otherwise delete them (networkd-routing-policy-rule.c).
 enum MetadataRules {
   private static let script = "/usr/local/sbin/helix-infra-metadata"
 
-  /// A script, and the drop-in that runs it whenever the agent starts.
+  /// The script that adds the rules, and a systemd drop-in that runs it before the agent starts.
   static let files = [
     FileWrite(path: script, content: TemplateText(text), mode: "0755"),
     FileWrite(

@@ -9,33 +9,37 @@ struct AppliedObjects: Sendable, Hashable {
   static let namespace = "kube-system"
   static let name = "helix-infra-manifests"
 
-  /// The state of a recorded object that is no longer in the files.
+  /// The state of a recorded object that was removed from the manifests.
   enum Ownership: String, Sendable {
     case ours
-    /// Only other field managers own its fields now.
+    /// The object's fields are now owned only by other field managers.
     case others
     case gone
-    /// `secrets.bootstrap` declares it now.
+    /// The object is now declared in `secrets.bootstrap`.
     case bootstrap
   }
 
   /// The identity of each object, by key.
   var entries: [String: String]
-  /// The ownership of the objects that are no longer in the files, by key.
+  /// The ownership of each object that was removed from the manifests, by key.
   var stale: [String: Ownership]
   /// The side effects of deleting each stale object, by key.
   var losses: [String: PruningLosses] = [:]
 
-  /// Returns the object's ConfigMap key, which does not depend on its API version.
+  /// Returns the object's key in the ConfigMap.
+  ///
+  /// The key does not depend on the object's API version.
   static func key(of object: ManifestObject) -> String {
     let kind = object.kind.lowercased() + (object.group.isEmpty ? "" : ".\(object.group)")
     let words = [kind, object.namespace ?? "", object.name].map(escaped)
     let key = words.joined(separator: "__")
-    // The API rejects longer keys. The digest keeps truncated keys distinct.
+    // Truncate keys that exceed the API's length limit, and append a digest to keep them unique.
     return key.utf8.count <= 253 ? key : "\(key.prefix(230)).\(shortDigest(key))"
   }
 
-  /// Escapes invalid characters with an underscore, which no name that Kubernetes validates contains.
+  /// Escapes each invalid byte as an underscore followed by two hex digits.
+  ///
+  /// The underscore is a safe escape character, because names validated by Kubernetes never contain it.
   private static func escaped(_ text: String) -> String {
     text.utf8.map { byte in
       let letter = Character(Unicode.Scalar(byte))
@@ -46,7 +50,9 @@ struct AppliedObjects: Sendable, Hashable {
     }.joined()
   }
 
-  /// Returns the recorded value for an object, which contains neither commas nor quotes.
+  /// Returns the value to record for an object.
+  ///
+  /// The value contains no commas or quotes.
   static func value(of object: ManifestObject) -> String {
     [object.apiVersion, object.kind, object.namespace ?? "-", object.name].joined(separator: " ")
   }
@@ -63,7 +69,9 @@ struct AppliedObjects: Sendable, Hashable {
 }
 
 extension AppliedObjects {
-  /// Returns the fact that reads the record, and the ownership of each object that is not in `wanted`.
+  /// Returns the fact that reads the record.
+  ///
+  /// The fact also reads the ownership of each recorded object whose key is not in `wanted`.
   static func fact(wanted: [String]) -> Fact<AppliedObjects> {
     Fact<AppliedObjects>(
       "applied-objects", command: command(wanted), parse: parse, summary: { $0.summary })
@@ -110,7 +118,9 @@ extension AppliedObjects {
   }
 }
 
-/// The ConfigMap that records each object before it is created, so that an interrupted run leaves none untracked.
+/// The ConfigMap that tracks applied objects.
+///
+/// Each object is recorded before it is created, so an interrupted run cannot leave untracked objects.
 struct AppliedObjectsConfigMap: Resource {
   static let kind = "manifests"
   static let address = ResourceAddress(.cluster, kind: kind)
@@ -118,7 +128,9 @@ struct AppliedObjectsConfigMap: Resource {
   let objects: [ManifestObject]
   let prune: Bool
   let location: SourceLocation?
-  /// The Secrets of `secrets.bootstrap`, which have the same field manager and must not be pruned.
+  /// The Secrets declared in `secrets.bootstrap`.
+  ///
+  /// They must not be pruned, although they have the same field manager as the manifests.
   var bootstrap: [SecretManifest] = []
 
   var address: ResourceAddress { Self.address }
@@ -152,7 +164,9 @@ struct AppliedObjectsConfigMap: Resource {
     return (try readRecord(&facts, on: host), host)
   }
 
-  /// Reads the record; objects that were handed over to other managers stay in it and are never pruned.
+  /// Reads the record of applied objects.
+  ///
+  /// Objects handed over to other managers stay in the record and are never pruned.
   private func readRecord(
     _ facts: inout FactReader, on host: HostName
   ) throws(Diagnostic) -> AppliedObjects {
@@ -177,8 +191,8 @@ struct AppliedObjectsConfigMap: Resource {
     case .available(let host):
       let applied = try readRecord(&facts, on: host)
       var change = change(from: applied, on: host)
-      // Clear the completion of a Job that was removed from the files or whose namespace is gone, so that it runs
-      // again when it is recreated. This must happen before the namespace is created.
+      // If a Job was removed from the manifests or its namespace is gone, clear its completion record. The Job then
+      // runs again when it is recreated. The record must be cleared before the namespace is created.
       let jobs = expiringJobs
       let keys = Set(objects.map(AppliedObjects.key))
       for completion in try facts.read(PhaseRecord.fact, on: host).completedJobs.sorted() {

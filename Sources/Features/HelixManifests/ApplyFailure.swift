@@ -27,7 +27,9 @@ struct ApplyFailure {
     return .refused(genericRejection)
   }
 
-  /// The messages of v1.29 and v1.34 for immutable fields, for which the API has no reason code.
+  /// The error messages that Kubernetes v1.29 and v1.34 return for a change to an immutable field.
+  ///
+  /// The API has no reason code for this error.
   private static let immutableMessages = [
     "immutable", "cannot change roleRef",
     "pod updates may not change fields", "may not change once set",
@@ -52,7 +54,7 @@ struct ApplyFailure {
   private var details: String {
     let lines = message.split(separator: "\n").map(String.init)
     let end = lines.firstIndex { $0.hasPrefix("Please review the fields above") } ?? lines.endIndex
-    // For Pods and volume claims the API appends a diff of its internal structures.
+    // Drop the diff of internal structures that the API appends for Pods and volume claims.
     let errorLines = lines[..<end].filter { !$0.hasPrefix("Warning:") }.prefix { line in
       !line.hasPrefix("@@ ") && !(line.first?.isWhitespace == true && line.hasSuffix("Spec{"))
     }
@@ -61,7 +63,7 @@ struct ApplyFailure {
       : errorLines.map { Self.withoutLongValues($0[...]) }.joined(separator: "; ")
   }
 
-  /// Shortens the structures that the API prints after "Invalid value", as Go syntax or as JSON.
+  /// Replaces long Go or JSON structures after "Invalid value" with an ellipsis.
   private static func withoutLongValues(_ line: Substring) -> String {
     guard let mark = line.firstRange(of: "Invalid value: ") else { return String(line) }
     let rest = line[mark.upperBound...]
@@ -164,7 +166,9 @@ extension ApplyFailure {
     }
   }
 
-  /// The built-in API groups under `k8s.io`; other groups, such as that of VolumeSnapshots, are custom resources.
+  /// The built-in API groups under `k8s.io`.
+  ///
+  /// Other `k8s.io` groups belong to custom resources, such as VolumeSnapshots.
   private static let builtInGroups = [
     "admissionregistration", "apiregistration", "certificates", "coordination", "discovery",
     "flowcontrol.apiserver", "networking", "node", "rbac.authorization", "resource", "scheduling",

@@ -1,10 +1,14 @@
 import HelixModel
 import HelixSpec
 
-/// The stage in which an object is applied, so that its prerequisites exist.
+/// The stage in which an object is applied.
+///
+/// The stages are ordered so that an object's prerequisites are applied first.
 enum ApplyPhase: Comparable {
   case namespaces, definitions, configuration, secrets, workloads
-  /// Webhooks and API services, which intercept requests for other objects, so their backends must run first.
+  /// Webhooks and API services.
+  ///
+  /// They intercept requests for other objects, so they are applied after the workloads that serve them.
   case interceptors
 
   private static let configurationKinds: Set<String> = [
@@ -44,7 +48,7 @@ struct ApplyOrder {
   let objects: [ManifestObject]
   private var namespaces: [String: ResourceAddress] = [:]
   private var definitions: [String: ManifestObject] = [:]
-  /// Configuration objects by namespace; cluster-scoped objects have the empty key.
+  /// The configuration objects by namespace, with cluster-scoped objects under the empty string.
   private var configuration: [String: [ResourceAddress]] = [:]
   private var secrets: [String: [ResourceAddress]] = [:]
   private var chartConfigs: [String: ResourceAddress] = [:]
@@ -72,7 +76,7 @@ struct ApplyOrder {
     }
   }
 
-  /// Returns the CRD of an object's kind, if the same files contain it.
+  /// Returns the CRD that defines an object's kind, or nil if that CRD is not in the manifests.
   func definition(of object: ManifestObject) -> ManifestObject? {
     definitions["\(object.group)/\(object.kind)"]
   }
@@ -86,8 +90,8 @@ struct ApplyOrder {
     switch ApplyPhase(of: object) {
     case .namespaces, .definitions, .configuration: break
     case .secrets:
-      // Kubernetes deletes the token of a missing ServiceAccount (kubernetes/kubernetes
-      // pkg/controller/serviceaccount/tokens_controller.go, `syncSecret`).
+      // Apply a token Secret after the ServiceAccounts. Kubernetes deletes the token if its ServiceAccount is missing
+      // (kubernetes/kubernetes pkg/controller/serviceaccount/tokens_controller.go, `syncSecret`).
       if object.secret?.type == "kubernetes.io/service-account-token" {
         waits += configuration[object.namespace ?? ""] ?? []
       }

@@ -3,22 +3,23 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// Follows the Job with which k3s's helm-controller installs a HelmChart, and the workloads of the release.
+/// Waits for a HelmChart's install Job and for the workloads of its release.
 ///
-/// The controller runs helm in the Job `helm-install-NAME`. When the chart's content changes, it deletes
-/// that Job and creates a new one. Nothing names the generation of the chart that a Job belongs to: the
-/// chart's status has no `observedGeneration`, and the Job's `configHash` covers different inputs in each
-/// version of the controller. So a Job counts only if it is not older than the change.
+/// k3s's helm-controller runs helm in the Job `helm-install-NAME`, and recreates the Job when the chart's content
+/// changes. The wait ignores a Job that is older than the change. It has to compare times, because the chart's status
+/// has no `observedGeneration`, and the inputs of the Job's `configHash` differ between controller versions.
 /// Source: k3s-io/helm-controller pkg/controllers/chart/chart.go; `jobPatcher` and `hashObjects` in v0.15.4,
 /// `reconcileJob` and `hashObjects` in v0.17.7.
 package enum ChartRollout {
-  /// The fields that decide what helm installs; each is part of the Job's pod template or of its hash.
+  /// The spec fields that determine what helm installs.
+  ///
+  /// Each field is part of the Job's pod template or of the Job's hash.
   private static let content = [
     "chart", "chartContent", "repo", "version", "targetNamespace", "set", "values", "valuesContent",
     "valuesSecrets",
   ]
 
-  /// Whether the object is a HelmChart whose Job the controller replaces after this change.
+  /// Returns whether this change to a HelmChart makes helm-controller replace the install Job.
   static func replacesJob(of manifest: ManifestObject, from live: Mapping, to after: Mapping)
     -> Bool
   {
@@ -26,22 +27,26 @@ package enum ChartRollout {
     return content.contains { value(of: $0, in: live) != value(of: $0, in: after) }
   }
 
-  /// Returns a field as JSON; nil if it is empty, which the controller treats as absent.
+  /// Returns a spec field as JSON, or nil if the field is empty.
+  ///
+  /// helm-controller treats empty fields as absent.
   private static func value(of field: String, in chart: Mapping) -> String? {
     guard let node = chart["spec"]?.mapping?[field] else { return nil }
     let json = JSONText.write(node)
     return ["null", #""""#, "{}", "[]"].contains(json) ? nil : json
   }
 
-  /// Returns the rollout of a chart's Job and of its workloads, because helm runs without `--wait`.
+  /// Returns a rollout that waits for both the chart's Job and the chart's workloads.
   ///
-  /// Restarts of the Job's pod are not a failure. The controller allows 1,000 of them by default, so that a chart can
+  /// The Job alone is not enough, because helm runs without `--wait`.
+  ///
+  /// Restarts of the Job's pod are not a failure. The controller allows 1,000 restarts by default, so that a chart can
   /// wait for DNS or for the CRDs of another chart.
   static func rollout(of manifest: ManifestObject, replacesJob: Bool) -> ObjectRollout {
     var job = manifest
     (job.apiVersion, job.kind, job.name) = ("batch/v1", "Job", "helm-install-\(manifest.name)")
     let namespace = manifest.namespace ?? "default"
-    // A ready check has only the chart's name, so its workloads can be in any namespace.
+    // A ready check has no spec, so `target` is nil and the workloads are looked up in all namespaces.
     let target = manifest.body["spec"]?.mapping.map { $0["targetNamespace"]?.text ?? namespace }
     return ObjectRollout(
       check: .chart, subject: job,
@@ -52,7 +57,9 @@ package enum ChartRollout {
 // MARK: - Diagnosis
 
 extension ChartRollout {
-  /// Finds why a chart is not ready; its subject is the arguments of `helix_chart`.
+  /// Diagnoses why a chart is not ready.
+  ///
+  /// The script takes the same arguments as `helix_chart`.
   package static let diagnosis = TimeoutDiagnosis(
     name: "chart", script: script, knownErrors: knownErrors + PodDiagnosis.knownErrors)
 

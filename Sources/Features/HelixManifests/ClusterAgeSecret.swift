@@ -3,15 +3,18 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The Secret with Flux's age identities, which are written only if they pass the decryption check.
+/// The Secret that contains Flux's age identities.
 ///
-/// If `secrets.identity` is set, the Secret contains the identities of that file. Otherwise each operator may have
-/// different identities, and `Policy` determines whether they replace the installed ones.
+/// Identities are written only if they pass the decryption check. If `secrets.identity` is set, they come from that
+/// file. Otherwise they come from the current operator, and `Policy` determines whether they replace the installed
+/// identities.
 struct ClusterAgeSecret: Resource {
   enum Policy {
-    /// Removes no identity, and adds the operator's only if the Secret decrypts no file.
+    /// Keeps all installed identities.
+    ///
+    /// The operator's identities are added only if the installed identities cannot decrypt any file.
     case keep
-    /// Replaces the identities with the operator's.
+    /// Replaces the installed identities with the operator's identities.
     case replace
   }
 
@@ -34,7 +37,8 @@ struct ClusterAgeSecret: Resource {
     let availability = try secret.api.availability(&facts)
     var live: LiveSecret?
     if case .available(let host) = availability { live = try facts.read(secret.fact, on: host) }
-    // Not read as a fact, so that a saved plan that keeps the Secret does not depend on the operator.
+    // Read the identities directly instead of as a fact. If a saved plan keeps the Secret unchanged, it then stays
+    // valid for other operators.
     guard let check = facts.observation.identities, let personal = check.personal else {
       let own = try facts.identityCheck().fingerprints
       return try write(secret, losing: live?.identities.subtracting(own).count ?? 0, &facts)
@@ -48,7 +52,7 @@ struct ClusterAgeSecret: Resource {
         return .unchanged(reason: "only secrets bootstrap changes its keys", warning: warning)
       }
       if live?.identitiesByEntry[Self.entry] != nil { writer.existing = .append }
-      // A stopped cluster may have a Secret that the plan cannot see.
+      // Keep any existing Secret, because the plan cannot read it while the cluster is stopped.
       if case .starting = availability { writer.existing = .keep }
     }
     let removed = writer.existing == .replace ? keys.replaced : []
@@ -63,7 +67,9 @@ struct ClusterAgeSecret: Resource {
     }
   }
 
-  /// Compares with this machine's identities, and refuses those that would leave Flux unable to decrypt a file.
+  /// Compares the Secret with this machine's identities.
+  ///
+  /// The change is refused if it would leave Flux unable to decrypt a file.
   private func write(
     _ secret: ClusterSecret, losing lost: Int, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {

@@ -3,7 +3,7 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// A namespace of the cluster; created when it is missing, and never deleted.
+/// A namespace that helix-infra creates if it is missing, but never deletes.
 struct ClusterNamespace: Resource {
   static let kind = "namespace"
   let api: ClusterAPI
@@ -17,7 +17,7 @@ struct ClusterNamespace: Resource {
     ResourceAddress(.cluster, kind: kind, name: name)
   }
 
-  /// The namespace's phase; nil if it does not exist.
+  /// The fact that reads the namespace's phase, which is nil if the namespace does not exist.
   private var phase: Fact<String?> {
     Fact<String?>(
       "namespace:\(name)",

@@ -6,17 +6,17 @@ package import HelixSpec
 
 /// A Kubernetes object, managed by server-side apply of its manifest.
 ///
-/// The plan compares the live object with the result of a server-side dry run. Defaults and fields of other managers
-/// are therefore not differences, and a field that was deleted from the manifest appears as removed.
+/// The plan compares the live object with the result of a server-side dry run. Default values and other managers'
+/// fields therefore do not appear as changes. A field deleted from the manifest appears as removed.
 package struct ClusterObject: Resource {
   static let kind = "object"
   let api: ClusterAPI
   let manifest: ManifestObject
   let after: [ResourceAddress]
-  /// The CRD of the object's kind, if the project's files contain it.
+  /// The CRD that defines the object's kind, or nil if that CRD is not in the project's manifests.
   let definition: ManifestObject?
   let options: ManifestOptions
-  /// The name of the component that the object belongs to, if that consists of several objects.
+  /// The name of the multi-object component that this object belongs to, if any.
   let bundle: String?
   /// The object's phase in the project's manifests; nil for objects that helix-infra generates.
   let phase: ManifestPhase?
@@ -38,7 +38,8 @@ package struct ClusterObject: Resource {
     self.after = after
     self.definition = definition
     var parsed = ManifestOptions(of: manifest.body)
-    // Only affects the dry run, where a conflict would cost more calls for every object in its batch.
+    // Force conflicts in the dry run, because a conflict would cause extra kubectl calls for the whole batch. The real
+    // apply is unaffected, because it skips existing create-only objects.
     if isCreateOnly { parsed.forcesConflicts = true }
     options = parsed
     json = JSONText.write(.mapping(Self.applied(manifest)))
@@ -53,7 +54,7 @@ package struct ClusterObject: Resource {
 
   /// Returns an address such as `cluster/object:deployment.apps/NAMESPACE/NAME` or `cluster/object:namespace/NAME`.
   package static func address(of manifest: ManifestObject) -> ResourceAddress {
-    // A Secret keeps its address when it moves from or to `secrets.bootstrap`.
+    // Use the same address as `ClusterSecret`, so that a Secret can move into or out of `secrets.bootstrap`.
     if manifest.isSecret, let namespace = manifest.namespace {
       return ResourceAddress(
         .cluster, kind: ClusterSecret.kind, name: "\(namespace)/\(manifest.name)")
@@ -66,12 +67,13 @@ package struct ClusterObject: Resource {
 
   /// Returns the manifest to apply, with an explicit namespace.
   ///
-  /// An object without fields gets an annotation, because a manager must own a field to manage an object.
+  /// If the object has no fields, an annotation is added. A field manager must own at least one field to manage an
+  /// object.
   static func applied(_ manifest: ManifestObject) -> Mapping {
     var body = ManifestOptions.stripped(manifest.body)
       .replacing(["metadata", "annotations", LiveSecret.lastApplied], with: nil)
     if HelmChartSpec.isHelmChart(manifest) { body = HelmChartSpec.normalized(body) }
-    // The aggregation controller owns the rules, and an empty list would conflict with them.
+    // Omit an empty `rules` list, which would conflict with the rules set by the aggregation controller.
     if manifest.kind == "ClusterRole", body["aggregationRule"]?.mapping != nil,
       body["rules"]?.list?.isEmpty ?? true
     {
@@ -145,7 +147,7 @@ package struct ClusterObject: Resource {
       guard case .refused = refusal.outcome, refusal.conflicts.isEmpty,
         try changesDefinition(&facts, on: host)
       else { return refusal.outcome }
-      // The dry run was validated against the old CRD.
+      // Do not refuse the object, because the dry run used the old CRD and this run updates the CRD.
       return live == nil
         ? .change(creation(.nothing, and: "its CRD is updated first", on: host))
         : .deferred(refusal.pendingDefinition)
@@ -167,7 +169,7 @@ package struct ClusterObject: Resource {
         change(
           .update, [field], reason: "the Job must not run again after its TTL expires", on: host))
     case .present(let live, let after, let failure?):
-      // A failed Job does not get its TTL.
+      // Exclude the TTL from the comparison, because it is never applied to a failed Job.
       return comparison(live, after.replacing(ExpiringJob.ttlPath, with: nil), failure, on: host)
     case .absent, .same, .present, .refused: return nil
     }
@@ -182,7 +184,9 @@ package struct ClusterObject: Resource {
     }
   }
 
-  /// Returns whether the object was handed over to other managers, or was installed by them before its `once` phase.
+  /// Returns whether the object was handed over to another manager.
+  ///
+  /// An object in a `once` phase also counts as handed over if another manager has already installed it.
   func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool {
     guard let phase else { return false }
     let record = try facts.read(PhaseRecord.fact, on: host)
@@ -207,7 +211,9 @@ package struct ClusterObject: Resource {
     ).isEmpty
   }
 
-  /// Compares an object that matches its manifest; a rollout that an earlier apply left unfinished is awaited again.
+  /// Plans an object that already matches its manifest.
+  ///
+  /// If an earlier apply left the rollout unfinished, the plan waits for the rollout again.
   private func matchingManifest(_ unfinished: String?, on host: HostName) -> ComparisonOutcome {
     guard let unfinished, let rollout else {
       return .unchanged(reason: "object matches the manifest")
@@ -219,7 +225,8 @@ package struct ClusterObject: Resource {
       .update, [FieldChange("rollout", before: unfinished, after: rollout.check.awaitedState)],
       reason: "object matches the manifest but its rollout has not finished", waitsAgain: true,
       on: host)
-    // Detach the wait, because the rollout may depend on later objects. Pruning still waits for it.
+    // Let later objects proceed without this wait, because the rollout may depend on them. Pruning still waits for the
+    // rollout.
     change.isDetached = true
     return .change(change)
   }
@@ -234,7 +241,8 @@ package struct ClusterObject: Resource {
         ObjectDifference.withoutServerFields(of: live),
         ObjectDifference.withoutServerFields(of: strategy?.patched(after) ?? after)), of: manifest,
       live: live)
-    // Some objects have no fields that can be owned, and another apply would not change that.
+    // Also treat the object as managed if an apply would not make helix-infra a field manager. Some objects have no
+    // fields that can be owned.
     let isOurs = LiveObject.isManaged(live) || !LiveObject.isManaged(after)
     if let obstacle = ObjectAdoption.blockedRemoval(in: manifest, live: live, after: after) {
       return .deferred(obstacle)
@@ -279,7 +287,7 @@ package struct ClusterObject: Resource {
 extension ClusterObject {
   var title: String { manifest.title }
 
-  /// The rollout to wait for after an apply; nil if the kind reports none, or if waiting is disabled.
+  /// The rollout to wait for after an apply, or nil if the kind has no rollout or waiting is disabled.
   var rollout: ObjectRollout? {
     options.waits ? ObjectRollout(of: manifest) : nil
   }
@@ -291,10 +299,12 @@ extension ClusterObject {
       ?? rollout.instructions(title, within: timeout)
   }
 
-  /// The object as a Job with a TTL; always nil for generated objects, which have no phase record.
+  /// The object as an `ExpiringJob`, if it is a Job with a TTL.
+  ///
+  /// This is always nil for generated objects, because they have no phase record.
   private var expiringJob: ExpiringJob? { phase == nil ? nil : ExpiringJob(manifest) }
 
-  /// The readiness timeout in seconds: the object's own, or else that of its phase.
+  /// The readiness timeout in seconds, which defaults to the timeout of the object's phase.
   private var timeout: Int {
     guard let phase, phase.name != nil, options.timeout == ManifestOptions.standardTimeout else {
       return options.timeout
@@ -307,7 +317,7 @@ extension ClusterObject {
   ) -> ResourceChange {
     var fields = ObjectDifference.between(
       nil, ObjectDifference.withoutIdentity(in: Self.applied(manifest)))
-    // List the images separately, because a short plan truncates the manifest before its containers.
+    // List the images separately, because the short plan output cuts off the manifest before the containers.
     if phase != nil { fields += manifest.images.map { FieldChange("image", after: $0) } }
     let reason =
       switch missing {
@@ -329,14 +339,14 @@ extension ClusterObject {
     replacesJob: Bool = false, live: Mapping? = nil, strategy: StrategySwitch? = nil,
     on host: HostName
   ) -> ResourceChange {
-    // A plan that was made without a running server could not read which objects were handed over.
+    // If no server was running during the plan, check at apply time whether the object was handed over.
     let checksRecord = phase != nil && isUnknown
     var instructions: [Instruction] = []
     if waitsForKind { instructions.append(.wait(untilKindIsKnown)) }
     if let name = phase?.name, self.rollout != nil, !waitsAgain {
       instructions.append(PhaseRecord.reopen(name))
     }
-    // An object that matches its manifest is only waited for.
+    // If the object already matches its manifest, skip the apply and only wait.
     let differs = action == .create || live != nil
     let first = expiringJob.map { JSONText.write(.mapping($0.withoutTTL)) } ?? json
     if differs {
@@ -365,10 +375,12 @@ extension ClusterObject {
       steps: [step("apply", "apply \(title)\(until)", on: host, instructions)])
   }
 
-  /// The action that apply-object.sh takes before the apply, so that it changes no more than the plan shows.
+  /// The action that apply-object.sh takes before the apply.
+  ///
+  /// The action ensures that the apply makes only the changes shown in the plan.
   private enum Preparation: String {
     case nothing, skipIfExists
-    /// Removes the annotation of client-side apply.
+    /// Removes the last-applied-configuration annotation left by a client-side apply.
     case removeAnnotation, removeAnnotationIfExists
   }
 
@@ -394,7 +406,9 @@ extension ClusterObject {
     return .feed(StdinScript("apply \(title)", script: script, input: TemplateText(json + "\n")))
   }
 
-  /// Waits until the API serves the kind, whose CRD may come from an earlier manifest or from a chart.
+  /// Waits until the API serves the object's kind.
+  ///
+  /// The kind's CRD may come from an earlier manifest or from a chart.
   private var untilKindIsKnown: Wait {
     Wait(
       "the API serves kind \(manifest.kind) in \(manifest.apiVersion)",

@@ -6,15 +6,20 @@ import HelixSpec
 
 /// A Secret of the cluster, managed by server-side apply.
 ///
-/// Client-side apply would leave a copy of the values in an annotation; one that is found is removed.
+/// Client-side apply is avoided because it copies the values into an annotation. If the Secret already has that
+/// annotation, the annotation is removed.
 struct ClusterSecret: Resource {
   static let kind = "secret"
   let api: ClusterAPI
   var manifest: SecretManifest
-  /// Whether the Secret holds the age identities, which a plan shows by their public keys.
+  /// Whether the Secret holds age identities.
+  ///
+  /// The plan displays identities as their public keys.
   let holdsIdentities: Bool
   var existing = ExistingSecretPolicy.replace
-  /// The jsonpath of the phase record's entry that makes the step skip the Secret, or empty.
+  /// The jsonpath of the Secret's handover entry in the phase record.
+  ///
+  /// If that entry exists, the apply step skips the Secret. An empty path disables the check.
   var handedOverPath: String = ""
 
   /// The action to take if the Secret already exists.
@@ -51,7 +56,7 @@ struct ClusterSecret: Resource {
     -> ResourceChange
   {
     let fields = try manifest.data.map { (entry) throws(Diagnostic) in
-      // Reports a missing secret during the plan instead of the apply.
+      // Compute the fingerprint now, so that a missing secret is reported during the plan instead of the apply.
       _ = try facts.fingerprints.fingerprint(of: entry.value)
       return FieldChange(entry.key, after: try displayValue(entry, &facts))
     }
@@ -61,14 +66,16 @@ struct ClusterSecret: Resource {
       on: host)
   }
 
-  /// Compares with an existing Secret; `adoption` is a change of its field managers.
+  /// Compares the manifest with an existing Secret.
+  ///
+  /// `adoption` is an optional change of field managers to include in the result.
   func comparison(
     with live: LiveSecret, adoption: FieldChange? = nil, on host: HostName,
     _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome {
     guard live.type == manifest.type else { return .refused(typeMismatch(live, on: host)) }
     var fields = try dataChanges(from: live, &facts)
-    // The metadata of an immutable Secret can change.
+    // Refuse only data changes, because the metadata of an immutable Secret can still be updated.
     guard fields.isEmpty || !live.isImmutable else { return .refused(immutable(on: host)) }
     fields += try metadataChanges(from: live, &facts)
     let reason =
@@ -77,12 +84,12 @@ struct ClusterSecret: Resource {
     if let adoption { fields.append(adoption) }
     guard !fields.isEmpty else { return .unchanged(reason: "already up to date") }
     var writer = self
-    // The API rejects an apply that removes the field.
+    // Keep `immutable` set, because the API rejects an apply that removes it.
     if live.isImmutable { writer.manifest.isImmutable = true }
     return .change(writer.change(.update, fields, reason: reason, on: host))
   }
 
-  /// Returns the changes of values, each named after its key.
+  /// Returns a field change for each data key that is added, changed or removed.
   func dataChanges(
     from live: LiveSecret, _ facts: inout FactReader
   ) throws(Diagnostic) -> [FieldChange] {
@@ -130,7 +137,9 @@ struct ClusterSecret: Resource {
     return fields
   }
 
-  /// Returns the display text of a value; for identities, their public keys and the number of files they decrypt.
+  /// Returns the text that the plan shows for a value.
+  ///
+  /// For age identities, the text includes the public keys and the number of files that they can decrypt.
   private func displayValue(
     _ entry: SecretManifest.Entry, _ facts: inout FactReader
   ) throws(Diagnostic) -> String {
@@ -189,7 +198,7 @@ extension ClusterSecret {
 }
 
 extension SecretManifest {
-  /// The manifest as JSON, with only the data on the second line.
+  /// The manifest as JSON, with the `data` map alone on the second line.
   fileprivate var json: TemplateText {
     var meta = "\"name\":\(quoted(name)),\"namespace\":\(quoted(namespace))"
     if !labels.isEmpty { meta += ",\"labels\":\(fields(labels))" }

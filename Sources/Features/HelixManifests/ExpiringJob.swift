@@ -5,13 +5,15 @@ import HelixSpec
 
 /// A Job with `ttlSecondsAfterFinished`, which must not run again after Kubernetes has deleted it.
 ///
-/// The TTL also deletes a failed Job, possibly before any wait has seen the result. So the Job is applied without
-/// its TTL, and gets it once its completion is recorded in the `PhaseRecord`.
+/// The TTL would also delete a failed Job, possibly before helix-infra has seen the failure. The Job is therefore first
+/// applied without its TTL. The TTL is added after the Job's completion is recorded in the `PhaseRecord`.
 struct ExpiringJob {
   static let ttlPath = ["spec", "ttlSecondsAfterFinished"]
   private let manifest: ManifestObject
 
-  /// Returns nil for any other object, and for a suspended Job, which does not run.
+  /// Returns nil unless the object is a Job with a TTL.
+  ///
+  /// Also returns nil for a suspended Job, because it does not run.
   init?(_ manifest: ManifestObject) {
     guard manifest.group == "batch", manifest.kind == "Job",
       manifest.body["spec"]?.mapping?["suspend"]?.value != .bool(true),
@@ -20,16 +22,18 @@ struct ExpiringJob {
     self.manifest = manifest
   }
 
-  /// The recorded value: the object's key and a digest of the pod template, so that a changed template runs again.
+  /// The completion record, which consists of the Job's key and a digest of its pod template.
+  ///
+  /// The digest makes the Job run again when its template changes.
   var completion: String {
     let template = manifest.body["spec"]?.mapping?["template"].map(Self.canonical) ?? ""
     return "\(AppliedObjects.key(of: manifest)) \(shortDigest(template))"
   }
 
-  /// The object's key in a recorded value.
+  /// Returns the Job's key from a completion record.
   static func key(in completion: String) -> String { String(completion.prefix { $0 != " " }) }
 
-  /// Removes a recorded value, so that the Job runs again.
+  /// Removes a completion record, so that the Job runs again.
   static func clearCompletion(_ completion: String) -> Instruction {
     PhaseRecord.write(
       PhaseRecord.patch([(entry(completion), nil)]), titled: "remove the completion record of a Job"
@@ -38,10 +42,10 @@ struct ExpiringJob {
 
   var withoutTTL: Mapping { ClusterObject.applied(manifest).replacing(Self.ttlPath, with: nil) }
 
-  /// The merge patch for the `PhaseRecord` that records the completion.
+  /// The merge patch that adds the Job's completion to the `PhaseRecord`.
   var completionPatch: String { PhaseRecord.patch([(Self.entry(completion), completion)]) }
 
-  /// Fails unless the completion is recorded.
+  /// An instruction that fails unless the Job is recorded as complete.
   ///
   /// It checks the record because the Job itself may have been deleted.
   var requireCompletion: Instruction {
@@ -57,7 +61,9 @@ struct ExpiringJob {
       """)
   }
 
-  /// Makes an instruction do nothing if the Job has expired by the time it runs, which the plan may not have detected.
+  /// Wraps an instruction so that it is skipped if the Job has already expired.
+  ///
+  /// The check runs at apply time, because the plan may not have detected the expiry.
   func skippedIfExpired(_ instruction: Instruction) -> Instruction {
     let check =
       renderScript(
@@ -66,7 +72,7 @@ struct ExpiringJob {
         using: [.kubectl, manifest.library, .phaseRecord]) + "\n"
     switch instruction {
     case .run(let script):
-      // The title must remain the first line.
+      // Insert the check after the title comment, which must remain the first line.
       let title = script.hasPrefix("# ") ? "\(script.prefix { $0 != "\n" })\n" : ""
       return .run(script: title + check + String(script.dropFirst(title.count)))
     case .feed(var feed):

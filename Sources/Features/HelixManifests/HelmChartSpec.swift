@@ -2,12 +2,11 @@ import HelixKubernetes
 import HelixModel
 import HelixSpec
 
-/// The spec of a HelmChart in the form that k3s's helm-controller writes back.
+/// Normalizes a HelmChart's spec to match the form stored by k3s's helm-controller.
 ///
-/// The controller claims a new chart by updating the whole object from its Go type, which drops empty
-/// fields and prints `timeout` in Go's form. It would own a `timeout` that it had changed, and every later
-/// apply would conflict (k3s-io/helm-controller: `shouldManage` in pkg/controllers/chart/chart.go, and
-/// pkg/apis/helm.cattle.io/v1/types.go).
+/// The controller rewrites each new chart from its Go type, which drops empty fields and reformats `timeout` as a Go
+/// duration. If this changed `timeout`, the controller would own the field and every later apply would conflict
+/// (k3s-io/helm-controller: `shouldManage` in pkg/controllers/chart/chart.go, and pkg/apis/helm.cattle.io/v1/types.go).
 enum HelmChartSpec {
   static func isHelmChart(_ manifest: ManifestObject) -> Bool {
     manifest.group == "helm.cattle.io" && manifest.kind == "HelmChart"

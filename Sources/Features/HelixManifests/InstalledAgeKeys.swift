@@ -4,7 +4,8 @@ import HelixSpec
 
 /// The age identities in a cluster's Secret, compared with the project's recipients and the operator's identities.
 ///
-/// Private keys never leave the host. A public key comes from the same identity on this machine, or from a comment.
+/// Private keys never leave the host. Each public key is taken from a matching identity on this machine, or else from
+/// the identity's comment in the Secret.
 struct InstalledAgeKeys {
   struct Key: Equatable {
     let entry: String
@@ -14,7 +15,7 @@ struct InstalledAgeKeys {
   }
 
   private let keys: [Key]
-  /// The entries that a write replaces or removes.
+  /// The Secret entries that helix-infra replaces or removes when it writes the Secret.
   private let managedEntries: Set<String>
   private let secret: ClusterSecret
   private let check: IdentityCheck
@@ -43,19 +44,19 @@ struct InstalledAgeKeys {
     Set(recipients.flatMap { files[$0] ?? [] })
   }
 
-  /// Whether the Secret decrypts a file of the project, or has a key that might.
+  /// Whether the Secret can decrypt at least one project file, or contains an unknown key.
   ///
-  /// One file is enough, because a cluster's own key often decrypts only the files that Flux reads.
+  /// One file is enough, because a cluster's key often decrypts only the files that Flux reads.
   var mayDecryptFiles: Bool { hasUnknownKey || !paths(for: recipients).isEmpty }
 
-  /// The keys that are removed if the operator's identities replace them.
+  /// The installed keys that would be removed by installing the operator's identities.
   var replaced: [Key] {
     keys.filter {
       managedEntries.contains($0.entry) && !check.fingerprints.contains($0.fingerprint)
     }
   }
 
-  /// Returns whether a key may decrypt a file that the operator's identities do not.
+  /// Returns whether a key may be needed for a file that the operator cannot decrypt.
   func mayBeNeeded(_ key: Key) -> Bool {
     key.recipient.map { !paths(for: [$0]).isDisjoint(with: check.closedFiles) } ?? true
   }

@@ -12,7 +12,9 @@ package enum LiveObject: Sendable, Hashable {
   }
 
   case absent(Missing)
-  /// An apply would change neither values nor field ownership; `unfinished` is the progress of an incomplete rollout.
+  /// An apply would change neither values nor field ownership.
+  ///
+  /// If the object's rollout is incomplete, `unfinished` describes its progress.
   case same(unfinished: String?)
   case present(live: Mapping, after: Mapping, unfinished: String?)
   /// The API rejects the apply with `message`; `live` is nil if the object does not exist.
@@ -20,7 +22,7 @@ package enum LiveObject: Sendable, Hashable {
 
   /// The field manager of helix-infra in `managedFields`.
   package static let manager = "helix-infra"
-  /// The annotation for objects in which helix-infra would otherwise own no field.
+  /// The annotation added to an otherwise empty object, so that helix-infra owns at least one field.
   static let appliedAnnotation = "\(ManifestOptions.prefix)applied"
 
   static func fact(_ object: ClusterObject) -> Fact<LiveObject> {
@@ -46,16 +48,16 @@ package enum LiveObject: Sendable, Hashable {
       if live == nil, let missing = missing(message) { return .absent(missing) }
       return .refused(live: live, message: message)
     }
-    // The empty answer of a server that has just stopped also fails here.
+    // This guard also rejects the empty response from a server that has just stopped.
     guard let live, let after = try sections["after"].flatMap(object) else {
       throw incompleteAnswer
     }
     return .present(live: live, after: after, unfinished: unfinished)
   }
 
-  /// Returns the API's warnings from the dry run of an object that changes.
+  /// Returns the API warnings from the dry run of a changed object.
   ///
-  /// A saved plan does not depend on them.
+  /// Warnings do not affect whether a saved plan is still valid.
   static func warnings(in answer: FactAnswer) -> [String] {
     ((try? Sections(answer.output))?["warnings"] ?? []).map(String.init)
   }
@@ -149,7 +151,7 @@ extension LiveObject {
     return Array(Set(applied)).sorted()
   }
 
-  /// Returns the kubectl commands whose manual changes the apply reverts.
+  /// Returns the kubectl commands that made manual changes which the apply will revert.
   static func revertedCommands(on live: Mapping, after: Mapping) -> [String] {
     let fields = { (object: Mapping, command: String) in
       managedFields(of: object).filter { Self.command($0) == command }.compactMap {
@@ -164,14 +166,15 @@ extension LiveObject {
     managers(of: object).contains(where: manualManagers.contains)
   }
 
-  /// The field managers of the kubectl commands with which a user creates or changes an object.
+  /// The field manager names that kubectl uses for manual changes.
   static let manualManagers = [
     "annotate", "client-side-apply", "create", "edit", "label", "patch", "replace", "scale", "set",
   ].map { "kubectl-\($0)" }
 
   /// Returns the field manager of an entry.
   ///
-  /// `kubectl scale` uses the plain name `kubectl`, so its subresource identifies it (kubernetes/kubernetes#95921).
+  /// `kubectl scale` is recorded as plain `kubectl`, so it is recognized by the `scale` subresource
+  /// (kubernetes/kubernetes#95921).
   private static func command(_ entry: Mapping) -> String? {
     let manager = entry["manager"]?.text
     return manager == "kubectl" && entry["subresource"]?.text == "scale" ? "kubectl-scale" : manager

@@ -3,14 +3,16 @@ import HelixModel
 package import HelixPlan
 import HelixSpec
 
-/// The live state of a Secret; its values never leave the host.
+/// The live state of a Secret.
+///
+/// The Secret's values never leave the host; only their fingerprints are read.
 struct LiveSecret: Sendable, Hashable {
   var type: String
-  /// Keyed fingerprints of the values, by their key.
+  /// The keyed fingerprint of each value, by data key.
   var values: [String: String]
   /// Keyed fingerprints of the age identities in the entries that Flux reads.
   var identities: Set<String>
-  /// The fingerprints of the age identities, by the key of their entry.
+  /// The fingerprints of the age identities, by data key.
   var identitiesByEntry: [String: [String]]
   /// The public key in each identity's comment, by the identity's fingerprint.
   var recipients: [String: String]
@@ -25,12 +27,12 @@ struct LiveSecret: Sendable, Hashable {
 
   static let lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
-  /// The keys of the data that helix-infra owns.
+  /// The data keys owned by helix-infra.
   var owned: Set<String> { keys(in: ["data"]) }
   /// Whether helix-infra has applied the Secret.
   var isManaged: Bool { LiveObject.isManaged(ownership) }
 
-  /// Returns the keys that a field manager owns in the map at a path.
+  /// Returns the keys under `path` that are owned by `manager`.
   func keys(in path: [String], of manager: String = LiveObject.manager) -> Set<String> {
     var keys: [String] = []
     for entry in LiveObject.managedFields(of: ownership) where entry["manager"]?.text == manager {
@@ -99,7 +101,7 @@ struct LiveSecret: Sendable, Hashable {
 
 /// The fingerprints of the age identities in a cluster, for `secrets doctor`.
 package struct ClusterAgeKeys: Sendable, Hashable {
-  /// An entry of a Secret with the requested name.
+  /// One data entry of a matching Secret.
   package struct Entry: Sendable, Hashable {
     package var namespace: String
     package var key: String
@@ -109,7 +111,9 @@ package struct ClusterAgeKeys: Sendable, Hashable {
 
   package var entries: [Entry]
 
-  /// Returns the fact that reads the Secrets with a name in all namespaces; its value is nil if the API is unavailable.
+  /// Returns the fact that reads the Secrets called `name` in all namespaces.
+  ///
+  /// The fact's value is nil if the API is unavailable.
   package static func fact(name: String) -> Fact<ClusterAgeKeys?> {
     Fact<ClusterAgeKeys?>(
       "age-keys:\(name)", command: command(name), parse: parse,

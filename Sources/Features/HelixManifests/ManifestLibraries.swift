@@ -1,11 +1,12 @@
 import HelixKubernetes
 import HelixModel
 
-/// The shell functions that facts and steps of manifests share; each file documents its functions.
+/// The shell libraries shared by this module's facts and steps.
 ///
-/// A script that includes one also includes `kubectl`.
+/// Each file documents its functions. A script that uses one of these libraries must also include the `kubectl`
+/// library.
 extension ScriptLibrary {
-  /// A replacement for `kubectl` whose errors contain no values of a Secret.
+  /// A variant of the `kubectl` library that keeps Secret values out of error messages.
   static let secretKubectl: ScriptLibrary = ScriptLibrary(
     "kubectl.sh", PackageResources.secret_kubectl_sh, using: [.kubectl])
   static let serverSideApply = ScriptLibrary(

@@ -12,7 +12,7 @@ extension ManifestObject {
     return (spec?["containers"]?.list ?? []).compactMap { $0.mapping?["image"]?.text }.uniqued()
   }
 
-  /// The namespace into which a HelmChart or a Flux object installs its workloads, if it sets one.
+  /// The `spec.targetNamespace` of a HelmChart or Flux object, where its workloads are installed.
   var targetNamespace: String? { body["spec"]?.mapping?["targetNamespace"]?.text }
 
   /// Defines `helix_on_object` and `helix_object_exists` for this object.

@@ -3,14 +3,16 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A Secret in the project's manifests: a `ClusterSecret` with the phases and ownership rules of other objects.
+/// A Secret declared in the project's manifests.
+///
+/// It wraps a `ClusterSecret`, and follows the same phase and ownership rules as other objects.
 struct ManifestSecret: PhaseMember {
   private let secret: ClusterSecret
   private let object: ManifestObject
   private let after: [ResourceAddress]
   private let isOnce: Bool
 
-  /// Returns nil for an object of another kind.
+  /// Returns nil if the object is not a Secret.
   init?(api: ClusterAPI, object: ManifestObject, after: [ResourceAddress], phase: ManifestPhase) {
     guard let manifest = object.secret else { return nil }
     secret = ClusterSecret(api: api, manifest: manifest, holdsIdentities: false)
@@ -41,14 +43,14 @@ struct ManifestSecret: PhaseMember {
     do throws(Diagnostic) {
       return try comparison(&facts)
     } catch {
-      // Like a rejected object, a file that cannot be decrypted does not reopen a completed phase.
+      // Treat a decryption error like an object rejected by the API, so that it does not reopen a completed phase.
       return .refused(error)
     }
   }
 
   private func comparison(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
     guard case .available(let host) = try secret.api.availability(&facts) else {
-      // Without a running server, the plan cannot read which objects were handed over.
+      // No server is running, so check at apply time whether the Secret was handed over.
       var writer = secret
       writer.handedOverPath = PhaseRecord.handedOverPath(of: object)
       if isOnce { writer.existing = .keep }
@@ -69,7 +71,7 @@ struct ManifestSecret: PhaseMember {
     return .change(change)
   }
 
-  /// Returns the change of field managers that adopts the Secret; nil if it is already adopted.
+  /// Returns the field manager change needed to adopt the Secret, or nil if it is already adopted.
   ///
   /// Adoption is required to prune the Secret, or to remove a key that kubectl has set.
   private func adoption(of live: LiveSecret) -> FieldChange? {
@@ -79,7 +81,9 @@ struct ManifestSecret: PhaseMember {
       "managed by", before: others.isEmpty ? nil : others, after: LiveObject.manager)
   }
 
-  /// Reports values that another program has set, such as a password that an operator has rotated.
+  /// Returns an error if the manifest would overwrite a value owned by another program.
+  ///
+  /// An example is a password rotated by a Kubernetes operator.
   private func conflict(
     with live: LiveSecret, _ facts: inout FactReader
   ) throws(Diagnostic) -> Diagnostic? {
@@ -87,7 +91,7 @@ struct ManifestSecret: PhaseMember {
     let written = try secret.dataChanges(from: live, &facts).filter { $0.after != nil }.map(\.name)
     for manager in LiveObject.managers(of: live.ownership)
     where manager != LiveObject.manager && !LiveObject.manualManagers.contains(manager) {
-      // A server-side apply of `stringData` owns that field, although the values are stored in `data`.
+      // Check `stringData` too. Server-side apply records ownership there, although the values are stored in `data`.
       let owned = live.keys(in: ["data"], of: manager).union(
         live.keys(in: ["stringData"], of: manager))
       let keys = owned.intersection(written).sorted()

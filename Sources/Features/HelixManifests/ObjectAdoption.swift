@@ -14,10 +14,10 @@ enum ObjectAdoption {
     }
   }
 
-  /// Removes the managed fields entries of kubectl's commands after the apply, which changes no value.
+  /// Removes kubectl's entries from `managedFields` after the apply, without changing any value.
   ///
-  /// The API keeps a field as long as any manager owns it, so a field that such a command has set to the manifest's
-  /// value could never be removed from the manifest.
+  /// The API keeps a field as long as any manager owns it. If kubectl remained a co-owner, deleting the field from the
+  /// manifest would not remove it from the object.
   static func releaseManualFields(of manifest: ManifestObject) -> Instruction {
     .run(
       titled: "remove kubectl as a field manager of \(manifest.title)",
@@ -31,16 +31,17 @@ enum ObjectAdoption {
 // MARK: - Fields that kubectl still owns
 
 extension ObjectAdoption {
-  /// The paths that both helix-infra and a kubectl command own.
+  /// Returns the paths of the fields owned by both helix-infra and kubectl.
   ///
-  /// They remain if `releaseManualFields` has not run: after an interrupted run, or an adoption by version 0.1.
+  /// Fields stay shared until `releaseManualFields` runs. An interrupted run or an adoption by helix-infra 0.1 can
+  /// leave such fields behind.
   static func sharedFields(of object: Mapping) -> Set<[String]> {
     manualFields(of: object).intersection(appliedFields(of: object))
   }
 
-  /// Reports shared fields that were removed from the manifest.
+  /// Returns an error if a field was removed from the manifest while kubectl still co-owns it.
   ///
-  /// The apply would keep them, and no dry run can show their removal.
+  /// The apply would keep the field, and a dry run cannot preview its removal.
   static func blockedRemoval(in manifest: ManifestObject, live: Mapping, after: Mapping)
     -> Diagnostic?
   {
@@ -63,7 +64,7 @@ extension ObjectAdoption {
       at: .source(manifest.location))
   }
 
-  /// The fields of the entries that `releaseManualFields` removes.
+  /// Returns the paths of the fields owned by kubectl, which `releaseManualFields` releases.
   private static func manualFields(of object: Mapping) -> Set<[String]> {
     fields(of: object, managers: LiveObject.manualManagers, operation: "Update")
   }

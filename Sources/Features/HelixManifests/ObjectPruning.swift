@@ -11,7 +11,7 @@ struct ObjectPruning: Resource {
 
   var address: ResourceAddress { Self.address }
   var location: SourceLocation? { record.location }
-  /// All objects in the files, so that nothing is deleted before its replacement exists.
+  /// Pruning depends on all objects in the manifests, so nothing is deleted before its replacement exists.
   var dependencies: [Dependency] {
     Dependency.on([record.address] + record.objects.map(ClusterObject.address))
       + record.dependencies
@@ -50,7 +50,7 @@ struct ObjectPruning: Resource {
     return found
   }
 
-  /// A namespace that is no longer in the files, and an object that still needs it.
+  /// A namespace that was removed from the manifests, and an object that still needs the namespace.
   private typealias KeptNamespace = (namespace: ManifestObject, user: String)
 
   private func keptNamespaces(
@@ -94,7 +94,7 @@ struct ObjectPruning: Resource {
   }
 }
 
-/// The deletion of an object that was applied earlier and is no longer in the files.
+/// The deletion of an object that was removed from the manifests.
 struct ObjectRemoval: Resource {
   let record: AppliedObjectsConfigMap
   let object: ManifestObject
@@ -112,7 +112,7 @@ struct ObjectRemoval: Resource {
       .delete, reason: "object was removed from the manifests",
       disruption: disruption(losses ?? PruningLosses()), dependencies: record.api.writeDependencies,
       steps: steps)
-    // The rollout of its replacement may still be in progress.
+    // Also wait for detached rollouts, because the object's replacement may still be rolling out.
     change.dependencies += Dependency.on(
       record.objects.map(ClusterObject.address), .succeededIfDetached)
     return .change(change)
@@ -142,7 +142,7 @@ struct ObjectRemoval: Resource {
     }
   }
 
-  /// Defines `helix_ownership`, and sets the positional parameters to its arguments.
+  /// The script prelude that defines `helix_ownership` and sets `"$@"` to the object's identity.
   private var preparation: String {
     let words = AppliedObjects.value(of: object).split(separator: " ").map {
       shellQuoted(String($0))

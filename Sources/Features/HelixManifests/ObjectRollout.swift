@@ -3,18 +3,24 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Waits for the rollout of an object whose kind reports one.
+/// Waits for a Kubernetes object to finish its rollout.
 package struct ObjectRollout {
-  /// The rules that evaluate an object's state; rollout-state.sh implements them by name.
+  /// The readiness rule for an object.
+  ///
+  /// rollout-state.sh implements each rule under the same name.
   enum Check: String {
     case deployment, daemonSet, statefulSet, partitionedStatefulSet, job, chart, namespace
     /// A CustomResourceDefinition is established.
     case definition
-    /// The object exists; for kinds without a known status.
+    /// The object only has to exist, because its kind has no known status.
     case existence
-    /// The condition `Ready` is true; only `Stalled` is a failure.
+    /// The `Ready` condition must be true.
+    ///
+    /// Only the `Stalled` condition counts as a failure.
     case condition
-    /// Flux retries these kinds without `Stalled`, so a false `Ready` can also be a failure.
+    /// Like `condition`, but `Ready=False` can also count as a failure.
+    ///
+    /// Flux retries these kinds without setting `Stalled`.
     case retriedCondition, helmRepository
 
     /// The awaited state as text, for example `is rolled out`.
@@ -30,7 +36,7 @@ package struct ObjectRollout {
       }
     }
 
-    /// Whether `helix_has_failed` can succeed.
+    /// Whether `helix_has_failed` can detect a failed rollout for this check.
     var detectsFailure: Bool {
       switch self {
       case .deployment, .job, .chart, .definition, .condition, .retriedCondition, .helmRepository:
@@ -39,7 +45,7 @@ package struct ObjectRollout {
       }
     }
 
-    /// Whether `helix_is_unfinished` can succeed.
+    /// Whether `helix_is_unfinished` can detect an unfinished rollout for this check.
     var detectsUnfinished: Bool {
       [.deployment, .daemonSet, .statefulSet, .job, .chart, .definition].contains(self)
     }
@@ -49,7 +55,9 @@ package struct ObjectRollout {
   }
 
   let check: Check
-  /// The object that has the state: for a chart, the Job that installs it.
+  /// The object whose status is checked.
+  ///
+  /// For a HelmChart, this is the install Job.
   let subject: ManifestObject
   /// The arguments of `helix_chart`; empty unless the object is a chart.
   var chartArguments: [String] = []
@@ -58,9 +66,10 @@ package struct ObjectRollout {
   /// The phase that a ready check belongs to.
   var phase: String?
 
-  /// Returns the wait for the rollout and, if a failure stops the wait early, a check that reports the failure.
+  /// Returns the instructions that wait for the rollout and report a failure.
   ///
-  /// With `again`, the rollout is awaited a second time, and a failure does not stop the wait if it is recoverable.
+  /// A detected failure normally ends the wait early. Set `again` to repeat the wait of an earlier run; the wait then
+  /// continues after a recoverable failure.
   func instructions(
     _ title: String, within timeout: Int, again: Bool = false
   ) -> [Instruction] {
@@ -104,9 +113,9 @@ extension ObjectRollout {
     "{range .items[*]}{.kind}/{.metadata.namespace}/{.metadata.name}"
     + cells.map { "|\($0.path)" }.joined() + #"{"\n"}{end}"#
 
-  /// The variables of `helix_read_state` in order, with their jsonpaths; the last is free text.
+  /// The name and jsonpath of each variable that `helix_read_state` reads, in order.
   ///
-  /// If a variable has several paths, an object has at most one of them.
+  /// The last variable is free text. Some variables list alternative paths, of which an object sets at most one.
   static let cells: [(name: String, path: String)] = [
     ("generation", path: "{.metadata.generation}"),
     ("seen", "{.status.observedGeneration}"),
@@ -134,7 +143,7 @@ extension ObjectRollout {
     ),
   ]
 
-  /// The jsonpath of a field of a condition.
+  /// Returns the jsonpath of a field in a status condition.
   package static func condition(_ type: String, _ field: String) -> String {
     #"{.status.conditions[?(@.type=="\#(type)")].\#(field)}"#
   }
@@ -143,7 +152,7 @@ extension ObjectRollout {
 extension ObjectRollout {
   /// Returns nil for a kind that is ready as soon as it is stored.
   ///
-  /// `replacesJob` is the result of `ChartRollout.replacesJob` for the change that is waited for.
+  /// Pass the result of `ChartRollout.replacesJob` as `replacesJob`.
   init?(of manifest: ManifestObject, replacesJob: Bool = false) {
     let spec = manifest.body["spec"]?.mapping
     switch (manifest.group, manifest.kind) {
@@ -166,10 +175,10 @@ extension ObjectRollout {
     }
   }
 
-  /// Creates the rollout for a phase's ready check, which has a resource type but no manifest.
+  /// Creates the rollout for a phase's ready check, from a resource type instead of a manifest.
   init(type: String, namespace: String?, name: String, phase: String? = nil) {
     let parts = type.lowercased().split(separator: ".", maxSplits: 1).map(String.init)
-    // kubectl accepts a version before the group, or a prefix of the group.
+    // Like kubectl, accept `TYPE.VERSION.GROUP` and abbreviated group names.
     let known = Self.kinds.first {
       $0.names.contains(parts[0])
         && (parts.count == 1 || parts[1].hasSuffix($0.group) || $0.group.hasPrefix(parts[1]))
@@ -211,7 +220,7 @@ extension ObjectRollout {
     (["ocirepository", "ocirepositories"], "source.toolkit.fluxcd.io", "OCIRepository"),
   ]
 
-  /// Whether a controller of Flux reports the object's state in conditions.
+  /// Returns whether a Flux controller reports status conditions for the object.
   private static func isFlux(_ object: ManifestObject) -> Bool {
     (object.group.hasSuffix(".toolkit.fluxcd.io") || object.group == "fluxcd.controlplane.io")
       && object.body["spec"]?.mapping?["suspend"]?.value != .bool(true) && !hasNoStatus(object)
@@ -230,7 +239,7 @@ extension ObjectRollout {
     }
   }
 
-  /// Returns the check for Flux's kinds, and for others with a condition `Ready`.
+  /// Returns the check for a kind that has a `Ready` condition, such as a Flux kind.
   private static func conditionCheck(for object: ManifestObject) -> Check {
     switch object.kind {
     case "HelmRepository": .helmRepository

@@ -3,7 +3,9 @@ import HelixModel
 
 /// Reads many objects with one `kubectl get` and one dry run; see query-objects.sh.
 enum ObjectsQuery {
-  /// Returns the object's line for `script`, which lists the columns.
+  /// Returns the object's tab-separated input line for `script`.
+  ///
+  /// query-objects.sh documents the columns.
   static func line(_ object: ClusterObject) -> String {
     let manifest = object.manifest
     let rollout = object.rollout.flatMap { $0.check.detectsUnfinished ? $0 : nil }

@@ -4,11 +4,13 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// An object of a phase.
+/// A resource that belongs to a manifest phase.
 protocol PhaseMember: Resource {
   /// The instructions that wait until the object is ready.
   var untilReady: [Instruction] { get }
-  /// Returns whether the object was handed over to other managers, or was installed by them before its `once` phase.
+  /// Returns whether the object was handed over to another manager.
+  ///
+  /// An object in a `once` phase also counts as handed over if another manager has already installed it.
   func isHandedOver(_ facts: inout FactReader, on host: HostName) throws(Diagnostic) -> Bool
 }
 
@@ -16,9 +18,10 @@ extension ClusterObject: PhaseMember {}
 
 /// The barrier between a phase and the next one.
 ///
-/// It waits until the whole phase is ready, unless the phase is recorded as ready. Then it only orders the changes of a
-/// run, so a phase that breaks later does not block a fix in a later phase. A change of a workload removes the record
-/// until its rollout is complete, so a failed change keeps blocking later phases.
+/// The gate waits until the whole phase is ready, and records the result. Once a phase is recorded as ready, the gate
+/// only orders changes. If that phase later breaks, a fix in a later phase can still be applied.
+///
+/// Changing a workload clears the record until the rollout completes, so a failed change keeps blocking later phases.
 struct PhaseGate: Resource {
   static let kind = "phase"
   let api: ClusterAPI
@@ -54,7 +57,7 @@ struct PhaseGate: Resource {
       for object in objects where try !object.isHandedOver(&facts, on: host) {
         managed.append(object)
       }
-      // Objects that are added to a `once` phase later must be handed over too.
+      // Run the gate again if a ready `once` phase has new objects, because they must be handed over too.
       guard try facts.read(PhaseRecord.fact, on: host).ready.contains(name),
         !phase.isAppliedOnce || managed.isEmpty
       else { return .change(untilReady(managed, on: host)) }

@@ -3,13 +3,13 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The state of phases, which the ConfigMap `kube-system/helix-infra-phases` records.
+/// The state of the manifest phases, stored in the ConfigMap `kube-system/helix-infra-phases`.
 struct PhaseRecord: Sendable, Hashable {
   /// The names of phases that became ready after their last change.
   var ready: Set<String> = []
   /// The keys of objects that a `once` phase has handed over to other managers.
   var handedOverKeys: Set<String> = []
-  /// The completions of Jobs that have a TTL; see `ExpiringJob`.
+  /// The completion records of Jobs with a TTL; see `ExpiringJob`.
   var completedJobs: Set<String> = []
   /// The deployed Helm releases, as `namespace/name`.
   var releases: Set<String> = []
@@ -42,7 +42,7 @@ struct PhaseRecord: Sendable, Hashable {
         .joined(separator: ", ")
     })
 
-  /// Returns the jsonpath of the concatenated values of entries.
+  /// Returns a jsonpath that prints the values of the given entries, concatenated.
   static func path(of entries: String...) -> String {
     entries.map { "{.data.\($0.replacing(".", with: #"\."#))}" }.joined()
   }
@@ -57,7 +57,9 @@ struct PhaseRecord: Sendable, Hashable {
     path(of: "ready.\(phase)", "was-ready.\(phase)")
   }
 
-  /// Returns the merge patch that sets entries, and removes those without a value.
+  /// Returns a merge patch that sets the given entries.
+  ///
+  /// A nil value removes the entry.
   static func patch(_ entries: [(key: String, value: String?)]) -> String {
     let members = entries.map { key, value in "\"\(key)\":\(value.map { "\"\($0)\"" } ?? "null")" }
     return #"{"data":{\#(members.joined(separator: ","))}}"#
@@ -71,7 +73,7 @@ struct PhaseRecord: Sendable, Hashable {
     )
   }
 
-  /// Records that a ready phase is changing, and that it has been ready before.
+  /// Marks a ready phase as in progress, and records that it was ready before.
   static func reopen(_ phase: String) -> Instruction {
     let patch = patch([("ready.\(phase)", nil), ("was-ready.\(phase)", phase)])
     return .run(

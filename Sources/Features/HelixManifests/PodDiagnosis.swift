@@ -2,9 +2,9 @@ import HelixKubernetes
 import HelixModel
 package import HelixPlan
 
-/// Finds why the pods of an object do not become ready, from events and container states.
+/// Diagnoses why an object's pods are not ready, using events and container states.
 ///
-/// Its subject is the object's namespace and name.
+/// The script's arguments are the object's namespace and name.
 package enum PodDiagnosis {
   package static let diagnosis = TimeoutDiagnosis(
     name: "pods",

@@ -15,7 +15,9 @@ struct PruningLosses: Sendable, Hashable {
   /// The workloads and Secrets of a namespace, as `TYPE/NAME`.
   var contents: [String] = []
 
-  /// One clause for each volume; the list is never truncated.
+  /// A description of what happens to each volume's data.
+  ///
+  /// Unlike `contents`, this list is always shown in full.
   var volumeEffects: [String] {
     volumes.map { volume in
       let verb = volume.reclaimPolicy == "Retain" ? "keeps" : "deletes"

@@ -3,7 +3,9 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The built-in role that creates the age identities and bootstrap Secrets that Flux needs to decrypt a repository.
+/// The built-in role that installs the age identities and bootstrap Secrets in the cluster.
+///
+/// Flux needs them to decrypt the repository.
 package enum SOPSAgeRole: BuiltInRole {
   package static let role = RoleSpec(name: "helix.infra.sops_age")
 
@@ -32,7 +34,9 @@ package enum SOPSAgeRole: BuiltInRole {
     return resources
   }
 
-  /// Returns the Secret with the identities; Flux reads only entries whose names end in `.agekey`.
+  /// Returns the manifest of the Secret that holds the age identities.
+  ///
+  /// Flux reads only entries whose names end in `.agekey`.
   private static func identities(_ bootstrap: BootstrapSpec) -> SecretManifest {
     SecretManifest(
       namespace: bootstrap.namespace.value, name: bootstrap.name.value,
@@ -59,7 +63,9 @@ package enum SOPSAgeRole: BuiltInRole {
   }
 }
 
-/// The operation of `secrets bootstrap`: the role, with permission to replace the cluster's age identities.
+/// The operation behind `secrets bootstrap`.
+///
+/// It runs `SOPSAgeRole` with permission to replace the cluster's age identities.
 package struct SecretsBootstrap: ClusterOperation {
   package init() {}
 

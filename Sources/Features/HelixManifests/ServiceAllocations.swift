@@ -6,7 +6,9 @@ import HelixSpec
 ///
 /// A dry run allocates nothing and returns placeholder values, such as the node port 32769.
 enum ServiceAllocations {
-  /// Masks the placeholder values in the changes: those that neither the manifest nor the live object has.
+  /// Replaces placeholder values in the changes with "(known after apply)".
+  ///
+  /// A value is a placeholder if it appears in neither the manifest nor the live object.
   static func masked(
     _ fields: [FieldChange], of manifest: ManifestObject, live: Mapping
   ) -> [FieldChange] {

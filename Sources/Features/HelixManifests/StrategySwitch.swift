@@ -2,17 +2,17 @@ import HelixKubernetes
 import HelixModel
 import HelixSpec
 
-/// A change of a workload from rolling updates to a strategy that has no parameters.
+/// A switch of a workload's update strategy from `RollingUpdate` to `Recreate` or `OnDelete`.
 ///
-/// The API defaults the `rollingUpdate` parameters and rejects them next to another strategy. Server-side apply
-/// cannot remove them, because helix-infra does not own them. So the plan dry-runs the manifest with the old
+/// The API fills in default `rollingUpdate` parameters, and rejects them if the strategy changes. Server-side apply
+/// cannot remove them, because helix-infra does not own them. The plan therefore dry-runs the manifest with the old
 /// strategy, and a patch changes the strategy before the apply. DaemonSets tolerate the leftover parameters.
 struct StrategySwitch {
   private let manifest: ManifestObject
   private let key: String
   private let type: String
 
-  /// Returns nil unless the manifest asks for such a strategy.
+  /// Returns nil unless the manifest is a Deployment with `Recreate` or a StatefulSet with `OnDelete`.
   init?(for manifest: ManifestObject) {
     self.manifest = manifest
     switch (manifest.group, manifest.kind) {
@@ -26,15 +26,17 @@ struct StrategySwitch {
     }
   }
 
-  /// The manifest for a second dry run, if the API has rejected the first because of `rollingUpdate`.
+  /// The manifest with its strategy set to `RollingUpdate`.
+  ///
+  /// If the API rejects the first dry run because of `rollingUpdate`, a second dry run uses this manifest.
   var substitute: Mapping { setting("RollingUpdate", in: ClusterObject.applied(manifest)) }
 
-  /// Whether a dry run's result is that of the substitute.
+  /// Returns whether the patch is needed, which is the case if the dry run fell back to `RollingUpdate`.
   func isNeeded(after result: Mapping) -> Bool {
     result["spec"]?.mapping?[key]?.mapping?["type"]?.text == "RollingUpdate"
   }
 
-  /// The object after both the patch and the apply.
+  /// Returns the object as it will be after both the patch and the apply.
   func patched(_ result: Mapping) -> Mapping { setting(type, in: result) }
 
   /// The merge patch that changes the strategy.

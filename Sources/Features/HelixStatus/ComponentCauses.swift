@@ -1,12 +1,14 @@
 import HelixModel
 
-/// Finds the root causes among components that are not ready and depend on each other.
+/// Finds the root causes of unready components by following their dependencies.
 struct ComponentCauses {
-  /// The reasons that Flux reports for an object that only waits (fluxcd/pkg apis/meta/conditions.go,
+  /// The reasons that Flux reports while an object waits for a dependency (fluxcd/pkg apis/meta/conditions.go,
   /// kustomize-controller).
   private static let waitingReasons: Set<String> = ["DependencyNotReady", "SourceNotReady"]
   private static let progressReasons: Set<String> = ["Progressing", "ProgressingWithRetry"]
-  /// The number of restarts of a chart's installer that causes a warning; its Job allows a thousand.
+  /// The restart count at which a chart's installer causes a warning.
+  ///
+  /// The install Job itself allows 1,000 restarts.
   static let restartWarningThreshold = 2
 
   private let states: [String: ComponentState]
@@ -17,7 +19,7 @@ struct ComponentCauses {
     order = components.map(\.key)
   }
 
-  /// The summary of all components; nil if no controller installs anything.
+  /// The summary of all components, or nil if the cluster has no components.
   var report: StatusReport.Components? {
     guard !order.isEmpty else { return nil }
     let notReady = order.filter { !isReady($0) }
@@ -44,13 +46,14 @@ struct ComponentCauses {
     return !state.isSuspended && state.isReady == true
   }
 
-  /// Returns the component's own state; nil if it only waits for its dependencies.
+  /// Returns the component's state, or nil if the component is only waiting for its dependencies.
   private func phase(_ state: ComponentState) -> StatusReport.Component.State? {
     if state.isSuspended { return .suspended }
     let isBlocked = state.dependencies.contains { $0 != state.key && !isReady($0) }
     if state.isStalled { return isBlocked ? nil : .failed }
     guard !isBlocked, !Self.waitingReasons.contains(state.reason) else { return nil }
-    // A HelmRelease is retried until it stalls; other objects are retried forever.
+    // A HelmRelease or k3s chart counts as failed only after it stalls. Other kinds are retried forever, so
+    // `Ready=False` already counts as a failure.
     let isRetried = state.isK3sChart || state.kind == "HelmRelease"
     return state.isReady == false && !isRetried && !Self.progressReasons.contains(state.reason)
       ? .failed : .working
@@ -80,7 +83,9 @@ extension StatusReport {
   package struct Components: Sendable, Hashable, Encodable {
     package var total: Int
     package var ready: Int
-    /// The root causes, most severe first; components that wait for them are only counted.
+    /// The components that are root causes, most severe first.
+    ///
+    /// The components blocked by them are counted but not listed.
     package var causes: [Component]
   }
 
@@ -98,11 +103,13 @@ extension StatusReport {
     package var message: String
     /// The number of other components that are not ready because of this one.
     package var holdsUp: Int
-    /// The applied revision; `offered` is the revision of its source.
+    /// The applied revision.
+    ///
+    /// `offered` is the revision available from the component's source.
     package var revision: String?
     package var offered: String?
     var isK3sChart = false
-    /// Whether its installer keeps restarting.
+    /// Whether the component's installer keeps restarting.
     var isRetried = false
 
     private enum CodingKeys: String, CodingKey {

@@ -1,7 +1,7 @@
 package import HelixModel
 package import HelixPlan
 
-/// The facts of hosts, as `facts` prints them.
+/// The host facts printed by `helix-infra facts`.
 package struct FactsReport {
   /// The result for one host.
   package enum Entry {
@@ -16,7 +16,7 @@ package struct FactsReport {
   /// The warnings for hosts on which the login user could not become root.
   package let warnings: [Diagnostic]
 
-  /// Returns the requests for the hosts on which the login user could not become root.
+  /// Returns unprivileged fact requests for each host where the login user could not become root.
   package static func followUp(_ observation: Observation) -> [HostName: [FactRequest]] {
     observation.hosts.compactMapValues { result in
       guard case .answered(let answers) = result, HostFacts.rootFailure(in: answers) != nil,

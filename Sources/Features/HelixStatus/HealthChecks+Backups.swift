@@ -2,13 +2,13 @@ import HelixModel
 import HelixSpec
 
 extension HealthChecks {
-  /// The seconds by which a backup may be late.
+  /// The number of seconds that a backup may be late before it counts as overdue.
   ///
   /// Velero allows four hours for copying volumes (vmware-tanzu/velero pkg/cmd/server/config/config.go,
   /// `defaultPodVolumeOperationTimeout`), and daylight saving time can add an hour to an interval.
   private static let backupGracePeriod = 5 * 3600
 
-  /// At most one warning for each Velero Schedule.
+  /// The backup warnings, at most one for each Velero Schedule.
   var backups: [Diagnostic] {
     guard let messages = reading.apiFacts else { return [] }
     if let error = messages.backupListError {
@@ -74,9 +74,9 @@ extension HealthChecks {
 extension BackupSchedule {
   fileprivate var title: String { "Velero Schedule \(namespace)/\(name)" }
 
-  /// The time from which the deadline of the next completed backup is measured.
+  /// The start time used to calculate when the next backup is overdue.
   ///
-  /// A completed backup can expire before the next one runs, so its absence alone does not make a schedule overdue.
+  /// A schedule without a completed backup is not necessarily overdue, because a backup can expire before the next run.
   fileprivate var waitingSince: Int {
     if let backup = backups.last(where: \.isCompleted) ?? backups.first { return backup.started }
     return lastRun ?? created

@@ -2,9 +2,9 @@ import HelixCluster
 import HelixModel
 
 extension HealthChecks {
-  /// Returns the problem of an endpoint that leads to the cluster but fails API requests.
+  /// Returns an error for an endpoint that accepts connections but fails API requests.
   ///
-  /// It is nil if no server is ready: the endpoint is then not the cause, and other checks report the servers.
+  /// Returns nil if no server is ready. In that case the servers are the cause, and other checks report them.
   func endpointWithoutAPI(_ address: String) -> Diagnostic? {
     let ready = reading.cluster.servers.map(\.host).filter { host in
       reading.hosts[host]?.state.map { $0.unit(.server).isActive && $0.apiIsReady } == true

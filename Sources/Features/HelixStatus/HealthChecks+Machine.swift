@@ -99,7 +99,7 @@ extension HealthChecks {
   }
 
   private func pressureRemedy(_ node: StatusReport.Node) -> String {
-    // A node outside the inventory has no host that a command could select.
+    // Suggest kubectl for a node outside the inventory, because helix-infra commands cannot select its host.
     guard node.declared else { return "inspect the node: \(kubectl("describe node \(node.name)"))" }
     return node.pressures == ["DiskPressure"]
       ? diskRemedy(node) : "check the host's resources: helix-infra facts \(host(of: node))"

@@ -5,7 +5,7 @@ import HelixSpec
 // MARK: - Node checks
 
 extension HealthChecks {
-  /// Returns whether the node remains from a paused pool, whose machines were deleted.
+  /// Returns whether the node is left over from a paused pool whose machines were deleted.
   func isInPausedPool(_ node: StatusReport.Node) -> Bool {
     reading.query.activeTarget != nil && node.pool != nil && node.ready != true
   }
@@ -13,8 +13,8 @@ extension HealthChecks {
   func nodeProblems(_ node: StatusReport.Node) -> [Diagnostic] {
     guard !isInPausedPool(node) else { return [] }
     if let failure = node.unreachable {
-      // An agent that is ready in the cluster is healthy, and only unreachable over SSH. If the cluster itself is not
-      // running, that is the error to report.
+      // Only warn about an unreachable agent if its node is Ready, because then only SSH is failing. Also only warn if
+      // the whole cluster is down, which is reported as a separate error.
       let isReady = node.ready ?? (report.status != .running)
       return [node.role == .agent && isReady ? failure.asWarning : failure]
     }
@@ -25,12 +25,14 @@ extension HealthChecks {
     }
   }
 
-  /// Returns the first reason that the node is not a working member; any others would be its effects.
+  /// Returns the first problem that prevents the node from working in the cluster.
+  ///
+  /// Further problems are omitted, because they would only be symptoms of the first.
   private func membership(_ node: StatusReport.Node) -> Diagnostic? {
-    // The first server of a new cluster may exit before it has any data.
+    // Check for a crash loop even in a new cluster, because the first server may crash before it writes any data.
     if let crashLoop = crashLoop(node) { return crashLoop }
     guard report.status != .new else { return nil }
-    // The mismatch is reported for the host, and not again for its node.
+    // Report a name mismatch only once, for the inventory host.
     if let mismatch = reading.clusterState?.nameMismatch(node.name) {
       return node.declared ? mismatch : nil
     }
@@ -135,7 +137,7 @@ extension HealthChecks {
 
   private func place(_ node: StatusReport.Node) -> Diagnostic.Place? { member(node)?.place }
 
-  /// Returns the name that selects the node's host in a command.
+  /// Returns the host name to use for the node in a suggested command.
   func host(of node: StatusReport.Node) -> HostName { member(node)?.host ?? HostName(node.name) }
 
   func logs(_ node: StatusReport.Node) -> String {

@@ -4,7 +4,9 @@ import HelixModel
 // MARK: - Interrupted runs
 
 extension HealthChecks {
-  /// Warnings for unfinished work; empty while a run holds the lock, because that run may still finish it.
+  /// The warnings about work left unfinished by an interrupted run.
+  ///
+  /// There are no warnings while a run holds the lock, because that run may still finish the work.
   var unfinished: [Diagnostic] {
     guard report.lock?.state != .live, let clusterState = reading.clusterState else { return [] }
     return [

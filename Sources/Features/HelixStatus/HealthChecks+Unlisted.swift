@@ -2,7 +2,9 @@ import HelixCluster
 import HelixModel
 
 extension HealthChecks {
-  /// The errors and warnings for failed list requests; the checks that need those lists would otherwise pass silently.
+  /// The errors and warnings for failed list requests.
+  ///
+  /// Without these diagnostics, checks that depend on a missing list would pass silently.
   var listFailures: [Diagnostic] {
     let servers = reading.cluster.servers.compactMap { reading.hosts[$0.host] }
     guard report.status == .running, servers.contains(where: { $0.state?.apiIsReady == true })

@@ -2,9 +2,13 @@ import HelixCluster
 package import HelixModel
 import HelixPlan
 
-/// Finds the problems of a cluster and their fixes; errors make it unhealthy, and warnings do not.
+/// Finds a cluster's problems and suggests fixes.
+///
+/// Only errors make the cluster unhealthy.
 struct HealthChecks {
-  /// The number of restarts by systemd that causes a warning; fewer may result from a slow start.
+  /// The systemd restart count at which a warning is reported.
+  ///
+  /// A slow start alone can cause one or two restarts.
   static let restartWarningThreshold = 3
 
   let reading: StatusFacts
@@ -21,7 +25,9 @@ struct HealthChecks {
     return all.filter { $0.severity == .error } + all.filter { $0.severity != .error }
   }
 
-  /// Warnings for responses that could not be parsed, except those that already mark a host as unreachable.
+  /// The warnings for responses that could not be parsed.
+  ///
+  /// A parse error is omitted if it is already reported as the reason that a host is unreachable.
   private var parseErrors: [Diagnostic] {
     let reported = Set(reading.unreachable.values)
     return reading.parseErrors.filter { !reported.contains($0) }.map(\.asWarning)
@@ -93,14 +99,14 @@ extension HealthChecks {
     }
     let counted =
       "\(etcd.well) of \(etcd.voters) voting members \(etcd.well == 1 ? "is" : "are") healthy"
-    // A server that denies access is running, so it is not a candidate for --lost.
+    // Do not suggest --lost for a server that denies access, because that server is still running.
     let unreachable = reading.cluster.servers
       .filter { reading.unreachable[$0.host]?.isAccessDenied == false }
       .map(\.nodeName)
     if etcd.spare < 0 {
       // The cluster status check already reports the quorum loss and how to recover.
       guard reading.clusterState?.quorumLoss == nil else { return nil }
-      // While a server serves the cluster, the others may only be unreachable over SSH.
+      // Suggest recovery only if the cluster is down. If it is running, the servers may be unreachable only over SSH.
       let isMajorityUnreachable = report.status != .running && unreachable.count * 2 >= etcd.voters
       return Diagnostic(
         "etcd has lost quorum: \(counted)", reason: "etcd rejects all writes without quorum",
@@ -133,7 +139,9 @@ extension HealthChecks {
       + recoveryPoint + siteChecks
   }
 
-  /// Warnings for servers that would start the cluster at this site after a failover.
+  /// The warnings for servers that cannot determine the active site.
+  ///
+  /// Such a server could start k3s even after a failover.
   private var siteChecks: [Diagnostic] {
     reading.cluster.servers.compactMap { server in
       guard let check = reading.hosts[server.host]?.siteCheck else { return nil }
@@ -213,7 +221,7 @@ extension HealthChecks {
       remedy: "inspect the pod: \(kubectl("-n kube-system describe pod \(first.name)"))")
   }
 
-  /// Returns the command that runs kubectl on a server, preferably a running one.
+  /// Returns a command that runs kubectl on a server, preferring a running server.
   func kubectl(_ arguments: String) -> String {
     let servers = (reading.clusterState?.runningServers ?? []) + reading.cluster.servers
     return servers.first.map { FixCommand.kubectl(arguments, on: $0.host) }

@@ -2,7 +2,7 @@ import HelixCluster
 package import HelixModel
 package import HelixPlan
 
-/// The facts of a host that `helix-infra facts` shows.
+/// The host information shown by `helix-infra facts`.
 ///
 /// The property names are the keys of the JSON document. Sizes are in bytes, and times in seconds.
 package struct HostFacts: Hashable, Sendable, Encodable {
@@ -19,10 +19,10 @@ package struct HostFacts: Hashable, Sendable, Encodable {
   package var clock: Clock
   package var timezone: String?
   package var systemd: Systemd?
-  /// Nil if the host has neither the k3s binary nor a k3s service.
+  /// The k3s installation, or nil if the host has neither the k3s binary nor a k3s service.
   package var k3s: K3s?
   package var login: Login
-  /// The keys whose values only root can read; nil if the facts were read as root.
+  /// The JSON keys omitted because reading them requires root, or nil if the facts were read as root.
   package var needsRoot: [String]?
 
   /// The operating system, as os-release describes it.
@@ -35,17 +35,17 @@ package struct HostFacts: Hashable, Sendable, Encodable {
 
   package struct Machine: Hashable, Sendable, Encodable {
     package var architecture: String
-    /// `none` on bare metal.
+    /// The virtualisation type, or `none` on bare metal.
     package var virtualisation: String?
     package var cpus: Int?
   }
 
-  /// A total size, and the part of it that is available.
+  /// The total and available size of memory, swap or a disk.
   package struct Space: Hashable, Sendable, Encodable {
     package var total: Int?
     package var available: Int?
 
-    /// Converts sizes in KiB.
+    /// Creates a value from sizes in KiB.
     fileprivate init(kibibytes total: Int?, _ available: Int?) {
       self.total = total.map { $0 << 10 }
       self.available = available.map { $0 << 10 }
@@ -63,7 +63,7 @@ package struct HostFacts: Hashable, Sendable, Encodable {
 
     /// All addresses, as `hostname -I` prints them.
     package var addresses: [String]
-    /// The addresses with their prefix lengths, by interface, except for loopback.
+    /// The addresses of each non-loopback interface, with their prefix lengths.
     package var interfaces: [String: [String]]
     package var defaultRoutes: [Route]
   }
@@ -71,7 +71,7 @@ package struct HostFacts: Hashable, Sendable, Encodable {
   package struct Clock: Hashable, Sendable, Encodable {
     /// The host's time, in seconds since 1970.
     package var time: Int
-    /// The seconds by which the clock is ahead of the local one; the duration of the request does not count.
+    /// The number of seconds that the host's clock is ahead of the local clock, excluding request latency.
     package var offset: Int?
   }
 
@@ -112,7 +112,7 @@ extension HostFacts {
     InstalledBinary.fact.request, K3sHostState.fact.request,
   ].map { $0.optional(as: .root) }
 
-  /// The facts to request as the login user if it cannot become root.
+  /// The facts to request if the login user cannot become root.
   ///
   /// `K3sHostState` is omitted, because it reads root's files and runs kubectl.
   package static let requestsWithoutRoot = [
@@ -175,7 +175,9 @@ extension HostFacts {
 }
 
 extension HostFacts.K3s {
-  /// The fact that reads the k3s services without root; k3s's install script names them `k3s` or `k3s-NAME`.
+  /// The fact that reads the k3s services without root privileges.
+  ///
+  /// The k3s install script names its services `k3s` or `k3s-NAME`.
   fileprivate static let services = Fact<[String: Service]>(
     "k3s-services",
     command: """

@@ -3,7 +3,7 @@ package import HelixPlan
 import HelixSpec
 
 extension StatusFacts {
-  /// Returns the report of the facts, before any health check runs.
+  /// Builds the status report from the facts, without running the health checks.
   func report(now: Int) -> StatusReport {
     let agents = cluster.agents.filter { query.selectedHosts.contains($0.host) }
     let reference = Self.commonOffset((cluster.servers + agents).compactMap(clock(of:)))
@@ -22,7 +22,7 @@ extension StatusFacts {
       pods: apiFacts?.pods.map { StatusReport.Pods(notReady: $0.count, first: $0.pods) })
   }
 
-  // If most hosts agree on an offset, the local clock is the one that is wrong.
+  // Returns the clock offset shared by most hosts. Such an offset means that the local clock is wrong.
   private static func commonOffset(_ clocks: [ClockReading]) -> Int? {
     guard clocks.count >= 3, let median = ClockReading.medianOffset(of: clocks) else { return nil }
     let agreeing = clocks.count {
@@ -31,7 +31,7 @@ extension StatusFacts {
     return abs(median) > StatusReport.clockWarning && agreeing * 2 > clocks.count ? median : nil
   }
 
-  /// Returns the host's clock, if it can be compared with the local one.
+  /// Returns the host's clock reading, or nil if it cannot be compared with the local clock.
   private func clock(of member: K3sCluster.Member) -> ClockReading? {
     hosts[member.host]?.clock.flatMap { $0.local == nil ? nil : $0 }
   }
@@ -39,7 +39,7 @@ extension StatusFacts {
   /// The nodes, as a running server lists them.
   var liveNodes: [String: LiveNode] { clusterState?.nodes ?? [:] }
 
-  /// The datastore of the servers; nil if they have none, or different ones.
+  /// The servers' datastore type, or nil if they have no datastore or use different types.
   private var datastore: String? {
     let datastores = Set(clusterState?.states.values.compactMap(\.datastore) ?? [])
     return datastores.count == 1 ? datastores.first?.rawValue : nil
@@ -78,7 +78,9 @@ extension StatusFacts {
 // MARK: - Quorum
 
 extension StatusFacts {
-  /// The voting members, counted as for a plan; nil if the servers form two etcd clusters or are all unreachable.
+  /// The etcd quorum status, using the same vote count as `plan`.
+  ///
+  /// This is nil if the servers form two etcd clusters or are all unreachable.
   private var etcd: StatusReport.Etcd? {
     guard let votes = clusterState?.tracker.votes, !votes.voters.isEmpty, votes.splitBrain == nil,
       cluster.servers.contains(where: { hosts[$0.host] != nil })
@@ -186,21 +188,23 @@ extension StatusReport {
       case free
       /// The holder may still be running.
       case live
-      /// The holder's process is known to have exited, and the next run acquires the lock.
+      /// The holder's process is known to have exited, so the next run can acquire the lock.
       case gone
-      /// The holder has not renewed the lock in time, and the next run acquires it.
+      /// The holder has not renewed the lock in time, so the next run can acquire the lock.
       case expired
     }
 
     package var state: State
-    /// The current or last holder, from the copy that was acquired first; nil if the lock is free.
+    /// The current or last holder, or nil if the lock is free.
+    ///
+    /// The details come from the holder's oldest copy of the lock.
     package var holder: LockHolder?
-    /// The hosts that have the holder's copies, in inventory order.
+    /// The servers on which the holder has acquired the lock, in inventory order.
     package var servers: [String] = []
-    /// The number of servers that can hold a copy.
+    /// The number of servers that can store a copy of the lock.
     package var copies: Int
 
-    /// Whether the holder has a majority of the copies, which excludes all other runs.
+    /// Whether the holder has acquired the lock on a majority of servers, and so blocks all other runs.
     package var hasMajority: Bool { servers.count > copies / 2 }
   }
 }
@@ -208,8 +212,8 @@ extension StatusReport {
 extension StatusFacts {
   /// Returns the state of the lock, combined from all servers.
   ///
-  /// A live copy is reported even if other servers are unreachable. Only a majority can show that no run holds the
-  /// lock.
+  /// If any server has a live copy, the lock is reported as held. The lock is reported as free or expired only if a
+  /// majority of servers responded.
   func lock(_ hasEnded: (LockHolder) -> Bool) -> StatusReport.Lock? {
     let seen = cluster.servers.compactMap { server in
       hosts[server.host]?.lock.map { (host: server.host, lock: $0) }
@@ -221,7 +225,7 @@ extension StatusFacts {
       runs.append(run)
     }
     let held = runs.map { run in seen.filter { $0.lock.holder?.run.id == run } }
-    // If two runs start at once, the one with more copies acquires the rest.
+    // If two runs hold copies, report the run with more copies, because it will acquire the rest.
     if let most = held.max(by: { $0.count < $1.count }),
       let holder = most.compactMap(\.lock.holder).max(by: { $0.heldSeconds < $1.heldSeconds })
     {

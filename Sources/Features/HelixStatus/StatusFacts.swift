@@ -3,7 +3,9 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The responses of the hosts and the API, each parsed once; a response that cannot be parsed counts as missing.
+/// The parsed responses of the hosts and the API.
+///
+/// Each response is parsed once, and is treated as missing if parsing fails.
 struct StatusFacts: Sendable {
   struct HostReading: Sendable {
     var clock: ClockReading?
@@ -22,11 +24,13 @@ struct StatusFacts: Sendable {
 
   let query: StatusQuery
   private(set) var hosts: [HostName: HostReading] = [:]
-  /// The reason that each host is unreachable, or that its state could not be parsed.
+  /// The error for each host that is unreachable or returned an unparsable state.
   private(set) var unreachable: [HostName: Diagnostic] = [:]
   private(set) var parseErrors: [Diagnostic] = []
   private(set) var clusterState: ClusterState?
-  /// The most complete response, from the first server that returned it.
+  /// The most complete API response from any server.
+  ///
+  /// If several responses are equally complete, the first server's response is used.
   private(set) var apiFacts: ClusterAPIFacts?
 
   var cluster: K3sCluster { query.cluster }
@@ -49,7 +53,7 @@ struct StatusFacts: Sendable {
       } else if isServer, case .answered(var answers) = known.hosts[member.host],
         answers[NodeList.fact.request.id] == nil
       {
-        // `ClusterState` needs a response from every server, and this one was not queried.
+        // This server was not queried. Add a placeholder, because `ClusterState` needs a response from every server.
         answers[NodeList.fact.request.id] = FactAnswer(status: 0, output: "silent\n")
         known.hosts[member.host] = .answered(answers)
       }
@@ -91,7 +95,7 @@ struct StatusFacts: Sendable {
       machine: observation.value(of: MachineFacts.fact, on: member.host))
   }
 
-  /// The time of the newest snapshot in S3 that any server knows of.
+  /// The time of the newest S3 snapshot reported by any server.
   var copiedSnapshot: Int? { hosts.values.compactMap { $0.copiedSnapshot?.savedAt }.max() }
 
   /// Whether a server could list the snapshots in S3.
@@ -124,7 +128,7 @@ extension Diagnostic {
   }
 }
 
-/// A fingerprinter that computes nothing, because a status compares no secrets.
+/// A no-op fingerprinter, which is sufficient because `status` does not compare secrets.
 private struct NoFingerprints: Fingerprinter {
   let key = SecretValue("")
 
@@ -135,20 +139,26 @@ private struct NoFingerprints: Fingerprinter {
   func digest(of bytes: [UInt8]) -> String { "" }
 }
 
-/// The facts that the status of a cluster needs, and how they are read.
+/// Lists the facts needed for a cluster's status, and builds the report from the responses.
 package struct StatusQuery: Sendable {
   let cluster: K3sCluster
-  /// The hosts to report; servers are always queried.
+  /// The hosts to include in the report.
+  ///
+  /// Servers are queried even if they are not selected.
   let selectedHosts: Set<HostName>
   let pools: [LinodeSpec.Pool]
-  /// The failover target that the hosts belong to, at which pools are paused; nil at the primary site.
+  /// The active failover target, or nil at the primary site.
+  ///
+  /// Pools are paused while a failover target is active.
   let activeTarget: String?
   /// Failover targets that start from a snapshot in S3.
   let targets: [AWSSpec.Target]
   /// Whether servers must read the cluster record to find the active site.
   let readsActiveSite: Bool
 
-  /// Creates the query, or throws all errors in the cluster's declaration.
+  /// Creates the query.
+  ///
+  /// - Throws: All errors in the cluster's configuration.
   package init(
     _ spec: ClusterSpec, inventory: Inventory, shown: [HostName]
   ) throws(Diagnostics) {
@@ -161,12 +171,14 @@ package struct StatusQuery: Sendable {
       !targets.isEmpty && inventory.aws?.version ?? 1 >= 2 && inventory.target == nil
   }
 
-  /// Whether servers are asked for their uploads to S3.
+  /// Whether to query the servers for their snapshot uploads to S3.
   var readsUploads: Bool {
     !targets.isEmpty || cluster.servers.contains { cluster.uploadsSnapshotsToS3(on: $0.host) }
   }
 
-  /// The first requests to each host; `followUp(to:)` returns the later ones.
+  /// The first round of requests to each host.
+  ///
+  /// `followUp(to:)` returns the later rounds.
   package var requiredFacts: [HostName: [FactRequest]] {
     var requiredFacts: [HostName: [FactRequest]] = [:]
     for agent in cluster.agents where selectedHosts.contains(agent.host) {
@@ -193,9 +205,10 @@ package struct StatusQuery: Sendable {
       + (readsActiveSite ? [InstalledSiteCheck.fact.request] : [])
   }
 
-  /// Returns the cluster's status from the hosts' responses; `now` is in seconds since 1970.
+  /// Builds the cluster's status from the hosts' responses.
   ///
-  /// `hasEnded` returns whether a run's process is known to have exited, which only its own machine can detect.
+  /// `now` is in seconds since 1970. `hasEnded` returns whether the lock holder's process is known to have exited,
+  /// which can be detected only on the holder's machine.
   package func report(
     _ observation: Observation, now: Int,
     hasEnded: (LockHolder) -> Bool = { _ in false }

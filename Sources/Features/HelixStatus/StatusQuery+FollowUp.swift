@@ -3,10 +3,11 @@ package import HelixModel
 package import HelixPlan
 
 extension StatusQuery {
-  /// The next requests for the cluster's objects; empty when the observation is complete.
+  /// Returns the next requests for the cluster's objects, or no requests if the observation is complete.
   ///
-  /// All servers have the same objects, so the first healthy one is asked. If there is none, or it does not
-  /// return the nodes and pods, all other running servers are asked at once: their timeouts must not add up.
+  /// All servers have the same objects, so only the first healthy server is queried. If no server is healthy, or that
+  /// query fails to return the nodes and pods, the remaining running servers are queried. They are queried in parallel,
+  /// so that their timeouts do not add up.
   package func followUp(to observation: Observation) -> [HostName: [FactRequest]] {
     let running = cluster.servers.compactMap { server -> (host: HostName, state: K3sHostState)? in
       guard let state = observation.value(of: K3sHostState.fact, on: server.host),
@@ -27,7 +28,9 @@ extension StatusQuery {
     return Dictionary(uniqueKeysWithValues: next.map { ($0.host, objectRequests(for: $0.state)) })
   }
 
-  /// Returns the requests for a server; an API that is not ready may still list nodes, proving that the cluster runs.
+  /// Returns the object requests for a server.
+  ///
+  /// The node list is requested even if the API is not ready, because a response proves that the cluster is running.
   private func objectRequests(for state: K3sHostState) -> [FactRequest] {
     [NodeList.fact.request] + (state.apiIsReady ? [ClusterAPIFacts.fact.request] : [])
       + (readsUploads ? [SnapshotUploadStatus.fact.request] : [])

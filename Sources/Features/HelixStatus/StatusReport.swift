@@ -6,11 +6,11 @@ package import HelixModel
 /// The property names are the keys of the JSON document, except where `Key` renames them. Sizes are in bytes.
 package struct StatusReport: Sendable, Hashable {
   package enum Status: String, Sendable, Hashable, Encodable {
-    /// At least one server serves the cluster.
+    /// At least one server is serving the cluster's API.
     case running = "living"
-    /// The cluster's data is on disk, and no server serves it.
+    /// The cluster's data is on disk, but no server is serving the API.
     case stopped = "asleep"
-    /// No server holds or serves a cluster.
+    /// No server has cluster data or is serving the API.
     case new
     /// The facts are inconclusive, or do not describe a single cluster.
     case unclear
@@ -24,35 +24,49 @@ package struct StatusReport: Sendable, Hashable {
   package var datastore: String?
   package var etcd: Etcd?
   package var endpoint: Endpoint?
-  /// Servers, then agents, in inventory order; then nodes that are in no inventory, by name.
+  /// The servers and then the agents, in inventory order.
+  ///
+  /// Nodes outside the inventory come last, sorted by name.
   package var nodes: [Node]
   package var upgradePlans: [UpgradePlanState]
   /// The pools of linode.yaml, with their node counts in the cluster.
   package var pools: [Pool] = []
-  /// Nil if no controller installs anything.
+  /// The objects installed by the Flux and k3s controllers, or nil if there are none.
   package var components: Components?
-  /// The newest snapshot in S3, if aws.yaml has targets that start from it.
+  /// The newest snapshot in S3.
+  ///
+  /// This is set only if aws.yaml has a failover target that restores from a snapshot.
   package var snapshot: Snapshot?
-  /// The seconds by which most hosts' clocks are ahead of the local clock; nil if they have no common offset.
+  /// The number of seconds that most hosts' clocks are ahead of the local clock.
+  ///
+  /// This is nil if the hosts have no common offset.
   package var clockReference: Int?
-  /// Nil if no API listed the pods.
+  /// The unready pods, or nil if the pods could not be listed.
   package var pods: Pods?
   /// The cluster's lock; nil if too few servers responded.
   package var lock: Lock?
-  /// Whether every server was reached and none has a datastore; not part of the JSON document.
+  /// Whether all servers are reachable and have no datastore.
+  ///
+  /// This property is not part of the JSON document.
   package var hasNoData = false
-  /// The node name of each host whose own name differs from it; not part of the JSON document.
+  /// The node names that differ from their host names, by host.
+  ///
+  /// This property is not part of the JSON document.
   package var nodeNames: [HostName: String] = [:]
   /// All errors, followed by all warnings.
   package var problems: [Diagnostic] = []
 
-  /// The fsync latency in milliseconds that etcd recommends as the limit for the 99th percentile.
+  /// etcd's recommended limit for the 99th percentile of fsync latency, in milliseconds.
   package static let fsyncWarningMilliseconds = 10.0
-  /// The clock offset in seconds above which a warning is reported; it allows for rounding to seconds.
+  /// The clock offset in seconds above which a warning is reported.
+  ///
+  /// The value allows for the error from rounding clock readings to whole seconds.
   package static let clockWarning = 2
   /// The clock offset in seconds above which k3s rejects certificates as not yet valid.
   package static let clockTolerance = ClockReading.tolerance
-  /// The number of days before a certificate expires at which a warning is reported; restarting k3s renews it.
+  /// The warning period before a certificate expires, in days.
+  ///
+  /// Restarting k3s within this period renews the certificate.
   package static let certificateWarningDays = 30
 
   /// Whether there are no errors; warnings do not count.
@@ -68,7 +82,7 @@ extension StatusReport {
     /// The number of healthy members that can restart without losing quorum; negative if quorum is lost.
     package var spare: Int
     package var leader: String?
-    /// The largest of the members' databases.
+    /// The size of the largest member database.
     package var databaseBytes: Int?
   }
 
@@ -85,18 +99,18 @@ extension StatusReport {
     package var ready: Int
     package var minimum: Int
     package var maximum: Int
-    /// The failover target at which the cluster runs without this pool; nil at the primary site.
+    /// The active failover target for which this pool is paused, or nil at the primary site.
     package var pausedBy: String?
   }
 
-  /// The registration address.
+  /// The cluster endpoint, which nodes use to register.
   package struct Endpoint: Sendable, Hashable, Encodable {
     package var address: String
     /// Whether the API responds to a request at the address; nil if it could not be checked.
     package var answers: Bool?
   }
 
-  /// A declared host, or a node that is in no inventory.
+  /// An inventory host, or a cluster node outside the inventory.
   package struct Node: Sendable, Hashable, Encodable {
     package enum Role: String, Sendable, Hashable, Encodable { case server, agent }
 
@@ -106,7 +120,9 @@ extension StatusReport {
     package var declared: Bool
     /// The pool that the node's machine belongs to.
     package var pool: String?
-    /// The reason that the host could not be queried; nil if it was, and for nodes that are in no inventory.
+    /// The reason that the host could not be queried.
+    ///
+    /// This is nil for reachable hosts and for nodes outside the inventory.
     package var unreachable: Diagnostic?
     /// The version that the kubelet reports; `installed` is the version on disk.
     package var version: String?
@@ -120,7 +136,7 @@ extension StatusReport {
     /// The actor that cordoned the node, if known.
     package var cordonedBy: String?
     package var etcd: Member?
-    /// The seconds by which the node's clock is ahead of the local one.
+    /// The number of seconds that the node's clock is ahead of the local clock.
     package var clockOffset: Int?
     /// The certificate that expires first.
     package var certificate: Certificate?
@@ -133,7 +149,9 @@ extension StatusReport {
     /// The state that systemd reports, such as `active` or `failed`.
     package var state: String
     package var restarts: Int?
-    /// Not part of the JSON document, which reports a crash loop among its problems.
+    /// Whether the service is in a crash loop.
+    ///
+    /// The JSON document omits this property and lists the crash loop under `problems`.
     package var isCrashLooping = false
 
     private enum CodingKeys: String, CodingKey { case unit, state, restarts }
@@ -142,7 +160,7 @@ extension StatusReport {
   package struct Member: Sendable, Hashable, Encodable {
     package enum Part: String, Sendable, Hashable, Encodable { case leader, follower, learner }
 
-    /// Nil if the member does not respond.
+    /// The member's role in etcd, or nil if the member does not respond.
     package var part: Part?
     package var healthy: Bool
     package var fsync99Milliseconds: Double?
@@ -163,13 +181,13 @@ extension StatusReport {
     package var total: Int
     package var free: Int
 
-    /// Whether the kubelet may soon evict pods.
+    /// Whether free space is so low that the kubelet may soon evict pods.
     package var isLow: Bool { free < max(total / 10, 1 << 30) }
   }
 
   package struct Pods: Sendable, Hashable, Encodable {
     package var notReady: Int
-    /// The first 200 pods, and any further pods of kube-system.
+    /// The first 200 unready pods, plus any remaining unready pods in kube-system.
     package var first: [Pod]
   }
 

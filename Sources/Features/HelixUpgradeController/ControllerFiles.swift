@@ -33,7 +33,9 @@ struct ControllerFiles: Sendable {
     release = try Self.release(of: deployment, upgrade)
   }
 
-  /// Returns the version in the image tag, or that in cluster.yaml if the tag is not a version.
+  /// Returns the controller version from the image tag.
+  ///
+  /// If the tag is not a version, the version in cluster.yaml is used.
   private static func release(
     of deployment: ManifestObject, _ upgrade: UpgradeSpec
   ) throws(Diagnostic) -> ControllerRelease? {
@@ -43,7 +45,8 @@ struct ControllerFiles: Sendable {
     let named = image.split(separator: "@").first ?? ""
     let tag = named.lastIndex(of: ":").map { String(named[named.index(after: $0)...]) }
     let release = tag.flatMap { ControllerRelease($0) }
-    // A defaulted version has the location of the whole `upgrade` section.
+    // Use the image tag if cluster.yaml sets no version. The default version is recognized by its source location,
+    // which is the whole `upgrade` section.
     let written = upgrade.controller.version
     guard written.location != upgrade.location else { return release }
     guard let release else { return ControllerRelease(written.value) }
@@ -58,7 +61,7 @@ struct ControllerFiles: Sendable {
       at: written.location)
   }
 
-  /// The objects in dependency order, and otherwise in the order of the files.
+  /// The objects in dependency order, with ties kept in file order.
   var inOrder: [ManifestObject] {
     let rank = { (object: ManifestObject) in
       switch object.kind {

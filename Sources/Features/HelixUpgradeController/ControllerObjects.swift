@@ -8,7 +8,9 @@ struct ControllerObjects: Sendable {
   static let name = "system-upgrade-controller"
   static let account = "system-upgrade"
   static let environment = "default-controller-env"
-  /// The default Job deadline in seconds; with upstream's 900, a Job that waits for slow servers would fail.
+  /// The default Job deadline in seconds.
+  ///
+  /// The upstream default of 900 is too short for a Job that waits for slow servers.
   static let jobDeadline = 3600
 
   let release: ControllerRelease
@@ -16,7 +18,7 @@ struct ControllerObjects: Sendable {
   let registry: String?
   let location: SourceLocation
 
-  /// Returns an image name with the registry as its prefix, if there is one.
+  /// Returns the image name, prefixed with `registry` if a registry is set.
   static func image(_ name: String, from registry: String?) -> String {
     guard var registry else { return name }
     while registry.hasSuffix("/") { registry.removeLast() }
@@ -28,7 +30,7 @@ struct ControllerObjects: Sendable {
       + [environmentObject, deployment]).map(forcingConflicts)
   }
 
-  /// Forces conflicts, so that a manually installed controller is adopted.
+  /// Adds the force-conflicts annotation, so that a manually installed controller is adopted.
   private func forcingConflicts(_ object: ManifestObject) -> ManifestObject {
     var object = object
     var metadata = object.body["metadata"]?.mapping ?? Mapping()
@@ -61,7 +63,7 @@ struct ControllerObjects: Sendable {
       "SYSTEM_UPGRADE_CONTROLLER_LEADER_ELECT": release.electsLeader ? "true" : .absent,
       "SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS": "\(Self.jobDeadline)",
       "SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT": "99",
-      // Release tags are immutable, and Always would fail wherever the registry is unreachable.
+      // Avoid the `Always` policy, which fails if the registry is unreachable. Release tags never change.
       "SYSTEM_UPGRADE_JOB_IMAGE_PULL_POLICY": "IfNotPresent",
       "SYSTEM_UPGRADE_JOB_KUBECTL_IMAGE":
         .text(Self.image(release.kubectlImage, from: registry)),
@@ -85,13 +87,13 @@ struct ControllerObjects: Sendable {
       ]
     }
     let spec: ManifestValue = [
-      // Two replicas of a version without leader election would both create Jobs.
+      // Use `Recreate` so that pods never overlap. Without leader election, both pods would create Jobs.
       "strategy": ["type": "Recreate"],
       "selector": ["matchLabels": [label: .text(Self.name)]],
       "template": [
         "metadata": [
           "labels": .fields(labels),
-          // The controller reads its environment only at startup, so a change must restart it.
+          // Add a digest of the settings to restart the controller when they change. It reads them only at startup.
           "annotations": [
             "helix.infra/environment":
               .text(shortDigest(JSONText.write(settings.node(at: location))))
@@ -165,8 +167,8 @@ extension ControllerObjects {
 
 /// The permissions of the controller and its Jobs.
 ///
-/// The upstream rules of v0.13.4 allow neither deleting pods nor updating the CRD, which the controller does at every
-/// startup. All versions therefore get the rules of the next version, which allow both.
+/// The upstream rules of v0.13.4 do not allow deleting pods or updating the CRD, although the controller updates the
+/// CRD at every startup. The next release added both permissions, so its rules are used for all versions.
 struct ControllerRBAC: Sendable {
   let release: ControllerRelease
   let location: SourceLocation

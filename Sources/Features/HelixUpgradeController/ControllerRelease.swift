@@ -7,7 +7,8 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
   let minor: Int
   let patch: Int
 
-  /// The versions whose manifests and API types were checked (github.com/rancher/system-upgrade-controller).
+  /// The supported versions, checked against the manifests and API types in
+  /// github.com/rancher/system-upgrade-controller.
   static let known: [ControllerRelease] = [
     (13, 4), (14, 0), (14, 1), (14, 2), (15, 0), (15, 1), (15, 2), (15, 3), (16, 0), (16, 1),
     (16, 2), (16, 3), (17, 0), (18, 0), (19, 0), (19, 1), (19, 2), (20, 1),
@@ -38,18 +39,21 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
   }
 
   var hasWindow: Bool { isAtLeast(15) }
-  /// Whether the controller uses leader election; those versions also write events.
-  var electsLeader: Bool { isAtLeast(15) }
-  /// Whether a drain timeout is a duration string.
+  /// Whether the controller uses leader election.
   ///
-  /// Older versions decode only nanoseconds; a string blocks all UpgradePlans (pkg/apis/upgrade.cattle.io/v1/types.go).
+  /// Versions with leader election also write events.
+  var electsLeader: Bool { isAtLeast(15) }
+  /// Whether the controller expects the drain timeout as a duration string.
+  ///
+  /// Older versions accept only nanoseconds, and stop processing all UpgradePlans if they find a string
+  /// (pkg/apis/upgrade.cattle.io/v1/types.go).
   var takesDurationText: Bool { isAtLeast(16, 3) }
   /// The kubectl image that the upstream manifests use to cordon and drain.
   var kubectlImage: String { isAtLeast(14) ? "rancher/kubectl:v1.30.3" : "rancher/kubectl:v1.25.4" }
 
-  /// Returns the version with a tag.
+  /// Returns the known version that matches `tag`.
   ///
-  /// - Throws: A diagnostic that suggests the nearest known version, if this one is unknown.
+  /// - Throws: A diagnostic if the version is unknown. It suggests the nearest known version.
   static func find(_ tag: Located<String>) throws(Diagnostic) -> ControllerRelease {
     let release = ControllerRelease(tag.value)
     if let release, known.contains(release) { return release }
@@ -66,7 +70,7 @@ struct ControllerRelease: Sendable, Hashable, Comparable {
 
 /// A placeholder CRD, so that UpgradePlans can be applied before the controller has started.
 ///
-/// It accepts any Plan. Every version of the controller replaces it with its own CRD at each startup.
+/// The placeholder accepts any Plan. Every controller version overwrites it with the real CRD at startup.
 enum UpgradePlanCRD {
   static let group = "upgrade.cattle.io"
   static let name = "plans.upgrade.cattle.io"

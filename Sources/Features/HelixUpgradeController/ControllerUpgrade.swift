@@ -22,7 +22,7 @@ struct ControllerUpgrade {
     return controller + [servers, agents, remainder]
   }
 
-  /// Returns the steps that upgrade the nodes of one role; a phase with nothing to do has no step.
+  /// Returns the steps that upgrade the nodes of one role, omitting phases that have nothing to do.
   static func steps(_ plan: UpgradePlanSteps) -> [Step] {
     let phases: [Step?] = [
       plan.role == .server ? plan.saveSnapshot : nil, plan.markNodes, plan.applyPlan,
@@ -32,7 +32,9 @@ struct ControllerUpgrade {
     return preparation + NodeUpgrades(plan).steps(after: preparation.suffix(1).map(\.id))
   }
 
-  /// The controller's objects, each depending on the previous one; the CRD comes first unless the user supplies one.
+  /// The resources that install the controller, one after another.
+  ///
+  /// If the user's manifests contain no Plan CRD, the placeholder CRD is installed first.
   private var installController: [any Resource] {
     guard let first = objects.first else { return [] }
     let hasDefinition = objects.contains { $0.name == UpgradePlanCRD.name }

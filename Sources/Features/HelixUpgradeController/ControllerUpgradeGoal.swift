@@ -5,7 +5,7 @@ import HelixRollout
 import HelixSpec
 
 extension RemainingControllerUpgrades {
-  /// The goal of an upgrade, or of one hop of an upgrade through intermediate versions.
+  /// Returns the goal of this run, which is either the whole upgrade or its next hop.
   func goal(_ outcome: ComparisonOutcome, _ facts: inout FactReader) throws(Diagnostic) -> Goal? {
     guard case .available(let host) = try api.availability(&facts),
       let rollout = try UpgradeRollout.read(api, spec, release, on: host, &facts)
@@ -19,10 +19,11 @@ extension RemainingControllerUpgrades {
     switch rollout.next {
     case .refused: return nil
     case .hop(let hop): goal = hop.goal(resources: resources)
-    // Work may remain without a hop: a channel has no hops, and the last node may still need its health check.
+    // Even without a hop, keep the goal if work remains. Channel upgrades have no hops, and the last node may still
+    // need its health check.
     case .upToDate: if !rollout.isPending, !hasUnverifiedNode(rollout, facts) { return nil }
     }
-    // The UpgradePlans complete without the nodes that are excluded or unreachable.
+    // The goal cannot be reached if outdated nodes are excluded or unreachable, because the UpgradePlans skip them.
     if roles.contains(where: { rollout.outdatedNodes($0).count > rollout.pending($0).count }) {
       goal.isAttainable = false
     }

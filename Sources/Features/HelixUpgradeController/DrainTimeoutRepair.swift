@@ -2,11 +2,11 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// Rewrites a drain timeout of the agents' UpgradePlan that was written for another controller version.
+/// Converts the drain timeout in the agents' UpgradePlan to the format of the current controller version.
 ///
-/// The timeout is an integer before v0.16.3 and text from then on. A controller that cannot decode one
-/// UpgradePlan lists none (pkg/apis/upgrade.cattle.io/v1/types.go). The servers' upgrade would therefore
-/// never start, and the agents' UpgradePlan is applied only after it.
+/// The timeout is an integer before v0.16.3 and a string from then on. If the controller fails to decode one
+/// UpgradePlan, it cannot list any (pkg/apis/upgrade.cattle.io/v1/types.go), so the server upgrade would never start.
+/// The regular apply cannot fix this, because the agents' UpgradePlan is applied after the server upgrade.
 struct DrainTimeoutRepair {
   private let live: YAMLNode
   /// The desired timeout; nil if the agents are no longer drained.

@@ -17,7 +17,9 @@ struct K3sProcesses: Sendable, Hashable {
 
   var found: [ProcessEntry]
 
-  /// The processes that k3s-upgrade selects; it excludes containers only if it finds several.
+  /// The processes that k3s-upgrade would select.
+  ///
+  /// If k3s-upgrade finds several processes, it excludes those that run in containers.
   var chosen: [ProcessEntry] { found.count == 1 ? found : found.filter(\.isOnHost) }
 
   static let fact = Fact<K3sProcesses>(
@@ -46,7 +48,9 @@ struct K3sProcesses: Sendable, Hashable {
 }
 
 extension UpgradeLints {
-  /// Reports nodes on which k3s-upgrade would not find exactly one k3s, or would stop one that nothing restarts.
+  /// Returns an error for each node whose k3s process cannot be upgraded by k3s-upgrade.
+  ///
+  /// k3s-upgrade needs exactly one k3s process, and a service that restarts the process.
   func processErrors(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
       guard !node.isUnreachable, let processes = processes[node.name],
@@ -93,7 +97,7 @@ extension UpgradeLints {
       remedy: "stop the process, and let the role \(RoleSpec.k3s.name) start k3s as a service")
   }
 
-  /// Warns about nodes whose k3s can be upgraded, but has a path or unit that helix-infra does not expect.
+  /// Returns a warning for each upgradable node that runs k3s from an unexpected path or unit.
   func processWarnings(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
       guard let processes = processes[node.name], refusal(node.name, processes) == nil,

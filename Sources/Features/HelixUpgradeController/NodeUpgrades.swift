@@ -4,18 +4,19 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// The steps that release the nodes of one role to the controller and check them, starting with a canary.
+/// The per-node upgrade steps for one role.
 ///
-/// Their addresses name the node, so that the live view and the report show one row for each.
+/// Each node is released to the controller and then checked, starting with a canary. Step addresses include the node's
+/// name, so the live view and the report show one row per node.
 struct NodeUpgrades {
   private let plan: UpgradePlanSteps
   private let scripts: UpgradeScripts
-  /// The nodes that an earlier run has upgraded, and whose checks have not passed.
+  /// The nodes upgraded by an earlier run that still need to pass their checks.
   let unchecked: [UpgradeNode]
   /// The nodes to upgrade, in order.
   private let pending: [UpgradeNode]
   private let canary: UpgradeNode?
-  /// The names of the pending nodes whose drain a budget blocks now.
+  /// The names of the pending nodes that cannot be drained now because of a disruption budget.
   private let blocked: Set<String>
 
   init(_ plan: UpgradePlanSteps) {
@@ -33,7 +34,7 @@ struct NodeUpgrades {
     canary = upgraded ?? pending.first(where: plan.canBeCanary)
   }
 
-  /// The repeated checks and the user's checks of the canary.
+  /// The plan fields that describe repeated health checks and the canary's checks.
   var fields: [FieldChange] {
     let repeated = unchecked.map {
       FieldChange("health check of \($0.name)", before: "not passed", after: "repeated")
@@ -63,9 +64,10 @@ struct NodeUpgrades {
     ]
   }
 
-  /// Returns the steps of all nodes, which run one node at a time until the canary has passed.
+  /// Returns the upgrade steps for all nodes.
   ///
-  /// After that, a node starts when every node at least `concurrency` positions ahead of it has succeeded, as over SSH.
+  /// Nodes are upgraded one at a time until the canary has passed. After that, they are upgraded in a sliding window of
+  /// `concurrency` nodes, as with the SSH strategy.
   func steps(after preparation: [StepID]) -> [Step] {
     let concurrency = plan.role == .server ? 1 : scripts.plan.spec.concurrency
     let canaryIndex = (unchecked + pending).firstIndex { $0.name == canary?.name } ?? 0
@@ -82,7 +84,9 @@ struct NodeUpgrades {
     return steps + blockedSteps(after: lastSteps.isEmpty ? preparation : lastSteps)
   }
 
-  /// Returns the steps of the blocked nodes, which run one node at a time and continue after a deferral.
+  /// Returns the upgrade steps for the nodes blocked by a disruption budget.
+  ///
+  /// These nodes are upgraded one at a time. If a node is deferred, the next node still proceeds.
   private func blockedSteps(after others: [StepID]) -> [Step] {
     var steps: [Step] = []
     var lastSteps: [StepID] = []
@@ -95,7 +99,8 @@ struct NodeUpgrades {
     return steps
   }
 
-  // The controller has uncordoned the node before the checks, so replaced pods can start on the only schedulable node.
+  // The checks run after the controller has uncordoned the node. Replacement pods can therefore start even if no other
+  // node is schedulable.
   private func upgrade(_ node: UpgradeNode) -> [Step] {
     let phases: [Step?] = [
       awaitBudgets(node), recordBaseline(node),
@@ -123,9 +128,11 @@ extension NodeUpgrades {
     return StepID(ResourceAddress(host: host, kind: address.kind, name: address.name), name)
   }
 
-  /// Returns the verification of a server or a canary; other agents only have to become ready.
+  /// Returns the post-upgrade verification for a server or a canary.
+  ///
+  /// Returns nil for other agents, which only have to become ready.
   private func verification(of node: UpgradeNode) -> UpgradeVerification? {
-    // If the canary is deferred, any later node may be the first with the new version.
+    // If the canary is blocked, watch the other blocked nodes too. Any of them may be upgraded first.
     let mayReplaceCanary = blocked.contains(node.name) && blocked.contains(canary?.name ?? "")
     let isWatched = node.name == canary?.name || mayReplaceCanary || plan.isUnverified(node)
     guard let host = plan.hosts[node.name],
@@ -136,9 +143,10 @@ extension NodeUpgrades {
       watch: isWatched ? plan.rollout.cluster.rollout.watch : 0)
   }
 
-  /// Cordons a blocked node until its budgets allow the drain, or removes the cordon of an interrupted run.
+  /// Returns a step that cordons a blocked node until its disruption budgets allow the drain.
   ///
-  /// The Job cordons the node again, and would not remove helix-infra's annotation afterwards.
+  /// If the node is not blocked, the step only removes a cordon left by an interrupted run. In both cases the step
+  /// uncordons the node, because the Job sets its own cordon and would not remove helix-infra's cordon annotation.
   private func awaitBudgets(_ node: UpgradeNode) -> Step? {
     if blocked.contains(node.name) {
       let drain = plan.rollout.drain(of: node)
@@ -185,7 +193,9 @@ extension NodeUpgrades {
       instructions, spends: .voter(server.host), brings: server.host)
   }
 
-  /// Lets the controller upgrade one agent; it runs on a server, because the agent may not be in the inventory.
+  /// Lets the controller upgrade one agent.
+  ///
+  /// The step runs on a server, because the agent may not be in the inventory.
   private func upgradeAgent(_ node: UpgradeNode) -> Step {
     let wait = scripts.untilAgentIsDone(node.name, within: scripts.plan.deadline + 600)
     var instructions: [Instruction] = [scripts.release(node.name), .wait(wait)]
@@ -212,7 +222,7 @@ extension NodeUpgrades {
 }
 
 extension [Step] {
-  /// Returns the steps with each depending on the previous one.
+  /// Chains the steps so that each step runs after the previous step.
   func inSequence(after first: [StepID] = []) -> [Step] {
     var steps = self
     for index in indices { steps[index].after = index == 0 ? first : [self[index - 1].id] }

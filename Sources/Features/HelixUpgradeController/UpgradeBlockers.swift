@@ -2,7 +2,7 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// The possible causes of a stalled upgrade: the pods of its Jobs, and disruption budgets that allow no eviction.
+/// The objects that can explain a stalled upgrade: upgrade Job pods and blocking disruption budgets.
 package struct UpgradeBlockers: Sendable, Hashable {
   /// A pod of an upgrade Job.
   struct Pod: Sendable, Hashable {
@@ -14,7 +14,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
     var created: String
     /// The containers in the order in which they run.
     var containers: [Container]
-    /// The last log line; only the newest failed pod has one.
+    /// The pod's last log line, which is read only for the newest failed pod.
     var lastLine: String?
   }
 
@@ -22,11 +22,13 @@ package struct UpgradeBlockers: Sendable, Hashable {
   struct Container: Sendable, Hashable {
     var name: String
     var image: String
-    /// The reason that it waits or has terminated, such as `ImagePullBackOff` or `Completed`; empty while it runs.
+    /// The container's waiting or termination reason, such as `ImagePullBackOff` or `Completed`.
+    ///
+    /// The reason is empty while the container is running.
     var reason: String
     /// The exit code; nil until the container terminates.
     var exitCode: Int?
-    /// The last line of its termination message.
+    /// The last line of the container's termination message.
     var message: String?
   }
 
@@ -55,7 +57,9 @@ package struct UpgradeBlockers: Sendable, Hashable {
     + state(".status.initContainerStatuses[*]") + state(".status.containerStatuses[*]")
     + #"{"\n"}{end}"#
 
-  /// Returns the jsonpath of three cells for each container; the last is JSON, because messages can span lines.
+  /// Returns a jsonpath that prints each container's name, image and state.
+  ///
+  /// The state is printed as JSON, because its message can span several lines.
   private static func state(_ path: String) -> String {
     #"{range \#(path)}{.name}{"\t"}{.image}{"\t"}{.state}{"\t"}{end}"#
   }
@@ -88,7 +92,7 @@ package struct UpgradeBlockers: Sendable, Hashable {
     return blockers
   }
 
-  /// Returns the last line that is neither empty nor a shell trace, which starts with `+`.
+  /// Returns the last non-empty line, ignoring shell trace lines that start with `+`.
   fileprivate static func lastLine(of lines: [String]) -> String? {
     lines.map { line in words(of: line).joined(separator: " ") }
       .last { !$0.isEmpty && !$0.hasPrefix("+ ") }

@@ -3,10 +3,10 @@ import HelixManifests
 import HelixModel
 package import HelixPlan
 
-/// Finds why a node is not upgraded, from Jobs, their pods and events.
+/// Diagnoses why a node has not been upgraded, using Jobs, pods and events.
 ///
-/// Its subject is an UpgradePlan and, if the wait is for one node, that node. Jobs of other plans and nodes can fail
-/// for unrelated reasons.
+/// The script's arguments are an UpgradePlan and an optional node. Jobs of other plans and nodes are ignored, because
+/// they can fail for unrelated reasons.
 package enum UpgradeDiagnosis {
   static let name = "upgrade"
 
@@ -23,8 +23,8 @@ package enum UpgradeDiagnosis {
     using: [.kubectl])
 
   // Sources: k3s-upgrade's scripts/upgrade.sh, kubectl drain, and the controller's pkg/upgrade/controller.go. The
-  // kubelet also reports "DeadlineExceeded" for a temporarily slow container runtime, so the pattern matches only a
-  // Job's failure.
+  // "DeadlineExceeded" pattern has the prefix "failed: " so that it matches only failed Jobs. The kubelet reports the
+  // same word when the container runtime is temporarily slow.
   private static let knownErrors: [TimeoutDiagnosis.KnownError] =
     PodDiagnosis.imagePullErrors.map {
       TimeoutDiagnosis.KnownError(

@@ -4,14 +4,17 @@ import HelixModel
 import HelixRollout
 import HelixSpec
 
-/// Preflight checks for the UpgradePlans that helix-infra would apply, and for the others in the cluster.
+/// Preflight checks for both managed and unmanaged UpgradePlans.
 struct UpgradeLints {
   let rollout: UpgradeRollout
   /// The k3s processes by node name, for the nodes that were queried.
   let processes: [String: K3sProcesses]
   private let voters: Int
 
-  /// Creates the checks; without `voters`, it counts voting members from node conditions, which suffices for a report.
+  /// Creates the checks.
+  ///
+  /// If `voters` is nil, the voting members are counted from node conditions. That count is accurate enough for a
+  /// status report.
   init(
     _ rollout: UpgradeRollout, voters: Int? = nil, processes: [String: K3sProcesses] = [:]
   ) {
@@ -20,7 +23,7 @@ struct UpgradeLints {
     self.processes = processes
   }
 
-  /// Returns the problems that make an upgrade of a role unsafe.
+  /// Returns the problems that make it unsafe to upgrade the nodes of a role.
   func errors(_ role: K3sNodeRole) -> [Diagnostic] {
     let others = (nameConflicts(role) + overlappingPlans(role)).filter { $0.severity == .error }
     return taintErrors(role) + concurrencyErrors(role) + others + hostnameLabelErrors(role)
@@ -78,7 +81,9 @@ struct UpgradeLints {
 // MARK: - Managed UpgradePlans
 
 extension UpgradeLints {
-  /// Reports taints that the configured tolerations do not cover, which prevent Jobs from being scheduled.
+  /// Returns an error for each node with a taint that the UpgradePlan does not tolerate.
+  ///
+  /// The upgrade Job could never be scheduled on such a node.
   private func taintErrors(_ role: K3sNodeRole) -> [Diagnostic] {
     let wanted = rollout.desiredPlan(role)
     guard let written = wanted.spec.tolerations else { return [] }
@@ -112,7 +117,9 @@ extension UpgradeLints {
     ]
   }
 
-  /// Reports nodes whose hostname label differs from their name; the controller would delete their Jobs as unrelated.
+  /// Returns an error for each node whose hostname label differs from its name.
+  ///
+  /// The controller would treat that node's Jobs as unrelated and delete them.
   private func hostnameLabelErrors(_ role: K3sNodeRole) -> [Diagnostic] {
     rollout.pending(role).compactMap { node in
       let label = node.labels[NodeLabels.hostname]
@@ -200,9 +207,9 @@ extension LiveUpgradePlan {
     }
   }
 
-  /// Whether its selector matches a node.
+  /// Returns whether the UpgradePlan's node selector matches a node.
   ///
-  /// An empty selector matches every node, and a missing one matches none (system-upgrade-controller
+  /// An empty selector matches all nodes, and a missing selector matches no nodes (system-upgrade-controller
   /// pkg/upgrade/plan/plan.go, through apimachinery's `LabelSelectorAsSelector`).
   func selects(_ node: UpgradeNode) -> Bool {
     spec["nodeSelector"]?.mapping != nil && node.label(of: name) != NodeLabels.disabled
@@ -211,9 +218,10 @@ extension LiveUpgradePlan {
 }
 
 extension UpgradeLints {
-  /// Reports unmanaged UpgradePlans that have the name of a managed one, and therefore share its node label.
+  /// Reports unmanaged UpgradePlans that have the same name as a managed UpgradePlan.
   ///
-  /// The label contains only the name, so it also collides with that of a controller in another namespace.
+  /// Both plans would use the same node label, even in different namespaces, because the label contains only the plan's
+  /// name.
   func nameConflicts(_ role: K3sNodeRole) -> [Diagnostic] {
     let name = UpgradePlanObject.name(role)
     return unmanagedPlans.filter { $0.name == name }.compactMap { plan in

@@ -4,7 +4,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The state of a node that is relevant to upgrades.
+/// The upgrade-related state of a node.
 struct UpgradeNode: Sendable, Hashable {
   var name: String
   /// The kubelet's version; nil if it is not a k3s version.
@@ -44,9 +44,11 @@ struct LiveUpgradePlan: Sendable, Hashable {
   var applying: [String]
   /// The status conditions by type.
   var conditions: [String: Condition]
-  /// The version or channel for which the cordon state of the nodes was recorded.
+  /// The target version or channel at the time when the nodes' cordon states were recorded.
   var cordonsRecordedFor: String
-  /// Whether the status still describes the target that preceded the current channel.
+  /// Whether the controller still has to poll a newly set channel.
+  ///
+  /// Until then, the status describes the previous target.
   var awaitsPoll: Bool
 
   struct Condition: Sendable, Hashable {
@@ -63,7 +65,7 @@ struct LiveUpgradePlan: Sendable, Hashable {
     UpgradePlanObject.serversName, UpgradePlanObject.agentsName,
   ]
 
-  /// Returns whether the status has the version of this channel, and not that of an earlier target.
+  /// Returns whether the version in the status was resolved from `channel`, rather than from an earlier target.
   func hasResolved(_ channel: String) -> Bool {
     let resolved = conditions["LatestResolved"]
     return spec["channel"]?.text == channel && !awaitsPoll && resolved?.status == "True"
@@ -71,7 +73,7 @@ struct LiveUpgradePlan: Sendable, Hashable {
   }
 }
 
-/// A Job of the controller.
+/// An upgrade Job created by system-upgrade-controller.
 struct UpgradeJob: Sendable, Hashable {
   enum State: String, Sendable { case waiting, running, complete, failed }
 
@@ -198,7 +200,7 @@ extension UpgradeObjects {
 // MARK: - Rows
 
 extension FactLines {
-  /// Returns the tab-separated cells of each line that starts with a word.
+  /// Returns the tab-separated cells of each line that starts with `word`.
   func rows(_ word: String) -> [[String]] {
     all(word).map { $0.split(separator: "\t", omittingEmptySubsequences: false).map(String.init) }
   }

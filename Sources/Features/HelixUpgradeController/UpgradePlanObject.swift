@@ -29,7 +29,7 @@ struct UpgradePlanObject: Sendable, Hashable {
   let spec: UpgradeSpec.PlanSpec
   let registry: String?
   let release: ControllerRelease?
-  /// The sorted taints of the nodes that it selects.
+  /// The taints of the selected nodes, sorted.
   var taints: [NodeTaint]
 
   var name: String { Self.name(role) }
@@ -43,10 +43,11 @@ struct UpgradePlanObject: Sendable, Hashable {
       Self.apiVersion, "Plan", name, in: ControllerObjects.namespace, at: spec.location)
   }
 
-  /// Returns the object with annotations that mark the cordon state as recorded and optionally request a channel poll.
+  /// Returns the UpgradePlan with helix-infra's bookkeeping annotations.
   ///
-  /// The annotations are applied atomically with the target, so they stay consistent if a run is interrupted. A cordon
-  /// that is not recorded by then was set by a Job.
+  /// One annotation marks the nodes' cordon states as recorded, so any unrecorded cordon is attributed to a Job. The
+  /// other annotation requests a channel poll. Both are applied atomically with the target, so they stay consistent if
+  /// a run is interrupted.
   func annotatedObject(requestingPoll: Bool) -> ManifestObject {
     ManifestValue.fields([("spec", plan)]).object(
       Self.apiVersion, "Plan", name, in: ControllerObjects.namespace,
@@ -56,18 +57,21 @@ struct UpgradePlanObject: Sendable, Hashable {
       ], at: spec.location)
   }
 
-  /// Returns whether the version in the live status was not resolved from the desired channel.
+  /// Returns whether the controller still has to poll the desired channel.
   func needsPoll(over live: LiveUpgradePlan) -> Bool {
     guard case .channel(let channel) = target else { return false }
     return live.awaitsPoll || live.spec["channel"]?.text != channel
   }
 
-  /// Whether the controller uncordons nodes after their upgrade, even those that a user has cordoned.
+  /// Whether the controller uncordons nodes after their upgrade.
+  ///
+  /// It does so even if a user cordoned the node.
   var uncordons: Bool { spec.cordon || spec.drain != nil }
 
   /// The deadline of one node's Job in seconds.
   ///
-  /// Agents are released only after the servers are upgraded, so `prepare` is fast. Drains and image pulls dominate.
+  /// Most of the time is spent on drains and image pulls. The `prepare` step is fast, because agents are released only
+  /// after the servers are upgraded.
   var deadline: Int { spec.deadline ?? max(ControllerObjects.jobDeadline, drainTime + 1800) }
 
   private var drainTime: Int { spec.drain?.timeout ?? 0 }
@@ -108,15 +112,15 @@ extension UpgradePlanObject {
     }
   }
 
-  // Requires the plan's label, so that a newly joined node is not cordoned and drained needlessly before a run has
-  // marked it. With a channel, every node is selected.
+  // Select only nodes that helix-infra has labelled, so that a newly joined node is not cordoned and drained
+  // needlessly. An UpgradePlan that follows a channel selects every node.
   private var planLabelRequirements: [ManifestValue] {
     guard case .release = target else { return [] }
     return [["key": .text(NodeLabels.plan(name)), "operator": "Exists"]]
   }
 
   private func prepare(_ image: ManifestValue) -> ManifestValue {
-    // A server's Job would wait for itself.
+    // Only agents get a `prepare` step. It waits for all servers, so a server's Job would wait for itself.
     guard role == .agent else { return .absent }
     return [
       "image": spec.prepare.map { .text($0.value) } ?? image,
@@ -146,8 +150,8 @@ extension UpgradePlanObject {
     "monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday",
   ]
 
-  // An unknown version is assumed to be recent. Recent versions decode an integer as 32 bits, so nanoseconds would
-  // block all UpgradePlans.
+  // Assume that an unknown controller version is recent. Recent versions decode integers as 32 bits, so a timeout in
+  // nanoseconds would overflow and block all UpgradePlans.
   var takesDurationText: Bool { release?.takesDurationText ?? true }
 
   private var drain: ManifestValue {

@@ -7,15 +7,16 @@ import HelixPreflight
 import HelixRollout
 import HelixSpec
 
-/// An UpgradePlan in the cluster, together with the upgrade of its nodes to the target version.
+/// Applies an UpgradePlan and upgrades its nodes to the target version.
 ///
-/// Progress is read from the kubelets' versions, because the status is also `Complete` if no node was selected.
+/// Progress is read from the kubelet versions. The UpgradePlan's status is unreliable, because it also shows `Complete`
+/// if no node was selected.
 struct UpgradePlanResource: Resource {
   static let kind = "upgrade-plan"
   let api: ClusterAPI
   let spec: UpgradeSpec
   let role: K3sNodeRole
-  /// The controller's version; nil if the user's own manifests do not reveal it.
+  /// The controller's version, or nil if it cannot be determined from user-provided manifests.
   let release: ControllerRelease?
   let after: [ResourceAddress]
 
@@ -104,7 +105,9 @@ struct UpgradePlanResource: Resource {
     return processes
   }
 
-  /// Reports nodes without enough disk space for another version, which the controller would drain regardless.
+  /// Refuses a server upgrade, or defers an agent upgrade, if a node has too little disk space.
+  ///
+  /// The controller would otherwise drain the node regardless.
   private func checkDiskSpace(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> ComparisonOutcome? {
@@ -131,7 +134,9 @@ struct UpgradePlanResource: Resource {
     return .deferred(diagnostic)
   }
 
-  /// Warns about the changes of the new version, except with a channel, whose version is not known yet.
+  /// Returns warnings about changes in the target version.
+  ///
+  /// There are no warnings for a channel, because its version is not known yet.
   private func versionWarnings(
     _ rollout: UpgradeRollout, _ facts: inout FactReader
   ) throws(Diagnostic) -> [Diagnostic] {
@@ -169,7 +174,9 @@ struct UpgradePlanResource: Resource {
       "\(count) \(noun)\(count == 1 ? " runs" : "s run") \(rollout.wantedTag ?? "the target version")"
   }
 
-  /// Plans the UpgradePlan before any server runs; the nodes of a new cluster start with the target version.
+  /// Plans the UpgradePlan when no server is running yet.
+  ///
+  /// A new cluster needs no node upgrades, because its nodes start with the target version.
   private func creation(on host: HostName, _ facts: inout FactReader) throws(Diagnostic)
     -> ComparisonOutcome
   {
@@ -221,7 +228,9 @@ extension UpgradePlanResource {
     return clusterState.changeRefusal(to: .server).map { .refused($0) }
   }
 
-  /// Defers the agents if a server is excluded, because their `prepare` would wait for it forever.
+  /// Defers the agent upgrade if a server is excluded from the upgrade.
+  ///
+  /// The agents' `prepare` step would wait for that server forever.
   private func agentBlocker(_ rollout: UpgradeRollout) -> ComparisonOutcome? {
     let excluded = rollout.excludedByUser(.server)
     guard !rollout.pending(.agent).isEmpty, !excluded.isEmpty else { return nil }

@@ -6,7 +6,9 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// The steps that upgrade the nodes of one role, and what they change; `ControllerUpgrade` orders them.
+/// The steps and field changes for upgrading the nodes of one role.
+///
+/// `ControllerUpgrade` puts the steps in order.
 struct UpgradePlanSteps {
   let resource: UpgradePlanResource
   let rollout: UpgradeRollout
@@ -29,9 +31,10 @@ struct UpgradePlanSteps {
     UpgradeScripts(plan: wanted, blocked: rollout.blocked(role).map(\.name))
   }
   private var pending: [UpgradeNode] { rollout.pending(role) }
-  /// The pending nodes: first those whose upgrade has begun, then unhealthy servers, or agents that can be the canary.
+  /// The pending nodes in upgrade order.
   ///
-  /// Nodes that may be deferred are last.
+  /// Nodes with an upgrade in progress come first. Unhealthy servers precede healthy servers, and canary candidates
+  /// precede other agents. Nodes blocked by a disruption budget come last, because they may be deferred.
   var rolloutOrder: [UpgradeNode] {
     let blocked = Set(rollout.blocked(role).map(\.name))
     let positions = clusterState.inRolloutOrder(rollout.cluster.servers).enumerated().map {
@@ -50,15 +53,17 @@ struct UpgradePlanSteps {
     }.map(\.element)
   }
 
-  /// Returns whether a node was healthy before its upgrade, and its host can run the checks.
+  /// Returns whether a node can be the canary.
+  ///
+  /// The node must have been healthy before its upgrade, and its host must be reachable to run the checks.
   func canBeCanary(_ node: UpgradeNode) -> Bool {
     hosts[node.name] != nil && (node.isReady || rollout.isInProgress(node) || isUnverified(node))
   }
 
-  /// Returns whether an earlier run has upgraded a node that has not passed its health check since.
+  /// Returns whether a node was upgraded by an earlier run and still needs to pass its health check.
   func isUnverified(_ node: UpgradeNode) -> Bool {
     guard let before = hosts[node.name]?.versionBeforeUpgrade else { return false }
-    // A k3s that fails to start never reports its new version.
+    // Also count an unreachable node with the old version. If k3s fails to start, it never reports the new version.
     return before != node.version?.description || (node.isUnreachable && rollout.isOutdated(node))
   }
 
@@ -104,7 +109,7 @@ struct UpgradePlanSteps {
     ])
   }
 
-  /// The changes to the UpgradePlan's fields, followed by those of each node.
+  /// The changes to the UpgradePlan, followed by the changes to each node.
   var fields: [FieldChange] {
     let spec =
       live.map(specFields)
@@ -203,7 +208,9 @@ struct UpgradePlanSteps {
 // MARK: - Steps
 
 extension UpgradePlanSteps {
-  /// Saves a snapshot, because only a restore rolls back an upgrade of servers.
+  /// The step that saves a snapshot before the servers are upgraded.
+  ///
+  /// Restoring a snapshot is the only way to roll back a server upgrade.
   var saveSnapshot: Step? {
     guard !pending.isEmpty else { return nil }
     let to: K3sVersion? = if case .release(let release) = wanted.target { release } else { nil }
@@ -225,12 +232,15 @@ extension UpgradePlanSteps {
       role == .server
       ? "hold the servers so that they upgrade one at a time"
       : "label upgraded agents as done and hold the others"
-    // Each node takes several kubectl calls.
+    // Scale the timeout with the node count, because each node needs several kubectl calls.
     return resource.step(
       "mark", title, on: apiServer, [scripts.mark], timeout: 120 + 5 * rollout.nodes(role).count)
   }
 
-  /// Applies the UpgradePlan; a channel's version is checked before any node is released, even if nothing else changes.
+  /// The step that applies the UpgradePlan.
+  ///
+  /// With a channel, the step also checks the channel's version before any node is released. This check runs even if
+  /// the UpgradePlan is unchanged.
   var applyPlan: Step? {
     let applies = !isSpecCurrent || !retried.isEmpty || timeoutRepair != nil
     guard applies || (wanted.followsChannel && !pending.isEmpty) else { return nil }
@@ -253,7 +263,9 @@ extension UpgradePlanSteps {
     return [.wait(scripts.untilProcessed), scripts.checkChannel] + again
   }
 
-  /// Deletes obsolete Jobs after `applyPlan`; earlier, the controller would recreate them from the old UpgradePlan.
+  /// The step that deletes obsolete Jobs.
+  ///
+  /// It must run after `applyPlan`, or the controller would recreate the Jobs from the old UpgradePlan.
   var cancelObsoleteJobs: Step? {
     let nodes = rollout.withObsoleteJob(role).map(\.name)
     guard !nodes.isEmpty else { return nil }
@@ -283,7 +295,8 @@ extension UpgradePlanSteps {
     ]
     let spec = object.body["spec"]?.mapping ?? Mapping()
     guard let live, let surplus = removalPatch(live.spec, spec) else { return instructions }
-    // Server-side apply keeps the fields of other managers, and the controller would still use them.
+    // Remove leftover fields with a patch. Server-side apply keeps other managers' fields, and the controller would
+    // still use them.
     let patch = JSONText.write(
       ManifestValue.fields([("spec", .node(surplus))]).node(at: wanted.spec.location))
     instructions.append(
@@ -296,7 +309,7 @@ extension UpgradePlanSteps {
     return instructions
   }
 
-  /// Returns a merge patch that removes the live fields that are not desired; nil if there are none.
+  /// Returns a merge patch that removes the live fields missing from `wanted`, or nil if there are none.
   private static func removalPatch(_ live: Mapping, _ wanted: Mapping) -> YAMLNode? {
     let location = SourceLocation(file: "object", line: 1, column: 1)
     var patch = Mapping()
@@ -315,7 +328,7 @@ extension UpgradePlanSteps {
     return patch.isEmpty ? nil : YAMLNode(.mapping(patch), at: location)
   }
 
-  /// Returns the steps for a cluster that the same plan creates.
+  /// Returns the steps that create the UpgradePlan in a new cluster.
   static func creation(
     _ address: ResourceAddress, _ wanted: UpgradePlanObject, on host: HostName
   ) -> [Step] {

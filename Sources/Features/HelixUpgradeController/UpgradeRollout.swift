@@ -5,7 +5,7 @@ import HelixPlan
 import HelixRollout
 import HelixSpec
 
-/// The changes that a run makes to nodes and UpgradePlans, computed from what a running server reports.
+/// The planned changes to nodes and UpgradePlans, computed from the live cluster state.
 struct UpgradeRollout: Sendable {
   let cluster: K3sCluster
   let spec: UpgradeSpec
@@ -43,7 +43,7 @@ struct UpgradeRollout: Sendable {
     next = Self.next(cluster, spec, view, usesSQLite: usesSQLite)
   }
 
-  /// Returns a kubectl command for a remedy.
+  /// Returns a kubectl command to suggest in a diagnostic.
   func kubectl(_ arguments: String) -> String { FixCommand.kubectl(arguments, on: server) }
 
   private static func next(
@@ -114,7 +114,9 @@ struct UpgradeRollout: Sendable {
 // MARK: - Nodes
 
 extension UpgradeRollout {
-  /// Returns the nodes of a role in inventory order, followed by those outside the inventory by name.
+  /// Returns the nodes of a role in inventory order.
+  ///
+  /// Nodes outside the inventory come last, sorted by name.
   func nodes(_ role: K3sNodeRole) -> [UpgradeNode] {
     let order = cluster.members(role).map(\.nodeName)
     let positions = Dictionary(
@@ -149,7 +151,7 @@ extension UpgradeRollout {
       && node.label(of: node.planName) != NodeLabels.disabled
   }
 
-  /// Returns whether a user has set the label that excludes a node.
+  /// Returns whether a user has excluded a node from the upgrade with a label.
   func isExcludedByUser(_ node: UpgradeNode) -> Bool {
     node.label(of: node.planName) == NodeLabels.disabled && node.heldPlan != node.planName
   }
@@ -159,7 +161,9 @@ extension UpgradeRollout {
     outdatedNodes(role).filter(isExcludedByUser)
   }
 
-  /// Returns the nodes whose drain a disruption budget blocks; a node with an active Job is already being drained.
+  /// Returns the nodes that cannot be drained because of a disruption budget.
+  ///
+  /// Nodes with an active Job are omitted, because their drain has already started.
   func blocked(_ role: K3sNodeRole) -> [UpgradeNode] {
     guard budgets != nil else { return [] }
     let active = Set(
@@ -170,7 +174,9 @@ extension UpgradeRollout {
     }
   }
 
-  /// Returns the drain that a node's Job performs; helix-infra uses it only to wait for blocking budgets.
+  /// Returns a `NodeDrain` with the same settings as the node's upgrade Job.
+  ///
+  /// The Job performs the actual drain. helix-infra uses this value only to wait for disruption budgets.
   func drain(of node: UpgradeNode) -> NodeDrain {
     let plan = spec.plan(for: node.role)
     let member =
@@ -187,19 +193,21 @@ extension UpgradeRollout {
     outdatedNodes(.agent).filter { $0.isUnreachable && !isExcludedByUser($0) }
   }
 
-  /// Returns the nodes that helix-infra still holds although they run the target version.
+  /// Returns the nodes that already run the target version but still have an upgrade hold.
   func withStaleHold(_ role: K3sNodeRole) -> [UpgradeNode] {
     nodes(role).filter { $0.heldPlan == $0.planName && !isOutdated($0) }
   }
 
-  /// Returns the pending nodes that a user has cordoned and that the controller would uncordon.
+  /// Returns the pending nodes that a user has cordoned.
+  ///
+  /// The result is empty if the UpgradePlan does not uncordon nodes.
   func cordonedByOthers(_ role: K3sNodeRole) -> [UpgradeNode] {
     desiredPlan(role).uncordons ? pending(role).filter(isCordonedByOthers) : []
   }
 
   /// Returns whether a user has cordoned a node, according to the annotations.
   ///
-  /// The Jobs alone do not show this, because a cordon can outlive the Job that set it.
+  /// Checking for a Job is not enough, because a Job's cordon can remain after the Job is deleted.
   func isCordonedByOthers(_ node: UpgradeNode) -> Bool {
     switch node.priorCordonState {
     case .cordoned: return true
@@ -216,7 +224,7 @@ extension UpgradeRollout {
     return node.isCordoned && node.cordonedFor == nil && !isTouched && !isRecorded
   }
 
-  /// Returns the upgraded nodes that still have the annotation with their earlier scheduling state.
+  /// Returns the upgraded nodes that still have a saved cordon state annotation.
   func withStaleCordonState(_ role: K3sNodeRole) -> [UpgradeNode] {
     nodes(role).filter { $0.priorCordonState != nil && !isOutdated($0) }
   }
@@ -232,7 +240,7 @@ extension UpgradeRollout {
     }
   }
 
-  /// Returns whether a Job has cordoned a node and did not complete.
+  /// Returns whether a node was left cordoned by a Job that did not complete.
   func isCordonedByFailedJob(_ node: UpgradeNode) -> Bool {
     let name = node.planName
     let plan = view.plan(name)

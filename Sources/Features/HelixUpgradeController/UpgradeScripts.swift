@@ -2,7 +2,9 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// The scripts that manage one UpgradePlan and its nodes; each file documents what it does.
+/// The scripts that manage one UpgradePlan and its nodes.
+///
+/// Each script is documented in its source file.
 struct UpgradeScripts: Sendable {
   let plan: UpgradePlanObject
   /// Nodes that are skipped because they cannot be drained now.
@@ -35,7 +37,7 @@ struct UpgradeScripts: Sendable {
       ["target": plan.target.description], using: [nodesLibrary])
   }
 
-  /// Marks every node as done or held before the UpgradePlan changes.
+  /// Labels every node as either done or on hold, before the UpgradePlan changes.
   var mark: Instruction { .run(titled: "label the nodes for \(name)", marking.description) }
 
   /// Makes the controller poll a new channel at once.

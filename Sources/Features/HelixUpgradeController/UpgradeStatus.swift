@@ -3,7 +3,7 @@ package import HelixModel
 package import HelixPlan
 package import HelixSpec
 
-/// The progress of an upgrade, node by node, and what blocks it.
+/// The per-node progress of an upgrade, and any problems that block it.
 package struct UpgradeStatus: Sendable, Equatable, Encodable {
   /// The overall state of an upgrade.
   package enum State: String, Sendable, Encodable {
@@ -20,7 +20,7 @@ package struct UpgradeStatus: Sendable, Equatable, Encodable {
     package var node: String
     package var role: String
     package var from: String
-    /// The version of this hop; nil if it is unknown or the node already runs it.
+    /// The target version of the current hop, or nil if it is unknown or the node already runs it.
     package var to: String?
     package var isReady: Bool
     /// The origin of the node's cordon: `helix-infra`, `upgrade`, `failed upgrade` or `somebody`; nil if it has none.
@@ -34,7 +34,9 @@ package struct UpgradeStatus: Sendable, Equatable, Encodable {
 
   package var state: State
   package var strategy: String
-  /// The final target version, or the channel; `hop` is the version of the current hop.
+  /// The final target version or channel.
+  ///
+  /// `hop` is the target version of the current hop.
   package var wanted: String
   package var hop: String
   /// The controller's image; nil if it is not installed.
@@ -42,7 +44,9 @@ package struct UpgradeStatus: Sendable, Equatable, Encodable {
   package var nodes: [Row]
   package var problems: [Diagnostic]
 
-  /// Whether any node runs this hop's version, or has a Job, hold or cordon from the upgrade.
+  /// Whether the current hop has started.
+  ///
+  /// It has started if any node runs the hop's version, or has an upgrade Job, hold or cordon.
   package var hasStarted: Bool {
     nodes.contains { row in
       row.to == nil || row.job != nil || row.mark == "held"
@@ -105,7 +109,7 @@ extension UpgradeStatus {
         if !errors.isEmpty { status.state = .stuck }
         return .answered(status)
       } catch {
-        // A server that is restarting can return a partial answer.
+        // Try the next server, because a restarting server can return a partial response.
         failure = failure ?? error
       }
     }
@@ -115,7 +119,9 @@ extension UpgradeStatus {
         remedy: "bring a server back online, then run the command again"))
   }
 
-  /// Reports unreachable servers, which the cluster itself detects only after a delay.
+  /// Returns an error for each unreachable server.
+  ///
+  /// The node status is not sufficient, because the cluster detects an outage only after a delay.
   private static func unreachable(
     _ servers: [K3sCluster.Member], _ observation: Observation
   ) -> [Diagnostic] {

@@ -16,7 +16,9 @@ package struct UpgradeStatusBuilder {
   private var view: UpgradeObjects { rollout.view }
   private var usesController: Bool { !rollout.cluster.upgradesOverSSH }
 
-  /// The version of this hop; for a channel, it is only known as an image tag.
+  /// The target version of the current hop.
+  ///
+  /// For a channel, the version is formatted as an image tag.
   private var hop: String? {
     rollout.spec.channel == nil ? rollout.hop.description : rollout.wantedTag
   }
@@ -37,7 +39,7 @@ package struct UpgradeStatusBuilder {
     let isBehind = K3sNodeRole.allCases.contains { !rollout.outdatedNodes($0).isEmpty }
     let isHealthy = view.nodes.allSatisfy { $0.isReady || !rollout.cluster.providesNetwork }
     let hasRunningJob = view.managedJobs.contains { $0.state == .running }
-    // helix-infra removes its cordon as the last step.
+    // A cordon set by helix-infra means that the upgrade is unfinished, because uncordoning is the last step.
     return isBehind || !isHealthy || hasRunningJob || view.nodes.contains { $0.cordonedFor != nil }
       ? .underWay : .done
   }
@@ -56,7 +58,7 @@ package struct UpgradeStatusBuilder {
   }
 
   private func job(of node: UpgradeNode) -> UpgradeJob? {
-    // A complete Job of another hop is irrelevant.
+    // Ignore completed Jobs from other hops.
     let jobs = view.jobs(of: node.planName).filter {
       $0.node == node.name && ($0.state != .complete || $0.version == rollout.wantedTag)
     }
@@ -69,7 +71,7 @@ package struct UpgradeStatusBuilder {
     switch job?.state {
     case .running, .waiting: return "upgrade"
     case .failed: return node.priorCordonState == .cordoned ? "somebody" : "failed upgrade"
-    // A failed Job is eventually deleted, but its cordon remains.
+    // Even without a Job, the cordon may come from a failed Job that has since been deleted.
     case .complete, nil:
       if usesController, job == nil, rollout.isCordonedByFailedJob(node) { return "failed upgrade" }
       return !usesController || rollout.isCordonedByOthers(node)
@@ -107,7 +109,9 @@ package struct UpgradeStatusBuilder {
 
   private static let imagePullReasons = ["ErrImagePull", "ImagePullBackOff", "InvalidImageName"]
 
-  /// The failure count that indicates a problem; one is normal, as the pod that stops k3s fails and its retry succeeds.
+  /// The number of failed pods at which a Job is reported as failing.
+  ///
+  /// One failure is normal: the pod that stops k3s fails, and the retry succeeds.
   private static let failureThreshold = 3
 
   private func failsRepeatedly(_ job: UpgradeJob) -> Bool {
@@ -195,7 +199,9 @@ extension UpgradeStatusBuilder {
         : advice)
   }
 
-  /// Warnings about failed Jobs of unmanaged UpgradePlans, which do not block the upgrade.
+  /// The warnings about failed Jobs of unmanaged UpgradePlans.
+  ///
+  /// These failures do not block the upgrade.
   private var unmanagedJobs: [Diagnostic] {
     view.jobs.filter { !$0.isManaged && $0.state == .failed }.map { job in
       Diagnostic(
@@ -258,7 +264,7 @@ extension UpgradeStatusBuilder {
     ]
   }
 
-  /// The problems of nodes that a failed Job, helix-infra or a user has left cordoned.
+  /// The diagnostics for nodes left cordoned by a failed Job, helix-infra or a user.
   private var cordons: [Diagnostic] {
     view.nodes.filter(\.isCordoned).compactMap { node in
       switch cordoned(node, job(of: node)) {

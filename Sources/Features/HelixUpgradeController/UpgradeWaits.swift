@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// The waits of one UpgradePlan.
+/// The wait conditions for an UpgradePlan and its nodes.
 extension UpgradeScripts {
   /// Waits until the controller has processed the UpgradePlan.
   var untilProcessed: Wait {
@@ -27,7 +27,9 @@ extension UpgradeScripts {
     }
   }
 
-  /// The timeout in seconds for a channel poll, which exceeds the controller's polling interval.
+  /// The number of seconds to wait for a channel poll.
+  ///
+  /// This is longer than the controller's polling interval.
   private static let channelPollTimeout = 1200
 
   /// Waits until a node reports the target version.

@@ -1,8 +1,8 @@
 import HelixModel
 
-/// A Velero Schedule and the Backups that it created; times are in seconds since 1970.
+/// A Velero Schedule and the Backups that it created.
 ///
-/// The fields and phases are those of vmware-tanzu/velero v1.18.1, pkg/apis/velero/v1.
+/// Times are in seconds since 1970. The fields and phases follow vmware-tanzu/velero v1.18.1, pkg/apis/velero/v1.
 struct BackupSchedule: Sendable, Hashable {
   struct Backup: Sendable, Hashable {
     var name: String
@@ -18,7 +18,9 @@ struct BackupSchedule: Sendable, Hashable {
   var namespace: String
   var name: String
   var created: Int
-  /// The time at which the schedule last created a Backup, which may have expired since.
+  /// The time at which the schedule last created a Backup.
+  ///
+  /// That Backup may have expired since.
   var lastRun: Int?
   var isPaused: Bool
   var isInvalid: Bool
@@ -27,9 +29,10 @@ struct BackupSchedule: Sendable, Hashable {
   /// The schedule's Backups, oldest first.
   var backups: [Backup]
 
-  /// The JSONPath template; free text is last, because it can contain tabs and line breaks.
+  /// The JSONPath template that prints one row for each Schedule and Backup.
   ///
-  /// Velero labels each Backup with its Schedule (pkg/builder/backup_builder.go, `FromSchedule`).
+  /// Free-text columns come last, because they can contain tabs and line breaks. Velero labels each Backup with the
+  /// name of its Schedule (pkg/builder/backup_builder.go, `FromSchedule`).
   static let template: String =
     rowTemplate(
       "Schedule",

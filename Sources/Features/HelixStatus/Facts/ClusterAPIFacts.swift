@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// The state of the cluster beyond the list of its nodes, from a server's API.
+/// The node conditions, pods, components, UpgradePlans and backups read from a server's API.
 struct ClusterAPIFacts: Sendable, Hashable {
   /// The conditions by node name; nil if the API did not respond.
   var conditions: [String: NodeSummary]?
@@ -9,17 +9,23 @@ struct ClusterAPIFacts: Sendable, Hashable {
   /// The pods that are not ready; nil if the API did not respond.
   var pods: PodsNotReady?
   var components: [ComponentState]
-  /// kubectl's error if discovery or the list of a resource type failed, so that objects may be missing.
+  /// kubectl's error if API discovery or a list request failed.
+  ///
+  /// If this is set, some objects may be missing.
   var listError: String?
-  /// Empty if Velero is not installed.
+  /// The Velero Schedules, or an empty array if Velero is not installed.
   var backupSchedules: [BackupSchedule] = []
   /// kubectl's error if Velero's objects could not be listed.
   var backupListError: String?
 
-  /// Whether the nodes and the pods were read, on which the cluster's health depends.
+  /// Whether both the nodes and the pods were read.
+  ///
+  /// Both are needed to determine the cluster's health.
   var hasNodesAndPods: Bool { conditions != nil && pods != nil }
 
-  /// The fact, which requires a server whose API is ready.
+  /// The fact that reads this state.
+  ///
+  /// It must run on a server whose API is ready.
   static let fact = Fact<ClusterAPIFacts>(
     "k3s-api", command: command, parse: parse,
     summary: { $0.conditions == nil ? "no answer" : "answers" })
@@ -58,9 +64,9 @@ struct ClusterAPIFacts: Sendable, Hashable {
   }
 }
 
-/// The pods that should be ready and are not.
+/// The pods that are unexpectedly not ready.
 struct PodsNotReady: Sendable, Hashable {
-  /// The total; `pods` may list fewer.
+  /// The total number of unready pods, which can exceed `pods.count`.
   var count: Int
   var pods: [StatusReport.Pod]
 

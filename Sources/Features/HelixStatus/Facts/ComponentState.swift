@@ -3,11 +3,11 @@ import HelixManifests
 /// The state and dependencies of an object that a Flux or k3s controller installs.
 struct ComponentState: Sendable, Hashable {
   var kind: String
-  /// Whether it is a HelmChart of k3s; Flux has a kind of the same name.
+  /// Whether the component is a k3s HelmChart, as opposed to Flux's kind of the same name.
   var isK3sChart: Bool
   var namespace: String
   var name: String
-  /// Whether its reconciliation is suspended.
+  /// Whether reconciliation is suspended for the component.
   var isSuspended: Bool
   /// The status of the `Ready` condition; nil if it is missing or describes an earlier generation.
   var isReady: Bool?
@@ -16,9 +16,11 @@ struct ComponentState: Sendable, Hashable {
   var message: String
   /// The keys of the components that must be ready first.
   var dependencies: [String]
-  /// The applied revision, or the available revision for a source.
+  /// The applied revision.
+  ///
+  /// For a Flux source, this is the available revision.
   var revision: String?
-  /// The number of restarts of its installer.
+  /// The restart count of the chart's installer.
   var restarts = 0
 
   var key: String { Self.key(isK3sChart ? Self.k3sGroup : kind, namespace, name) }
@@ -46,13 +48,17 @@ struct ComponentState: Sendable, Hashable {
     condition("Ready", "message"),
   ]
 
-  /// The JSONPath template; it uses a filter, which finds the `unmanaged` annotation even if its value is empty.
+  /// The JSONPath template that prints one row for each component.
+  ///
+  /// A filter expression detects the `unmanaged` annotation, because the annotation's value can be empty.
   static let template =
     #"{range .items[?(@.kind!="Job")]}component"# + columns.map { #"{"\t"}\#($0)"# }.joined()
     + #"{"\n"}{end}{range .items[?(@.metadata.annotations.helmcharts\.helm\.cattle\.io/unmanaged)]}"#
     + #"unmanaged{"\t"}{.metadata.namespace}{"\t"}{.metadata.name}{"\n"}{end}"#
 
-  /// Parses the components; an incomplete list skips charts without a Job, because their state is unknown.
+  /// Parses the components from kubectl's rows.
+  ///
+  /// If `isComplete` is false, charts without a listed Job are skipped, because their state is unknown.
   static func read(_ rows: [[Substring]], isComplete: Bool = true) -> [ComponentState] {
     var installers: [String: (isComplete: Bool, hasFailed: Bool, restarts: Int)] = [:]
     for row in rows where row.first == "installer" && row.count == 5 {
@@ -63,7 +69,7 @@ struct ComponentState: Sendable, Hashable {
       let known = installers[key]?.restarts ?? 0
       installers[key]?.restarts = max(known, Int(row[3]) ?? 0)
     }
-    // helm-controller ignores a chart with this annotation and deletes its Job; the release stays
+    // Skip charts annotated as unmanaged. helm-controller deletes their Jobs, but leaves their releases installed
     // (k3s-io/helm-controller pkg/controllers/chart/chart.go, `shouldManage`).
     let unmanaged = rows.filter { $0.first == "unmanaged" && $0.count == 3 }
       .map { key(k3sGroup, $0[1], $0[2]) }
@@ -83,7 +89,8 @@ struct ComponentState: Sendable, Hashable {
 
   private init(_ cells: [String]) {
     (kind, namespace, name) = (cells[0], cells[1], cells[2])
-    // The object's `observedGeneration` lags until it is ready or stalled; a failed condition has its own.
+    // For `Ready=False`, check the condition's `observedGeneration`. The object's `observedGeneration` is not updated
+    // until the object is ready or stalled.
     let isFailure = cells[6] == "False" && cells[15] == cells[3]
     let isCurrent = cells[4].isEmpty || cells[3] == cells[4] || isFailure
     isK3sChart = cells[16].hasPrefix("\(Self.k3sGroup)/")
@@ -106,13 +113,14 @@ struct ComponentState: Sendable, Hashable {
       dependencies.append(
         Self.key(cells[10], cells[11].isEmpty ? defaultNamespace : cells[11], cells[12]))
     }
-    // The HelmChart that Flux creates for a HelmRelease, as `namespace/name`.
+    // A HelmRelease also depends on the HelmChart that Flux creates for it. The cell contains `namespace/name`.
     if !cells[18].isEmpty { dependencies.append("HelmChart/\(cells[18])") }
-    // An object depends on what it has applied only during health checks, not when its build fails.
+    // Count the applied objects as dependencies only during health checks. They are not the cause if the build fails.
     guard ["HealthCheckFailed", "Progressing", "ProgressingWithRetry", ""].contains(reason) else {
       return
     }
-    // Entries of Flux's inventory are `namespace_name_group_kind`; only those that are components matter.
+    // Parse Flux's inventory entries, which have the form `namespace_name_group_kind`. Entries that are not components
+    // are ignored later.
     dependencies += cells[14].split(separator: " ").compactMap { id in
       let parts = id.split(separator: "_", omittingEmptySubsequences: false)
       guard parts.count == 4 else { return nil }

@@ -6,14 +6,15 @@ import HelixPlan
 /// The result of an authenticated read that a server sends through the cluster's endpoint.
 enum EndpointRequest: Sendable, Hashable {
   case served, failed
-  /// The endpoint did not accept the certificate, as with a load balancer that terminates TLS.
+  /// The endpoint did not accept the client certificate, for example because a load balancer terminates TLS.
   case rejected
   /// The server has no usable admin certificate.
   case notSent
 
   /// Returns whether the results show that the endpoint serves no requests.
   ///
-  /// A single response rules out an outage, because some load balancers do not route a client to itself.
+  /// A response on any server rules out an outage. Requests from other servers may fail only because the load balancer
+  /// cannot route a server's traffic back to that server.
   static func indicatesOutage(_ results: [EndpointRequest]) -> Bool {
     results.contains(.failed) && !results.contains(.served) && !results.contains(.rejected)
   }

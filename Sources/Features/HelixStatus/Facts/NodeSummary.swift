@@ -10,11 +10,11 @@ struct NodeSummary: Sendable, Hashable {
   var isCordoned: Bool
   /// The purpose for which helix-infra cordoned the node, such as `upgrade`; nil if helix-infra did not cordon it.
   var cordonPurpose: String?
-  /// The abnormal conditions that are true, such as `DiskPressure`.
+  /// The node's active problem conditions, such as `DiskPressure`.
   var pressures: [String]
-  /// The hash that each UpgradePlan has left on the node, by the plan's name.
+  /// The hash in each of the node's UpgradePlan labels, by plan name.
   var planHashes: [String: String]
-  /// The reason of the `Ready` condition; `message` is its message.
+  /// The reason and message of the `Ready` condition.
   var reason: String
   var message: String
 
@@ -51,9 +51,9 @@ struct NodeSummary: Sendable, Hashable {
   }
 }
 
-/// The disk space that k3s has on a host, and the restart count of its service.
+/// A host's disk space for k3s, and the restart counts of its k3s services.
 struct HostVitals: Sendable, Hashable {
-  /// The size in bytes of the file system that holds the k3s data, or would hold it.
+  /// The size in bytes of the file system for the k3s data directory, even if that directory does not exist yet.
   var totalBytes: Int?
   var freeBytes: Int?
   var mountPoint: String?

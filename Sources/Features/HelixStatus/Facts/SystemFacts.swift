@@ -2,18 +2,22 @@ import HelixHost
 import HelixModel
 import HelixPlan
 
-/// The facts of a running operating system.
+/// Information about a host's operating system.
 ///
-/// It omits what other facts already read: the host name, IDs, total memory and clock.
+/// The host name, IDs, total memory and clock are omitted, because other facts already read them.
 package struct SystemFacts: Sendable, Hashable {
-  /// The distribution ID from os-release, such as `debian`; `release` is its version, such as `12`.
+  /// The distribution ID and version from os-release, such as `debian` and `12`.
   var distribution: String?
   var release: String?
   var kernel: String
-  /// The output of systemd-detect-virt, such as `kvm` or `lxc`; `none` on bare metal, nil if it is unknown.
+  /// The output of systemd-detect-virt, such as `kvm` or `lxc`.
+  ///
+  /// The value is `none` on bare metal, and nil if it is unknown.
   var virtualisation: String?
   var cpus: Int?
-  /// The available memory; this size and the following ones are in KiB.
+  /// The available memory in KiB.
+  ///
+  /// The swap and root file system sizes below are also in KiB.
   var availableMemory: Int?
   var totalSwap: Int?
   var freeSwap: Int?
@@ -21,9 +25,9 @@ package struct SystemFacts: Sendable, Hashable {
   var freeRoot: Int?
   /// The seconds since boot.
   var uptime: Int?
-  /// Nil if /etc/localtime is a copy of a zone file and its name is unknown.
+  /// The time zone name, or nil if /etc/localtime is a copied file and the name is unknown.
   var timezone: String?
-  /// Nil on a host without systemd.
+  /// The systemd version, or nil if the host has no systemd.
   var systemdVersion: String?
   var systemdState: String?
   var network: Network

@@ -5,19 +5,22 @@ package struct JournalMerge {
   private let hosts: [HostName]
   private var queues: [HostName: ArraySlice<JournalEntry>] = [:]
 
-  /// Entries with the same time are in the order of `hosts`.
+  /// Creates an empty merge.
+  ///
+  /// Entries with equal timestamps are returned in the order of `hosts`.
   package init(hosts: [HostName]) { self.hosts = hosts }
 
   package mutating func append(_ entries: [JournalEntry], of host: HostName) {
     queues[host] = ArraySlice(Array(queues[host] ?? []) + entries)
   }
 
-  /// Whether all entries of a host have been removed.
+  /// Returns whether a host has no queued entries.
   package func isEmpty(_ host: HostName) -> Bool { queues[host]?.isEmpty ?? true }
 
   /// Removes and returns entries, oldest first.
   ///
-  /// It stops when a host in `incomplete` runs out of entries, because that host's next page may have older ones.
+  /// The merge stops when a host in `incomplete` runs out of entries, because that host's next page may contain older
+  /// entries than the other queues.
   package mutating func removeOldest(
     incomplete: Set<HostName> = []
   ) -> [(host: HostName, entry: JournalEntry)] {

@@ -2,7 +2,7 @@ import HelixModel
 
 /// A message in the journal, not yet redacted or escaped.
 package struct JournalEntry: Hashable, Sendable {
-  /// Microseconds since 1970, by the clock of the host.
+  /// The entry's timestamp in microseconds since 1970, according to the host's clock.
   package let time: Int
   /// The program and its process ID, such as `k3s[812]`.
   package let source: String
@@ -24,7 +24,8 @@ package struct JournalEntry: Hashable, Sendable {
 
   /// Returns the text of a journal field.
   ///
-  /// A field is a list of bytes if it is not printable UTF-8, and a list of values if it occurs more than once.
+  /// journalctl encodes a field as a list of bytes if it is not printable UTF-8. It encodes a repeated field as a list
+  /// of values.
   private static func text(of field: YAMLNode) -> String {
     guard let list = field.list else { return field.text ?? "" }
     let bytes = list.compactMap { node -> UInt8? in
@@ -40,11 +41,11 @@ package struct JournalEntry: Hashable, Sendable {
 package struct JournalPage: Sendable {
   /// The entries in the order of the journal.
   package private(set) var entries: [JournalEntry] = []
-  /// Whether further entries did not fit on the page.
+  /// Whether more entries follow this page.
   package private(set) var hasMore = false
-  /// False if the host has neither entries nor a k3s unit.
+  /// Whether the host has a k3s unit or any k3s journal entries.
   package private(set) var isInstalled = true
-  /// Seconds since 1970 on the host, before it read the journal.
+  /// The host's time just before the journal was read, in seconds since 1970.
   private(set) var hostTime: Int?
 
   /// Parses the output of a query; an incomplete last line is skipped.
@@ -57,11 +58,12 @@ package struct JournalPage: Sendable {
       } else if line.hasPrefix("now ") {
         hostTime = Int(line.dropFirst(4))
       } else if let entry = JournalEntry(json: line), entry.cursor != query.cursor {
-        // Pages start at the cursor, not after it, so nothing is skipped if rotation removed the cursor's entry.
+        // The cursor's entry is dropped here instead of by journalctl. If log rotation has removed that entry, starting
+        // after the cursor would skip a new entry.
         entries.append(entry)
       }
     }
-    // Without a new cursor, the next page would be the same.
+    // Stop paging after an empty page, because the cursor has not advanced.
     if entries.isEmpty { hasMore = false }
   }
 }

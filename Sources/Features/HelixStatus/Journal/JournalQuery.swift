@@ -3,23 +3,25 @@ package import HelixModel
 
 /// Selects entries of the k3s journal on a host.
 package struct JournalQuery: Hashable, Sendable {
-  /// The number of entries that a query without limits selects.
+  /// The number of entries to show if neither `lines` nor `since` is given.
   package static let defaultLines = 100
-  /// The number of entries in which a query without limits looks for the last failure of k3s.
+  /// The number of entries to search for the last k3s failure if neither `lines` nor `since` is given.
   ///
-  /// In a crash loop, the current start may already have logged more than `defaultLines`.
+  /// In a crash loop, k3s may already have logged more than `defaultLines` entries since it last failed.
   package static let failureSearch = 2000
   /// The exit status of the script if journalctl does not accept `since`.
   package static let invalidSinceStatus = 64
 
-  /// The number of entries from the end, or nil for all.
+  /// The number of most recent entries to read, or nil to read all entries.
   package private(set) var lines: Int?
   private var since: String?
   private var search = 0
-  /// The last entry of the previous page.
+  /// The journal cursor of the last entry on the previous page.
   private(set) var cursor: String?
 
-  /// Selects the last `lines` entries after `since`, which is a duration such as `10m` or a time for journalctl.
+  /// Selects the last `lines` entries after `since`.
+  ///
+  /// `since` is a duration such as `10m`, or a time that journalctl accepts.
   package init(lines: Int? = nil, since: String? = nil) {
     self.lines = lines
     self.since = since.map(Self.journalctlTime)
@@ -36,12 +38,14 @@ package struct JournalQuery: Hashable, Sendable {
       ], using: [.k3sUnits])
   }
 
-  /// The command that runs `script` through stdin, because sudo would log it as an argument on every poll.
+  /// The command that runs `script`.
+  ///
+  /// The script is sent on stdin. As an argument, it would be logged by sudo on every poll.
   package var command: Command {
     Command("sh -s", input: .text(script), effect: .query, timeout: .seconds(120))
   }
 
-  /// Returns the query for all entries after a page that this query returned.
+  /// Returns the query for all entries that follow `page`.
   package func continued(after page: JournalPage) -> JournalQuery {
     var next = self
     (next.lines, next.search) = (nil, 0)
@@ -53,7 +57,9 @@ package struct JournalQuery: Hashable, Sendable {
     return next
   }
 
-  /// Converts a duration, and a timestamp as `logs` prints it, to forms that every version of journalctl accepts.
+  /// Converts a duration or timestamp to a format that every version of journalctl accepts.
+  ///
+  /// Timestamps are recognized in the format printed by `helix-infra logs`.
   private static func journalctlTime(_ text: String) -> String {
     let durations = DurationSyntax(
       units: ["s": 1, "m": 60, "h": 3600, "d": 86_400], numbersBelow: 1_000_000)
