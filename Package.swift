@@ -335,11 +335,8 @@ let package = Package(
         "HelixRun", "HelixSpec", "ResourceTestSupport", "TestSupport",
       ]),
     tests(
-      "HelixRunTests",
-      [
-        "HelixCLI", "HelixModel", "HelixPlan", "HelixRun", "HelixSystem", "ResourceTestSupport",
-        "TestSupport",
-      ], exclude: ["Fixtures"]),
+      "HelixRunTests", ["HelixModel", "HelixPlan", "HelixRun", "HelixSystem", "TestSupport"],
+      exclude: ["Fixtures"]),
     tests(
       "HelixSOPSTests", ["HelixAge", "HelixModel", "HelixSOPS", "TestSupport"],
       exclude: ["Fixtures", "Reference"]),

@@ -60,6 +60,7 @@ extension ScriptLibrary {
     "newest-snapshot.sh", PackageResources.newest_snapshot_sh)
   static let s3Snapshots = ScriptLibrary(
     "s3-snapshots.sh", PackageResources.s3_snapshots_sh, using: [.kubectl])
+  package static let dropInLink = ScriptLibrary("drop-in-link.sh", PackageResources.drop_in_link_sh)
 }
 
 /// The setup scripts (`FactRequest.setup`) shared by facts that read the k3s units or data directory.
@@ -67,7 +68,3 @@ package let unitCache: [String] =
   [ScriptLibrary.k3sUnits, .hostSettings, .redact].map(\.description) + [
     renderScript(PackageResources.unit_cache_sh)
   ]
-
-extension ScriptLibrary {
-  package static let dropInLink = ScriptLibrary("drop-in-link.sh", PackageResources.drop_in_link_sh)
-}

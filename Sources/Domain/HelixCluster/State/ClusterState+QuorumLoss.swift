@@ -1,5 +1,5 @@
 package import HelixModel
-package import HelixPlan
+import HelixPlan
 import HelixSpec
 
 extension ClusterState {
@@ -46,9 +46,4 @@ extension ClusterState {
     }
     return unreachableServers[server.host] == nil ? "has no etcd data" : "is unreachable"
   }
-}
-
-extension ClusterState {
-  /// The etcd quorum as the servers report it.
-  package var quorum: Quorum { Quorum(counting: cluster.quorumCheck, seen: tracker) }
 }

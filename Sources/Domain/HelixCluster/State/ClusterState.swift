@@ -377,3 +377,14 @@ extension ClusterState {
     cluster.servers.first { $0.host == host }?.address
   }
 }
+
+extension ClusterState {
+  /// The etcd quorum as the servers report it.
+  package var quorum: Quorum { Quorum(counting: cluster.quorumCheck, seen: tracker) }
+
+  /// Returns whether a server has cluster data but k3s is not active on it.
+  package func isStopped(_ server: HostName) -> Bool {
+    guard let state = states[server] else { return false }
+    return !state.unit(.server).isActive && state.datastore != nil
+  }
+}

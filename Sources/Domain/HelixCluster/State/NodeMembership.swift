@@ -65,11 +65,3 @@ extension ClusterState {
     return members.isSubset(of: nodes.keys) && !tracker.votes.learners.contains(node.name)
   }
 }
-
-extension ClusterState {
-  /// Returns whether a server has cluster data but k3s is not active on it.
-  package func isStopped(_ server: HostName) -> Bool {
-    guard let state = states[server] else { return false }
-    return !state.unit(.server).isActive && state.datastore != nil
-  }
-}

@@ -50,9 +50,7 @@ extension NodeResource {
     else { return .refused(failure) }
     return .refused(state.changeRefusal(to: .server) ?? failure)
   }
-}
 
-extension NodeResource {
   /// Returns the server on which to run kubectl, preferring a server other than the node itself.
   package func kubectlHost(_ clusterState: ClusterState) -> HostName? {
     clusterState.apiServer(for: node)?.host ?? clusterState.runningServers.first?.host

@@ -1,3 +1,4 @@
+package import HelixPlan
 import HelixCluster
 package import HelixModel
 import HelixSpec

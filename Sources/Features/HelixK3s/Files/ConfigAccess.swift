@@ -8,7 +8,6 @@ import HelixSpec
 /// On a node, `kubectl` is the k3s binary and reads config.yaml. If the file is unreadable, versions up to v1.29.10
 /// exit and later versions print a warning (k3s pkg/configfilearg/defaultparser.go, `MustFindString`).
 struct ConfigAccess: CustomStringConvertible {
-
   private var mode: String = "600"
   /// The kubeconfig's group, or nil if the kubeconfig is private or world-readable.
   private var group: String?
