@@ -79,7 +79,7 @@ struct AWSEscapingTests {
   }
 
   @Test(
-    "counts a named machine that does not run as stopped",
+    "counts a named machine as stopped unless it is running",
     arguments: ["stopping", "stopped", "pending"])
   func notRunning(state: String) throws {
     let found = try machines(tags: #"{"Key": "helix-node", "Value": "s-1"}"#, state: state)
@@ -87,7 +87,7 @@ struct AWSEscapingTests {
     #expect(found.sizes == [.server: 1, .agent: 1])
   }
 
-  @Test("never writes an empty host key tag, and replaces one without renaming the node")
+  @Test("treats an empty host key tag as missing, and keeps the node name when retagging")
   func emptyHostKey() throws {
     var found = try machines(
       tags: #"{"Key": "helix-node", "Value": "pilot-server-7"}, "#

@@ -4,7 +4,7 @@ import HelixPlan
 @testable import ResourceTestSupport
 import TestSupport
 
-/// A shell with an `aws` command, in which a test reads facts.
+/// A test shell that provides an `aws` command for reading facts.
 protocol AWSShell {
   func shell(_ script: String) throws -> ProcessResult
 }

@@ -70,7 +70,7 @@ struct AWSStacksTests {
   // MARK: - With moto
 
   @Test(
-    "creates, updates and deletes stacks, resumes a killed run, and keeps the buckets",
+    "creates, updates and deletes target stacks, even after a killed run",
     .long,
     .enabled(if: oracles != nil, "moto is installed with the other $HELIX_ORACLES"))
   func lifecycle() throws {
@@ -103,7 +103,7 @@ struct AWSStacksTests {
     _ = try pollBlocking { try !running.isRunning || !stacks().isEmpty }
     running.signal(SIGKILL)
     _ = running.finish()
-    // CloudFormation continues what the killed run has started, and apply is refused meanwhile.
+    // Retry the apply, which is refused until CloudFormation finishes the killed run's operation.
     var applied = try helix("apply", "--auto-approve", with: moto)
     for _ in 1...10 where applied.status != 0 && applied.all.contains("_IN_PROGRESS") {
       applied = try helix("apply", "--auto-approve", with: moto)
@@ -126,7 +126,9 @@ struct AWSStacksTests {
 
   // MARK: - With a stub CLI
 
-  /// Runs `plan` with a stub CLI made of these `case` branches, whose output follows botocore and the AWS docs.
+  /// Runs `plan` with a stub aws CLI built from the given shell `case` branches.
+  ///
+  /// The stub responses are modelled on botocore and the AWS documentation.
   private func plan(_ cases: String) throws -> ProcessResult {
     try write("#!/bin/sh\ncase \"$*\" in\n\(cases)\nesac", "bin/aws")
     try FileManager.default.setAttributes(
@@ -191,7 +193,7 @@ struct AWSStacksTests {
     #expect(FileManager.default.fileExists(atPath: folder.appending(path: "deleted").path))
   }
 
-  @Test("refuses to update a stack whose update is in progress or whose rollback failed")
+  @Test("refuses to update a stack during another update or after a failed rollback")
   func busy() throws {
     for status in ["UPDATE_IN_PROGRESS", "UPDATE_ROLLBACK_FAILED"] {
       let result = try plan("\(Self.commonResponses)\n*describe-stacks*) echo '\"\(status)\"' ;;")
@@ -224,7 +226,7 @@ struct AWSStacksTests {
   }
 
   @Test(
-    "keeps a former stack when its tasks cannot be counted, unless ECS is denied altogether",
+    "keeps a removed target's stack on ECS errors, except a denied ListClusters request",
     arguments: [
       ("list-clusters", "ThrottlingException", false),
       ("describe-clusters", "ThrottlingException", false),

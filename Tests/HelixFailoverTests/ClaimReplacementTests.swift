@@ -51,7 +51,7 @@ struct ClaimReplacementTests {
   }
 
   @Test(
-    "pauses workloads that could use or back up an empty volume, and restores their settings", .long
+    "pauses and resumes workloads that could use or back up an empty volume", .long
   )
   func pause() throws {
     try cluster.create(
@@ -90,7 +90,7 @@ struct ClaimReplacementTests {
     #expect(try WorkloadPause(objects: cluster.objects()).resume(.all) == nil)
   }
 
-  @Test("replaces only node-bound claims, keeps their volumes, and survives an interruption")
+  @Test("replaces only node-bound claims and retains their volumes, even after an interruption")
   func replacement() throws {
     try cluster.create(
       VolumeCluster.volume("uploads"), VolumeCluster.volume("logs", .hostPath),
@@ -109,7 +109,7 @@ struct ClaimReplacementTests {
         "worker-1:/storage/logs", "worker-1:/storage/uploads",
       ])
 
-    // The run is killed after it has deleted a claim.
+    // Simulate a run that is killed after deleting a claim.
     try cluster.api.perform(first.instructions[0])
     try cluster.api.kubectl("delete pvc uploads --timeout=600s")
     for _ in 1...2 { try cluster.run(cluster.objects().claimReplacement(for: restore)) }

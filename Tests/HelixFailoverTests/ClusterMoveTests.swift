@@ -8,7 +8,7 @@ import Testing
 @Suite("cluster moves between sites")
 struct ClusterMoveTests {
   @Test(
-    "exactly one site serves with its volumes after random commands, crashes and outages",
+    "keeps exactly one site serving after random commands, crashes and outages",
     arguments: 0..<tries(2000))
   func randomSequence(_ seed: Int) async throws {
     let simulation = MoveSimulation(
@@ -19,7 +19,7 @@ struct ClusterMoveTests {
     await simulation.disableFaults()
     try await simulation.repairIfFaulty()
     let home = SiteName.home
-    // If a repair has dropped a pending restore, the first run only records it again.
+    // A repair may have dropped a pending restore from the record. Run one extra move, which only adds it back.
     if await simulation.awaitsRestore(at: simulation.record?.place ?? home) {
       try? await simulation.move(to: simulation.record?.place ?? home)
     }
@@ -38,7 +38,7 @@ struct ClusterMoveTests {
   }
 
   @Test(
-    "only one of two runs that read the same record acquires it", arguments: [true, false])
+    "lets only one of two concurrent runs lock the cluster record", arguments: [true, false])
   func oneWriter(enforcesConditions: Bool) async throws {
     let simulation = MoveSimulation(seed: 1, enforcesConditions: enforcesConditions)
     await simulation.disableFaults()
@@ -58,7 +58,7 @@ struct ClusterMoveTests {
   }
 
   @Test(
-    "stops nothing unless the destination can take over",
+    "keeps the active site running if the destination is not ready",
     arguments: ["prepare a", "install at a", "verify at a"])
   func unreadyDestination(failing step: String) async throws {
     let simulation = MoveSimulation(seed: 1)
@@ -69,7 +69,7 @@ struct ClusterMoveTests {
   }
 
   @Test(
-    "stops nothing if the final backup fails, and keeps the source's data after a failed restore",
+    "preserves the source site's data if the final backup or the restore fails",
     arguments: ["ask home for a backup", "pause a", "replace claims at a", "restore volumes at a"])
   func failedRestore(failing step: String) async throws {
     let home = SiteName.home
@@ -104,7 +104,7 @@ struct ClusterMoveTests {
   }
 
   @Test(
-    "terminates only the machines of an unfinished drill before a move, and records the approved backup"
+    "terminates a leftover drill before a move without affecting other targets"
   )
   func leftoverDrill() async throws {
     let simulation = MoveSimulation(seed: 1, restoresVolumes: true)
@@ -129,7 +129,7 @@ struct ClusterMoveTests {
     #expect(await simulation.problems == [])
   }
 
-  @Test("encodes site names as plain strings, also as dictionary keys")
+  @Test("encodes site names as plain strings, including in dictionary keys")
   func recordEncoding() throws {
     let stored =
       #"{"cluster":"c","destination":"a","drill":"b","former":"home","number":1,"passedDrills":{"b":7},"#

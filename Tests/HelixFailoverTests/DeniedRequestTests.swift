@@ -30,7 +30,9 @@ struct DeniedRequestTests: AWSShell {
     target = try FailoverTarget("pilot", in: inventory)
   }
 
-  /// Writes a CLI that lists one new machine, and fails for one command with an error code.
+  /// Installs a stub aws CLI that fails `command` with the given error code.
+  ///
+  /// The stub also lists one new machine.
   private func deny(_ command: String, _ operation: String, code: String) throws {
     try folder.program(
       """
@@ -104,7 +106,8 @@ struct DeniedRequestTests: AWSShell {
     }
   }
 
-  @Test("fails a wait if DescribeInstances is denied, but not if DescribeScalingActivities is")
+  @Test(
+    "aborts a wait on a denied DescribeInstances, but tolerates a denied DescribeScalingActivities")
   func groupWait() throws {
     try deny("describe-scaling-activities", "DescribeScalingActivities", code: "AccessDenied")
     let wait = try instructions(of: group).last
@@ -126,7 +129,7 @@ struct DeniedRequestTests: AWSShell {
     }
   }
 
-  @Test("suggests the policy command when CloudFormation may not create a resource")
+  @Test("suggests the policy command if CloudFormation lacks permission to create a resource")
   func stack() throws {
     try deny("--no-fail-on-empty-changeset", "Deploy", code: "Failed")
     let stack = CloudStack(

@@ -6,7 +6,8 @@ import Testing
 
 @Suite("encrypted manifests of an EKS target")
 struct EKSManifestsTests {
-  @Test("decrypts files in a directory, and hides errors that quote values", arguments: [0, 1])
+  @Test(
+    "decrypts the manifests in a directory without leaking secrets in errors", arguments: [0, 1])
   func directory(status: Int) throws {
     let root = try ScratchFolder()
     let plain = """

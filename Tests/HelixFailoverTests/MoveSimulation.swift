@@ -45,7 +45,9 @@ actor MoveSimulation: ClusterRecordStore {
 
   private(set) var record: ClusterRecord?
   private var version = 0
-  /// Every record that a run has written; the last is authoritative, even if the bucket has lost it.
+  /// All records written so far.
+  ///
+  /// The last record is authoritative, even if it was deleted from the bucket.
   private(set) var history: [ClusterRecord] = []
   /// The generation markers in the bucket.
   private var markers: [Int] = []
@@ -139,11 +141,12 @@ actor MoveSimulation: ClusterRecordStore {
   /// Simulates a user who deletes the record or restores an earlier version.
   private func damageRecord() {
     guard !history.isEmpty else { return }
-    // Versions of active runs are excluded: restoring one would hide a takeover from that run.
+    // Exclude versions written by active runs. Restoring such a version would hide a takeover from its run.
     let versions = history.filter { !activeRuns.contains($0.run?.id ?? "") }
     record = chance(percent: 50) ? nil : versions.randomElement(using: &random)
     version += 1
-    // The markers are deleted only if a reachable server has the latest generation, or the loss is undetectable.
+    // Delete the markers only if a reachable server has the latest generation. Otherwise, the damage would be
+    // undetectable.
     if chance(percent: 50), generationsOfServers.contains(history.last?.number) { markers = [] }
     log("the bucket now has \(record.map { "record \($0.number)" } ?? "no record")")
     tick()
@@ -185,7 +188,8 @@ actor MoveSimulation: ClusterRecordStore {
       if restoresVolumes { runWorkloads(at: name) }
     }
     let all = serving.filter { $0 != home || sites[home]?.canReadRecord == true && !isDamaged }
-    // When a failed failback is aborted, the EKS nodes start before the primary site is stopped.
+    // Allow two running sites while a failed failback is aborted, because the EKS nodes start before the primary site
+    // is stopped.
     let isReturning =
       eks != nil && history.last?.restore?.source == eks && history.last?.place == home
     if all.count > 1, !isReturning { recordViolation("several sites are serving: \(all)") }
@@ -197,7 +201,8 @@ actor MoveSimulation: ClusterRecordStore {
 
   private func randomizePrimarySite() {
     let home = SiteName.home
-    // Without markers, the servers may be the only evidence of the damage.
+    // If the record is damaged and the markers are gone, leave the site unchanged. Its servers may hold the only
+    // evidence of the damage.
     guard var site = sites[home], !isDamaged || !markers.isEmpty else { return }
     site.isReachable = Bool.random(using: &random)
     site.canReadRecord = Bool.random(using: &random)
@@ -252,7 +257,7 @@ actor MoveSimulation: ClusterRecordStore {
     return site.isOn && site.isReachable && site.isRunning && !site.isCopy ? .running : .down
   }
 
-  /// The record as an operator reads it; nil if the command is refused.
+  /// The verified record, or nil if a command would refuse the record as faulty.
   private var trusted: StoredRecord? {
     let verified = try? evidence.verify(record, initial: ClusterRecord(cluster: "c")).get()
     return verified.map { StoredRecord($0, version: currentVersion()) }
@@ -275,7 +280,7 @@ actor MoveSimulation: ClusterRecordStore {
     depth -= 1
   }
 
-  /// Repairs a faulty record as `--place` does, with the site that was last active.
+  /// Simulates a `--place` repair that selects the last active site.
   func repairIfFaulty() async throws {
     guard trusted == nil else { return }
     let site = history.last?.place ?? .home
@@ -416,7 +421,7 @@ actor MoveSimulation: ClusterRecordStore {
 
   func restore(_ snapshot: ClusterRecord.Snapshot, at name: SiteName, isCopy: Bool) throws {
     try prepare(name)
-    // Only the active site is checked: a stale primary site may still run, and the restore stops it.
+    // Check only the active site. A stale primary site is allowed to be running, because the restore stops it.
     if sites[name]?.isRunning == true, history.last?.place == name {
       recordViolation("\(name) is serving, but is overwritten with \(snapshot.name)")
     }

@@ -29,7 +29,7 @@ struct OnSiteServicesTests {
     #expect(services.evidence(for: url) == nil)
   }
 
-  @Test("prints no credentials")
+  @Test("omits URL credentials from the warning")
   func credentials() {
     let evidence = services.evidence(for: "https://user:p@ss@10.0.0.1:8443/k3s")
     #expect(evidence == "10.0.0.1 is not a public address")

@@ -61,7 +61,7 @@ struct OperatorPolicyTests {
     #expect(small.text.contains("\"arn:aws:cloudformation:*:*:stack/helix-home-*\""))
   }
 
-  @Test("fits into a managed policy with all platforms, and warns if it does not fit")
+  @Test("fits the managed policy size limit with all platforms, and warns about a larger policy")
   func size() throws {
     let full = policy(AWSSpec.Platform.allCases)
     #expect(try statements(full).count == OperatorPolicy.Scope.allCases.count)
@@ -69,7 +69,7 @@ struct OperatorPolicyTests {
     #expect(policy([.ec2], buckets: 100).warnings.count == 1)
   }
 
-  @Test("uses the partition of the region")
+  @Test("uses the region's AWS partition in ARNs")
   func partition() {
     var spec = AWSSpec(targets: [target(.ec2)])
     spec.region = Located("cn-north-1", at: Self.location)
@@ -78,7 +78,7 @@ struct OperatorPolicyTests {
   }
 
   @Test(
-    "names only real actions, and allows every aws command in the sources",
+    "contains only valid IAM actions, and allows every aws command in the source code",
     .enabled(if: ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil))
   func sources() throws {
     let folder = try ScratchFolder()

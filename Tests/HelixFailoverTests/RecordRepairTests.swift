@@ -30,7 +30,7 @@ struct RecordRepairTests {
     return try #require(repair)
   }
 
-  @Test("stops the other site even if it has no quorum, and keeps the last selected snapshot")
+  @Test("stops the inactive site even if it has lost quorum")
   func twoSites() throws {
     for home in ["healthy", "no-majority"] {
       let repair = try repair("aws", survey(home: home, target: "healthy"))

@@ -7,7 +7,9 @@ import HelixSpec
 import TestSupport
 import Testing
 
-/// Tests the script that servers run before k3s starts and every minute, with a stub curl that returns S3 responses.
+/// Tests the active-site check script with a stub curl that returns S3 responses.
+///
+/// Servers run this script before k3s starts, and once a minute.
 @Suite("the site check")
 struct SiteCheckTests {
   private let folder: ScratchFolder
@@ -95,7 +97,7 @@ struct SiteCheckTests {
     #expect(text("moved") == nil)
   }
 
-  @Test("a missing, older or incomplete record does not start a fenced server")
+  @Test("keeps a server fenced if the record is missing, outdated or incomplete")
   func neverStarts() throws {
     #expect(try check("frankfurt", generation: 1_798_000_000).status == 1)
     #expect(try check("", status: "404").status == 1)
@@ -106,7 +108,7 @@ struct SiteCheckTests {
     #expect(text("moved") == nil)
   }
 
-  @Test("a missing, older or incomplete record does not stop a running server, and is reported")
+  @Test("reports a missing, outdated or incomplete record without stopping the server")
   func neverStops() throws {
     #expect(try check("home", generation: 8, "leave").status == 0)
     #expect(try check("frankfurt", generation: 7, "leave").status == 0)
@@ -121,7 +123,7 @@ struct SiteCheckTests {
     #expect(try fact.parse(answer).generation == 8)
   }
 
-  @Test("reports a script that does not compare generations")
+  @Test("reports the installed script as outdated if it does not compare generations")
   func outdatedScript() throws {
     let command = InstalledSiteCheck.fact.request.command
       .replacing(SiteCheckFiles.timer, with: try folder.write("", to: "timer"))

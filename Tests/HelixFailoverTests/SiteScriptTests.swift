@@ -28,7 +28,7 @@ struct SiteScriptTests {
     return try run(script)
   }
 
-  @Test("marks a host and disables k3s, and fails if k3s does not stop", arguments: [0, 1])
+  @Test("disables k3s on a fenced host, and fails if k3s does not stop", arguments: [0, 1])
   func fence(stopStatus: Int) throws {
     try stub(
       "systemctl", "case $* in 'cat k3s-agent.service') exit 1 ;; stop*) exit \(stopStatus) ;; esac"
@@ -84,7 +84,7 @@ struct SiteScriptTests {
     #expect(folder.text(of: "log").contains("helix-home-pilot-servers,helix-home-pilot-agents"))
   }
 
-  @Test("lists no former stack if the credentials have no access to ECS")
+  @Test("tolerates denied ECS access when listing the stacks of removed targets")
   func formerStacks() throws {
     try stub("aws", "case $1 in ecs) echo AccessDenied >&2; exit 254 ;; *) echo '[]' ;; esac")
     let stacks = FormerStacks(region: "eu-central-1", account: nil, cluster: "home", declared: [])

@@ -7,7 +7,9 @@ import Testing
 
 @testable import HelixFailover
 
-/// Runs a target's scripts with the real aws CLI, the operator's IAM policy and the delays of Tests/Doubles/AWS/strict.py.
+/// Runs a target's scripts with the real aws CLI under the operator's IAM policy.
+///
+/// Tests/Doubles/AWS/strict.py simulates the delays of AWS.
 @Suite(
   "instances and DNS records of a failover target",
   .enabled(if: isLongRun && ProcessInfo.processInfo.environment["HELIX_ORACLES"] != nil))
@@ -73,7 +75,9 @@ struct TargetMachinesTests: AWSShell {
     try #require(isMet, "\(script)")
   }
 
-  /// Plans a resource and runs its steps; without `waits`, the run is interrupted at the first wait.
+  /// Plans a resource and runs its steps.
+  ///
+  /// If `waits` is false, the run stops at the first wait to simulate an interruption.
   private func apply(_ resource: some Resource, waits: Bool = true) throws {
     guard case .change(let change) = try compare(resource) else {
       throw Diagnostic("\(resource.address) has no change")
@@ -119,7 +123,7 @@ struct TargetMachinesTests: AWSShell {
     #expect(try !machines().exist)
   }
 
-  @Test("counts every machine while it stops and while it restarts")
+  @Test("counts machines that are stopping or restarting")
   func transitions() throws {
     _ = try startServers()
     for purpose in [MachineGroup.Purpose.stop, .run(2)] {
@@ -139,7 +143,7 @@ struct TargetMachinesTests: AWSShell {
     Issue.record("the smaller group would terminate a stopped server")
   }
 
-  @Test("refuses to replace one of two servers automatically, and prints a working command")
+  @Test("prints a working command instead of automatically replacing a terminated server")
   func terminatedServer() throws {
     let lost = try startServers()[1].id
     let aws = "STRICT_AWS_POLICY= aws --region \(Self.region)"
@@ -167,7 +171,7 @@ struct TargetMachinesTests: AWSShell {
     #expect(try succeed(states) == "stopped")
   }
 
-  @Test("finds a wildcard record, which Route 53 lists with an escape")
+  @Test("finds a wildcard record by its escaped name in Route 53")
   func wildcard() throws {
     let zone = try succeed(
       "STRICT_AWS_POLICY= aws route53 create-hosted-zone --name example.org --caller-reference one"

@@ -168,7 +168,7 @@ struct VeleroRestoreTests {
     try cluster.api.kubectl(#"patch \#(object) --type merge -p '{"status":{"phase":"\#(phase)"}}'"#)
   }
 
-  @Test("keeps backups paused and locations read-only until the restore, and throughout a drill")
+  @Test("pauses Velero backups during a restore, and keeps them paused in a drill")
   func pausedBackups() throws {
     func state() throws -> String {
       try cluster.get(
@@ -185,7 +185,7 @@ struct VeleroRestoreTests {
     #expect(try state() == "false true;ReadWrite ;")
   }
 
-  @Test("restores through a pod without the application, and verifies each claim", .long)
+  @Test("restores and verifies each claim without starting the application", .long)
   func restoreFiles() throws {
     try backup("monday", day: 1, Self.complete)
     try cluster.run(cluster.objects().claimReplacement(for: restore))
@@ -235,7 +235,7 @@ struct VeleroRestoreTests {
     try cluster.run(phases().cleanup)
     #expect(try cluster.get("pods,configmaps", "{.items[*].metadata.name}") == "")
 
-    // The next move starts from a snapshot that contains this Restore, and a backup that was still running.
+    // Simulate the next move, whose etcd snapshot contains this Restore and an in-progress backup.
     #expect(try phases().canContinue(restoring: "monday"))
     try backup("running", day: 2, phase: "InProgress", Self.complete)
     try cluster.run(WorkloadPause(objects: cluster.objects()).first(for: restore))
@@ -243,7 +243,9 @@ struct VeleroRestoreTests {
     #expect(try cluster.get("backups.velero.io", "{.items[*].metadata.name}") == "monday")
   }
 
-  /// Creates a pod as Velero does: with its init container, and after the modifiers (internal/resourcemodifiers).
+  /// Simulates how Velero restores a pod.
+  ///
+  /// The pod gets Velero's init container, and the resource modifiers are applied (internal/resourcemodifiers).
   private func restorePod(_ name: String, with restore: String) throws {
     var pod = """
       # YAML

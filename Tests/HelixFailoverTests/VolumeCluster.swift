@@ -8,7 +8,9 @@ import HelixSpec
 import TestSupport
 import Testing
 
-/// A namespace on a real control plane with volumes, workloads and Velero's resources; no node or Velero server runs.
+/// A test namespace on a real control plane, with volumes, workloads and Velero's custom resources.
+///
+/// The cluster has no nodes and no Velero server.
 struct VolumeCluster {
   let api: RealAPI
   var namespace: String { api.namespace }
@@ -26,7 +28,7 @@ struct VolumeCluster {
 
   /// Creates the objects, after replacing `NS` with the namespace.
   func create(_ documents: String...) throws {
-    // kubectl would parse a stream that starts with a brace as JSON.
+    // Start with a YAML comment, because kubectl parses input as JSON if it starts with a brace.
     let text = "# YAML\n" + documents.joined(separator: "\n---\n")
     try api.kubectl("create -f -", input: text.replacing("NS", with: namespace))
   }
@@ -72,7 +74,7 @@ struct VolumeCluster {
     return target
   }
 
-  /// The source and node affinity of a volume, as local-path-provisioner and a network driver create them.
+  /// The source and node affinity of a test volume, modelled on local-path-provisioner and a network driver.
   enum Source: String {
     case local = "local: { path: /storage/CLAIM }, nodeAffinity: NODE"
     case hostPath = "hostPath: { path: /storage/CLAIM }, nodeAffinity: NODE"

@@ -1,7 +1,7 @@
 package import HelixApp
 
 extension Catalogue {
-  /// Returns the catalogue with the role, resources and preflight check of failovers.
+  /// Returns a copy of the catalogue with the failover role, resources and preflight check added.
   package func addingFailover() -> Catalogue {
     var catalogue = self
     catalogue.roles.append(AWSFailoverRole.self)

@@ -1,17 +1,21 @@
 import HelixModel
 
-/// The phases of a move, each at one site.
+/// The phases that a cluster move runs at individual sites.
 ///
-/// Every phase is idempotent, also after an interruption.
+/// Every phase is idempotent, even after an interruption.
 package protocol ClusterSites {
   /// Whether the data of node-bound volumes moves with the cluster.
   var restoresVolumes: Bool { get }
 
-  /// Returns false for an EKS target, which gets namespaces from a backup instead of an etcd snapshot.
+  /// Returns whether the site is restored from an etcd snapshot.
+  ///
+  /// An EKS target restores namespaces from a backup instead.
   func hasEtcd(_ site: SiteName) -> Bool
   /// Starts the site's machines if necessary, and logs in to its servers.
   func prepare(_ site: SiteName) async throws
-  /// Installs k3s on the server that restores a snapshot, without starting it; or Velero at EKS.
+  /// Installs k3s on the server that will restore the snapshot, but does not start k3s.
+  ///
+  /// On EKS, this phase installs Velero instead.
   func install(at site: SiteName) async throws
   /// Throws unless the current token can decrypt the snapshot.
   func verify(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
@@ -20,9 +24,10 @@ package protocol ClusterSites {
   func keep(_ snapshot: ClusterRecord.Snapshot) async throws -> ClusterRecord.Snapshot
   /// Stops the cluster on the site's reachable hosts, and keeps its data.
   func stop(_ site: SiteName, movedTo destination: SiteName) async throws
-  /// Replaces the site's data with a snapshot, and starts nothing.
+  /// Replaces the site's data with a snapshot, without starting k3s.
   ///
-  /// If volumes move too, it first marks the site as awaiting their restore, and disables the scheduler until `join`.
+  /// If the move includes volumes, this phase first marks the site as awaiting a volume restore. It also disables the
+  /// scheduler until `join`.
   func restore(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
   /// Starts the cluster on one server.
   func start(_ site: SiteName) async throws
@@ -30,23 +35,27 @@ package protocol ClusterSites {
   func join(_ site: SiteName) async throws
   /// Returns whether the site is marked as awaiting the restore of its volumes.
   func awaitsRestore(at site: SiteName) async throws -> Bool
-  /// Marks a site that keeps its own etcd as awaiting the restore of its volumes.
+  /// Marks a site as awaiting a volume restore, without replacing its etcd data.
   func markOwnData(at site: SiteName) async throws
-  /// Takes a backup of all volumes to restore, and returns its name.
+  /// Backs up all volumes included in the move, and returns the backup's name.
   func backUpVolumes(at site: SiteName) async throws -> String
   /// Pauses everything that could use, recreate or back up an empty volume.
   func pauseWorkloads(at site: SiteName) async throws
-  /// Returns the backup to restore, and throws unless it covers all volumes to restore.
+  /// Returns the name of the backup to restore.
+  ///
+  /// Throws if the backup is missing a required volume.
   func selectBackup(at site: SiteName, recorded: String?) async throws -> String
-  /// Replaces the claims, restores and verifies their data, and removes the site's mark.
+  /// Replaces the claims, restores and verifies their data, and removes the site's restore mark.
   func restoreVolumes(from backup: String, at site: SiteName) async throws
   func resumeWorkloads(at site: SiteName) async throws
-  /// Starts the site's elastic group or Linode pools, and deletes the pool machines that cannot join it.
+  /// Starts the site's elastic group or Linode pools.
+  ///
+  /// Pool machines that cannot join the site are deleted.
   func moveAutoscaling(to site: SiteName) async throws
   /// Waits until the site passes its checks, and switches traffic to it.
   func switchTraffic(to site: SiteName) async throws
   func terminateMachines(of target: SiteName) async throws
-  /// Terminates the machines of all failover targets but one.
+  /// Terminates the machines of all failover targets except `site`.
   func terminateMachines(except site: SiteName) async throws
   /// Starts an isolated copy of the cluster for a drill.
   func drill(_ snapshot: ClusterRecord.Snapshot, at site: SiteName) async throws
@@ -65,14 +74,15 @@ package struct ClusterMove<Sites: ClusterSites> {
   /// Runs the phases of a failover or failback.
   ///
   /// 1. Prepare the destination, and install k3s there.
-  /// 2. Save a final backup and snapshot, if the active site can; `origin` names the source of the data.
+  /// 2. Save a final backup and snapshot at the active site, if possible. `origin` selects the data source.
   /// 3. Transfer the data: verify the snapshot, record the move, stop the active site, restore, and
   ///    record the new active site. A destination that still has its own data restores nothing.
   /// 4. Start one server, pause workloads if volumes are to be restored, and join the other nodes.
   /// 5. Restore the volumes, resume the workloads, and move autoscaling to the destination.
   /// 6. Settle: switch traffic, terminate the machines of other targets, and release the record.
   ///
-  /// `backup` is the existing backup of volumes that the operator has approved; nil for the recorded or the newest one.
+  /// `backup` names an existing volume backup approved by the operator. If it is nil, the move uses the backup in the
+  /// cluster record, or else the newest backup.
   package func run(
     to destination: SiteName, from origin: ClusterRecord.Origin, backup: String? = nil
   ) async throws {
@@ -80,14 +90,15 @@ package struct ClusterMove<Sites: ClusterSites> {
       try await held.change { $0.restore?.backup = backup }
     }
     let record = await held.record
-    // A drill's copy cannot be reused, because it has diverged from its snapshot.
+    // Terminate machines left over from a drill. They cannot be reused, because their data has diverged from the
+    // snapshot.
     if let copy = record.drill, copy == destination {
       try await sites.terminateMachines(of: copy)
       try await held.change { $0.drill = nil }
     }
     switch origin {
     case .neverLeft:
-      // This works even with a dead server, because no host changes.
+      // This case changes no hosts, so it works even if a server is down.
       try await requireRestoredVolumes(after: record)
       try await sites.resumeWorkloads(at: destination)
       return try await settle(at: destination)
@@ -97,7 +108,7 @@ package struct ClusterMove<Sites: ClusterSites> {
     case .lastSnapshot:
       try await requireRestoredVolumes(after: record)
       try await sites.prepare(destination)
-      // Install first, because writes after the backup and the snapshot are lost.
+      // Install before taking the final backup and snapshot, to shorten the period in which writes are lost.
       try await sites.install(at: destination)
       let final = try await finalBackup(at: record.place)
       try await transferData(to: destination, sites.saveLastSnapshot(at: record.place), final)
@@ -116,8 +127,8 @@ package struct ClusterMove<Sites: ClusterSites> {
     if sites.hasEtcd(destination) { try await startCluster(at: destination) }
     try await restorePendingVolumes(at: destination)
     try await sites.resumeWorkloads(at: destination)
-    // Autoscaling moves after the restore: a pool machine may hold the only copy of a volume, and must not
-    // receive a restored volume.
+    // Move autoscaling only after the restore. Until then, a pool machine may hold the only copy of a volume. Restored
+    // volumes must also not be placed on pool machines.
     try await sites.moveAutoscaling(to: destination)
     try await settle(at: destination)
   }
@@ -125,11 +136,11 @@ package struct ClusterMove<Sites: ClusterSites> {
   private func returnToOwnData(at destination: SiteName) async throws {
     let record = await held.record
     if record.place != destination {
-      // A server with restored data at the active site may be about to start.
+      // Stop the active site even if it is down, because a server there may be about to start with restored data.
       try await held.change { $0.stage = .moving }
       try await sites.stop(record.place, movedTo: destination)
     }
-    // The cluster may never have started at the active site either.
+    // Keep the earlier site as the fallback, because the cluster may never have started at the active site.
     let earlier = record.former == destination ? nil : record.former
     try await recordActiveSite(destination, from: earlier) { restore in
       if restore?.source == destination { restore = nil }
@@ -137,9 +148,10 @@ package struct ClusterMove<Sites: ClusterSites> {
     try await requireRestoredVolumes(after: record)
   }
 
-  /// Throws if the active site awaits a restore that the record does not have, and records that restore.
+  /// Checks whether the active site has a pending volume restore that is missing from the cluster record.
   ///
-  /// A repair loses that part of the record. The operator has not approved a restore, so the run cannot continue.
+  /// This can happen after a record repair. In that case, the function adds the restore to the record and throws,
+  /// because the operator has not approved a restore.
   private func requireRestoredVolumes(after earlier: ClusterRecord) async throws {
     let record = await held.record
     guard !record.isRestorePending, try await sites.awaitsRestore(at: record.place) else { return }
@@ -152,7 +164,7 @@ package struct ClusterMove<Sites: ClusterSites> {
 
   private func finalBackup(at site: SiteName) async throws -> String? {
     guard sites.restoresVolumes else { return nil }
-    // An earlier run may have been interrupted right after its restore.
+    // Resume the workloads first, in case an earlier run was interrupted right after its restore.
     try await sites.resumeWorkloads(at: site)
     return try await sites.backUpVolumes(at: site)
   }
@@ -169,7 +181,8 @@ package struct ClusterMove<Sites: ClusterSites> {
     let backup = try await sites.selectBackup(at: destination, recorded: restore.backup)
     if backup != restore.backup { try await held.change { $0.restore?.backup = backup } }
     try await sites.restoreVolumes(from: backup, at: destination)
-    // Record this before any workload resumes, or the next run would replace volumes that have new data.
+    // Clear the pending restore before any workload resumes. Otherwise, the next run could replace volumes that contain
+    // new data.
     try await held.change {
       $0.restore = nil
       $0.former = nil
@@ -188,7 +201,9 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
   }
 
-  /// Records the new active site, which must happen before k3s starts there.
+  /// Records the new active site.
+  ///
+  /// This must happen before k3s starts at that site.
   private func recordActiveSite(
     _ destination: SiteName, from former: SiteName?,
     _ edit: @Sendable (inout ClusterRecord.Restore?) -> Void
@@ -203,7 +218,9 @@ package struct ClusterMove<Sites: ClusterSites> {
     }
   }
 
-  /// Moves the data; without a snapshot, the destination keeps its own etcd.
+  /// Transfers the cluster's data to the destination.
+  ///
+  /// If `snapshot` is nil, the destination keeps its existing etcd data.
   private func transferData(
     to destination: SiteName, _ snapshot: ClusterRecord.Snapshot?, _ backup: String?
   ) async throws {
@@ -211,7 +228,8 @@ package struct ClusterMove<Sites: ClusterSites> {
     let former = record.place
     var kept: ClusterRecord.Snapshot?
     if let snapshot { kept = try await sites.keep(snapshot) }
-    // This is the last chance to abort: servers stop k3s when they read the next change.
+    // Verify the backup or snapshot while the move can still be aborted. Servers stop k3s as soon as they read the next
+    // record update.
     var backup = backup
     if !sites.hasEtcd(destination) {
       backup = try await sites.selectBackup(at: destination, recorded: backup)
@@ -223,7 +241,7 @@ package struct ClusterMove<Sites: ClusterSites> {
       sites.restoresVolumes ? ClusterRecord.Restore(backup: backup, source: source) : nil
     try await held.change { [kept] in
       $0.stage = .moving
-      // At EKS, the snapshot is only for a failback to a primary site that has lost its data.
+      // EKS does not restore the snapshot. It is recorded for the failback, in case the primary site loses its data.
       $0.snapshot = kept ?? $0.snapshot
       $0.restore = restore
     }
@@ -246,13 +264,14 @@ package struct ClusterMove<Sites: ClusterSites> {
     for site in names { try await sites.stop(site, movedTo: active) }
   }
 
-  /// Stops the sites that a repaired record does not name, and releases the record.
+  /// Stops the inactive sites after a record repair, and releases the record.
   package func completeRepair(stopping names: [SiteName], target: SiteName) async throws {
-    // If the operator has named the wrong site, these snapshots have the current data. A site that
-    // cannot save a snapshot must still be stopped.
+    // Save snapshots first, to preserve the current data if the operator chose the wrong active site. Ignore failures,
+    // because the sites must be stopped regardless.
     for site in names { _ = try? await sites.saveLastSnapshot(at: site) }
     try await fence(names)
-    // Without a move in progress, no command would restore the volumes at the primary site.
+    // If the primary site awaits a volume restore, record a move to that site. Volumes are restored only as part of a
+    // move.
     let home = SiteName.home
     if await held.record.place == home, try await sites.awaitsRestore(at: home) {
       try await held.change {
@@ -264,7 +283,9 @@ package struct ClusterMove<Sites: ClusterSites> {
     try await held.change { $0.run = nil }
   }
 
-  /// Runs a drill next to the running cluster, and terminates its machines even if it fails.
+  /// Runs a drill while the production cluster keeps running.
+  ///
+  /// The drill's machines are terminated even if the drill fails.
   package func drill(_ snapshot: ClusterRecord.Snapshot, at target: SiteName) async throws {
     let active = await held.record.place
     do {

@@ -3,7 +3,7 @@ import HelixModel
 import HelixSpec
 
 extension Failover {
-  /// Writes the hosts file and the kubeconfig of the active site on this machine, and changes nothing else.
+  /// Writes the active site's hosts file and kubeconfig to the local machine, without changing anything else.
   package static func connect(_ settings: RunSettings, _ ui: any FailoverInterface) async throws {
     let home = try Site(settings.request.inventory, settings)
     if let site = home.inventory.target {

@@ -3,7 +3,7 @@ package import HelixApp
 import HelixModel
 
 extension Failover {
-  /// Shows the active site and whether a target is ready; nil checks every target.
+  /// Shows the active site and the readiness of the named target, or of all targets if `name` is nil.
   ///
   /// - Throws: a `Failure` if a target is not ready.
   package static func status(
@@ -12,7 +12,7 @@ extension Failover {
     let home = try Site(settings.request.inventory, settings)
     let targets = try (name.map { [$0] } ?? (home.inventory.aws?.targets ?? []).map(\.site))
       .map { try FailoverTarget($0, in: home.inventory) }
-    // If there are no targets, this throws the error that explains what is missing.
+    // If there are no targets, look up an empty name to throw an error about the missing configuration.
     if targets.isEmpty { _ = try FailoverTarget("", in: home.inventory) }
     let now = Int(Date().timeIntervalSince1970)
     var problems: [Diagnostic] = []

@@ -16,7 +16,7 @@ package struct Failover: TargetFailover {
   var cluster: String { file.cluster }
   private var settings: RunSettings { home.settings }
 
-  /// Returns the commands for a target, which depend on its platform.
+  /// Returns the failover implementation for the named target's platform.
   package static func of(
     _ name: SiteName, _ choices: FailoverChoices, _ settings: RunSettings,
     _ ui: any FailoverInterface
@@ -95,7 +95,7 @@ package struct Failover: TargetFailover {
   {
     let (situation, isRepaired) = try await repairedSituation(recorder)
     let isSettled = situation.record.place == destination && situation.record.destination == nil
-    // At a target, the move also writes the hosts file and the kubeconfig.
+    // Return early only for the primary site. For a target, the move still has to write the hosts file and kubeconfig.
     if isRepaired, isSettled, destination == .home { return }
     let outline = try await outline(to: destination, situation, isPlanned: isPlanned)
     ui.show(.moveOutline(outline))
@@ -122,7 +122,7 @@ package struct Failover: TargetFailover {
         : .moved(cluster: cluster, to: name, through: home.platform(of: name).access, phases))
   }
 
-  /// Starts a copy of the cluster next to the running one, then deletes it.
+  /// Starts a temporary copy of the cluster at the target, and deletes the copy afterwards.
   package func drill() async throws {
     try await CommandRecorder().run(settings) { try await drill($0) }
   }
@@ -138,7 +138,7 @@ package struct Failover: TargetFailover {
     }
     try snapshots.requireUsable(snapshot)
     try requireManifests()
-    // A drill deletes the machines of every target.
+    // Fail if any target's machines could not be listed, because a drill deletes the machines of every target.
     if let unlisted = situation.survey.unlistedTargets.first { throw unlisted.reason }
     // A drill also reports the problems that would only appear at the end of a failover.
     let status = try await TargetStatus.read(
@@ -164,7 +164,7 @@ package struct Failover: TargetFailover {
     ui.show(.drilled(target: name, snapshot, phases))
   }
 
-  /// Reads the situation, after repairing the record if `--place` asks for that.
+  /// Repairs the cluster record if `--place` requires it, and then reads the state of all sites.
   private func repairedSituation(_ recorder: CommandRecorder) async throws -> (
     situation: FailoverSituation, isRepaired: Bool
   ) {
@@ -188,7 +188,7 @@ package struct Failover: TargetFailover {
 
   /// Asks for approval, and returns the store to write the record to.
   ///
-  /// `--auto-approve` is ignored if there is a reason to confirm, or if the store cannot exclude a second operator.
+  /// `--auto-approve` is ignored if the repair needs confirmation, or if the store does not enforce conditional writes.
   private func approve(
     _ question: String, _ repair: RecordRepair?
   ) async throws -> ClusterRecordFile {
@@ -205,7 +205,8 @@ package struct Failover: TargetFailover {
     if !settings.autoApprove || !reasons.isEmpty {
       try await ui.awaitApproval(
         of: question, typing: name.rawValue, otherwise: "use --auto-approve")
-      // A conditional write does not notice a later record that was deleted or rolled back in the meantime.
+      // Validate the record again. During the prompt, a newer record may have been written and then deleted or rolled
+      // back, which a conditional write cannot detect.
       if repair == nil, case .failure(let problem) = try await SiteSurvey(home, file).record {
         throw Failure(.refused, problem)
       }
@@ -215,7 +216,9 @@ package struct Failover: TargetFailover {
     return store
   }
 
-  /// Asks for approval, acquires the record in the version that the operator has seen, and runs `work`.
+  /// Asks for approval, locks the cluster record and runs `work`.
+  ///
+  /// Locking fails if the record has changed since the operator reviewed it.
   private func withHeldRecord(
     _ stored: StoredRecord, _ recorder: CommandRecorder, _ question: String,
     repairing repair: RecordRepair? = nil,
@@ -237,7 +240,7 @@ package struct Failover: TargetFailover {
     } catch {
       await held.release()
       guard let failure = Failure(classifying: error) else { throw error }
-      // The last line is about the whole command, not about its last phase.
+      // Report the phase's errors now, so that the last line of output summarizes the whole command.
       ui.report(failure.diagnostics)
       if let command = await held.record.nextCommand {
         ui.show(.moveStopped(resume: command))
@@ -250,7 +253,7 @@ package struct Failover: TargetFailover {
   }
 }
 
-/// The commands that move to a target and back.
+/// The failover, failback and drill commands for one target.
 package protocol TargetFailover {
   /// Shows what a failover would do.
   func plan(isPlanned: Bool) async throws
@@ -260,7 +263,9 @@ package protocol TargetFailover {
 }
 
 extension Site {
-  /// Returns the plan that updates a target's stack, and starts the machines of an EC2 target.
+  /// Returns the plan that updates a target's stack.
+  ///
+  /// For an EC2 target, the plan also starts the machines.
   func machinesPlan(of target: FailoverTarget, _ ui: any FailoverInterface) async throws -> Plan {
     let project = try Project.load(
       settings.request, operation: StartMachines(target: target), catalogue: settings.catalogue,

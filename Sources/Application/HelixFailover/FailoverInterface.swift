@@ -1,7 +1,7 @@
 package import HelixApp
 package import HelixPlan
 
-/// Shows a failover to the user; the CLI implements it.
+/// The user interface of the failover commands, implemented by the CLI.
 package protocol FailoverInterface: ApplyInterface {
   /// Whether the user can be asked for approval.
   var canAsk: Bool { get }
@@ -13,7 +13,7 @@ package enum FailoverNotice {
   /// The title of each phase that has run, with its duration.
   package typealias Phases = [(title: String, seconds: Int)]
 
-  /// The file with which the operator manages a target.
+  /// The local file that gives the operator access to a target.
   package enum Access {
     case hostsFile(String)
     case kubeconfig(String)
@@ -25,7 +25,9 @@ package enum FailoverNotice {
   }
 
   case activeSite(ClusterRecord)
-  /// The steps of a command for an ECS target; `site` gets the traffic in a failback.
+  /// The steps of a command for an ECS target.
+  ///
+  /// In a failback, `site` is the site that receives the traffic.
   case serviceOutline(FailoverTarget, ServiceCommand, site: SiteName)
   case servicesMoved(target: SiteName, ServiceCommand, addresses: [String], Phases)
   case connectedToEKS(cluster: String, site: SiteName, kubeconfig: String)
@@ -37,7 +39,7 @@ package enum FailoverNotice {
   case moveOutline(MoveOutline)
   /// The node-bound volumes; nil if they cannot be listed.
   case volumes(VolumeCoverage?)
-  /// The locations of the old data of replaced claims.
+  /// The location of each replaced claim's old data.
   case keptVolumes([(claim: String, place: String)])
   /// Another run holds the cluster record.
   case recordHeld(by: RunIdentity)
@@ -47,7 +49,9 @@ package enum FailoverNotice {
   case drillSnapshot(ClusterRecord.Snapshot)
   case drilled(target: SiteName, ClusterRecord.Snapshot, Phases)
   case drillStopped(target: SiteName, ExitStatus, isCleanedUp: Bool)
-  /// This machine can manage the active site; the hosts file is nil for the primary site.
+  /// The local machine is now set up to manage the active site.
+  ///
+  /// `hostsFile` is nil for the primary site.
   case connected(cluster: String, site: SiteName, hostsFile: String?, kubeconfig: String?)
 }
 
@@ -55,11 +59,13 @@ package enum FailoverNotice {
 package struct FailoverChoices: Sendable {
   /// The snapshot to restore instead of the newest.
   let snapshot: String?
-  /// The backup of volumes to restore instead of the newest.
+  /// The volume backup to restore instead of the newest backup.
   let backup: String?
-  /// The site with the current data, with which the cluster record is repaired.
+  /// The site to record as active when repairing the cluster record.
+  ///
+  /// This site must have the current data.
   let activeSite: SiteName?
-  /// Whether an unattended run may take the record from a run that may still be running.
+  /// Whether an unattended run may take over the record's lock, even if the holder may still be running.
   let takeOver: Bool
 
   package init(snapshot: String?, backup: String?, activeSite: SiteName?, takeOver: Bool) {

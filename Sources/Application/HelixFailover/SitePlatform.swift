@@ -4,18 +4,19 @@ import HelixSpec
 
 /// The queries and phases that differ between a site that runs k3s and an EKS target.
 ///
-/// `ClusterSites` documents the phases. `move` provides the phase runner, and the phases that all platforms share.
+/// See `ClusterSites` for a description of each phase. The `move` parameter provides the phase runner and the phases
+/// shared by all platforms.
 protocol SitePlatform {
   // MARK: - All sites
 
   /// Whether the site restores an etcd snapshot, instead of only some namespaces from a backup.
   var hasEtcd: Bool { get }
 
-  /// Returns the inventory with which the site's phases are applied.
+  /// Returns the inventory used to run the site's phases.
   func hosts() throws -> Site
   func objects() async throws -> ClusterObjects
   func awaitsRestore() async throws -> Bool
-  /// Writes the local files with which the operator manages the site.
+  /// Writes the local files that the operator needs to manage the site.
   func connect(to cluster: String, _ survey: SiteSurvey, _ ui: any FailoverInterface) async throws
 
   func prepare(in move: FailoverSites) async throws
@@ -26,7 +27,9 @@ protocol SitePlatform {
   // MARK: - Failover targets only
 
   var access: FailoverNotice.Access { get }
-  /// The platform's additional checks for `failover status`, each of which throws the problem that it finds.
+  /// The platform's additional checks for `failover status`.
+  ///
+  /// Each check throws if it finds a problem.
   var readinessChecks: [() async throws -> Void] { get }
 
   /// Returns the target's machines, and the state of its cluster if AWS manages the control plane.

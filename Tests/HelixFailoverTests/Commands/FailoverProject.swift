@@ -5,7 +5,7 @@ import Testing
 
 /// A project with two failover targets, a bucket in moto, and a primary site that refuses connections.
 ///
-/// helix-infra runs with the IAM policy that it prints for the project; see Tests/Doubles/AWS/policy.py.
+/// helix-infra runs under the IAM policy printed by `failover policy`. See Tests/Doubles/AWS/policy.py.
 struct FailoverProject {
   static let recordAddress = "s3://backups/helix-infra/home/record.json"
   static let policyVariable = "STRICT_AWS_POLICY"
@@ -57,14 +57,14 @@ struct FailoverProject {
     try writePolicy()
   }
 
-  /// Replaces the policy with the one for the current inventory.
+  /// Regenerates the IAM policy from the current inventory.
   func writePolicy() throws {
     let printed = try helix("failover", "policy")
     try #require(printed.status == 0, "\(printed.all)")
     try folder.write(printed.output, to: "policy.json")
   }
 
-  /// Runs the aws CLI without the policy.
+  /// Runs the aws CLI without enforcing the IAM policy.
   @discardableResult
   func aws(_ words: String...) throws -> String {
     var environment = self.environment

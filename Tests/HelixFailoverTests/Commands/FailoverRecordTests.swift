@@ -33,7 +33,7 @@ struct FailoverRecordTests {
     #expect(typed.output.contains("frankfurt has a newer snapshot, \(saved)"), "\(typed.all)")
   }
 
-  @Test("the outline reports that no host of the site to stop is reachable", .long)
+  @Test("reports in the outline that all hosts of the active site are unreachable", .long)
   func unreachableSite() throws {
     _ = try project.save("home", hoursAgo: 1)
     try project.write { _ in }
@@ -41,7 +41,7 @@ struct FailoverRecordTests {
     #expect(planned.output.contains("where no host is reachable"), "\(planned.all)")
   }
 
-  @Test("refuses plans at the primary site and drills while a target is active")
+  @Test("refuses drills and primary-site plans while a target is active")
   func inactivePrimarySite() throws {
     _ = try project.save("home", hoursAgo: 1)
     try project.write { $0.place = "frankfurt" }
@@ -54,7 +54,7 @@ struct FailoverRecordTests {
       drilled.status == 4 && drilled.errors.contains("is at site frankfurt"), "\(drilled.all)")
   }
 
-  @Test("a pending restore blocks plans, requires restore settings, and shows its backup")
+  @Test("refuses a plan during a pending restore, and shows the backup in the failback outline")
   func pendingRestore() throws {
     let name = try project.save("home", hoursAgo: 1)
     try project.write {
@@ -169,7 +169,7 @@ struct FailoverRecordTests {
     #expect(status.status == 1 && status.errors.contains("too old for failovers"), "\(status.all)")
   }
 
-  @Test("derives the first record from the tags of an older version, unless they conflict")
+  @Test("derives the first record from legacy tags if they are consistent")
   func initialRecord() throws {
     func record(_ stages: [SiteName: TargetStage], homeServes: Bool = false) -> ClusterRecord? {
       let targets = stages.mapValues { TargetMachines(stage: $0, all: []) }
@@ -187,7 +187,7 @@ struct FailoverRecordTests {
     let left = try #require(record(["a": .moving(snapshot: "etcd-snapshot-x-1")], homeServes: true))
     #expect(left.place == "home" && left.stage == .serving && left.snapshot == nil)
     #expect(record(["a": .serving], homeServes: true) == nil)
-    // Machines without a tag may be those of a drill, or of a manual failover: the operator decides.
+    // Untagged machines may belong to a drill or to a manual failover, so the operator must choose the active site.
     let untagged: [SiteName: TargetMachines] = [
       "a": TargetMachines(stage: nil, all: [], stopped: 1)
     ]

@@ -26,12 +26,14 @@ struct FailoverSafetyTests {
     try project.aws("s3", "cp", file, FailoverProject.recordAddress)
   }
 
-  /// Repairs the record with the primary site as active; the failback is then refused, because that site is down.
+  /// Repairs the record to make the primary site active.
+  ///
+  /// The failback that follows is refused, because the primary site is down.
   private func repair() throws -> ProcessResult {
     try project.helix("failover", "back", "dublin", "--place", "home", "--auto-approve")
   }
 
-  @Test("refuses and repairs undecodable, outdated or missing records, and rejects a newer format")
+  @Test("requires a repair for a faulty record, and rejects a record in a newer format")
   func faultyRecords() throws {
     try upload(record: #"{"cluster": "ho"#)
     expect(try project.helix("plan"), 4, "cannot be decoded", "--place home", "--place dublin")
@@ -57,7 +59,9 @@ struct FailoverSafetyTests {
       "warning: cannot access the cluster record of home")
   }
 
-  /// Returns a PATH whose `aws` runs these lines of shell, and then drops the conditions of a write.
+  /// Returns a PATH with an `aws` wrapper that strips the conditional write options.
+  ///
+  /// The wrapper runs the shell code in `lines` first.
   private func storeWithoutConditions(_ lines: String) throws -> String {
     let path = project.environment["PATH"] ?? ""
     try project.folder.program(
@@ -88,7 +92,7 @@ struct FailoverSafetyTests {
   }
 
   @Test(
-    "requires a terminal if the store ignores write conditions, and rereads the record after approval"
+    "requires interactive approval if the store ignores write conditions"
   )
   func ignoredConditions() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
@@ -97,7 +101,7 @@ struct FailoverSafetyTests {
       try project.helix(back, path: try storeWithoutConditions("")), 4,
       "does not enforce conditional writes")
 
-    // Another operator completes the failover after this one has read the record.
+    // Simulate another operator completing the failover after this run has read the record.
     let moved = try project.folder.write(
       #"{"cluster": "home", "number": 9, "place": "dublin", "stage": "serving", "version": 1}"#,
       to: "moved.json")
@@ -114,7 +118,7 @@ struct FailoverSafetyTests {
   }
 
   @Test(
-    "refuses if a later record was rolled back during the approval",
+    "refuses to continue if the record is rolled back during the approval prompt",
     .long)
   func rollbackDuringApproval() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
@@ -131,7 +135,7 @@ struct FailoverSafetyTests {
   }
 
   @Test(
-    "writes the record without conditions to a store that rejects them",
+    "writes the record unconditionally if the store rejects conditional writes",
     .long)
   func rejectedConditions() throws {
     try project.write { ($0.destination, $0.target) = ("dublin", "dublin") }
@@ -147,7 +151,7 @@ struct FailoverSafetyTests {
     #expect(try project.record().destination == "home")
   }
 
-  @Test("status checks the token, the SSH key and the source of k3s, and writes nothing", .long)
+  @Test("failover status checks the token, SSH key and k3s download without writing to S3", .long)
   func readiness() throws {
     let key = project.folder.file("id")
     _ = try run("/usr/bin/ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", key])

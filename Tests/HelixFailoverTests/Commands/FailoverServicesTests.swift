@@ -3,7 +3,9 @@ import HelixModel
 import TestSupport
 import Testing
 
-/// The primary site's host refuses connections, so any attempt to stop it would fail.
+/// Tests the failover commands for an ECS target against moto.
+///
+/// The primary site's host refuses connections, so any attempt to stop that site would fail.
 @Suite("failover to ECS", .needsMoto)
 struct FailoverServicesTests {
   private let project: FailoverProject
@@ -61,7 +63,8 @@ struct FailoverServicesTests {
     return result
   }
 
-  @Test("drills, fails over and back, and no changed template or drill stops serving tasks", .long)
+  @Test(
+    "keeps tasks running from failover to failback, despite a drill or a template change", .long)
   func failover() throws {
     if isLongRun {
       try helix("failover", "drill", "front")
@@ -96,7 +99,7 @@ struct FailoverServicesTests {
   }
 
   @Test(
-    "a signal stops a drill in a later phase, and the drill stops its tasks",
+    "stops a drill's tasks if a signal interrupts the health checks",
     .long)
   func interruptedDrill() throws {
     try declare(

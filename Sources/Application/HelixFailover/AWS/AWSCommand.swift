@@ -7,7 +7,7 @@ extension HostName {
 }
 
 extension ScriptLibrary {
-  /// The settings and functions with which scripts call the user's aws CLI.
+  /// Returns the shell library that scripts use to call the user's aws CLI.
   static func awsCLI(region: String) -> ScriptLibrary {
     ScriptLibrary("aws-cli.sh", PackageResources.aws_cli_sh, ["AWS_REGION": region])
   }
@@ -30,7 +30,7 @@ enum AWSCommand {
     return answers
   }
 
-  /// Returns the error that `helix_aws` printed instead of a response; nil for a response.
+  /// Returns the error reported by `helix_aws`, or nil if the call succeeded.
   static func failure(in answer: YAMLNode) -> Diagnostic? {
     guard let mapping = answer.mapping, let message = mapping["failed"]?.text else { return nil }
     return diagnosis(
@@ -41,7 +41,9 @@ enum AWSCommand {
     "set AWS_PROFILE to another profile, or grant the permissions that this command prints:"
     + " helix-infra failover policy"
 
-  /// Classifies an error by the messages in botocore's exceptions.py and AWS's common errors.
+  /// Converts an aws CLI error message to a diagnostic.
+  ///
+  /// The patterns come from botocore's exceptions.py and AWS's list of common errors.
   private static func diagnosis(_ message: String, profile: String) -> Diagnostic {
     let mentions = { (texts: String...) in texts.contains { message.contains($0) } }
     let call =
@@ -62,7 +64,7 @@ enum AWSCommand {
           "set AWS_PROFILE to another profile, or run: aws configure --profile \(shellQuoted(profile))"
       )
     }
-    // Clock skew is also reported as an expiry (aws/aws-cli#6676).
+    // Check for clock skew before expired credentials, because both messages can contain "expired" (aws/aws-cli#6676).
     if mentions("Signature expired", "Signature not yet current", "RequestTimeTooSkewed") {
       return Diagnostic(
         "the clock of this machine is out of sync with AWS", reason: message,

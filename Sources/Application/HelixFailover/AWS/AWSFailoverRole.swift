@@ -64,7 +64,9 @@ package enum AWSFailoverRole: BuiltInRole {
     ]
   }
 
-  /// Rejects a target without SSH access, whose machines would be billed but unusable.
+  /// Rejects a target that has no SSH access configured.
+  ///
+  /// Its machines would be billed but unusable.
   private static func refuseUnreachable(
     _ target: AWSSpec.Target, _ spec: AWSSpec
   ) throws(Diagnostics) {

@@ -6,7 +6,7 @@ struct CloudStack: Resource {
   static let kind = "stack"
 
   let template: StackTemplate
-  /// The target whose machines the stack contains; nil if it has none.
+  /// The template of the EC2 target that owns the stack, or nil for any other stack.
   var machines: TargetTemplate?
   let region: String
   let account: Located<String>?
@@ -32,7 +32,8 @@ struct CloudStack: Resource {
       return .refused(why)
     }
     if let machines, case .changed(let changes) = try facts.read(state, on: .aws) {
-      // A smaller group also terminates stopped machines, whose disks may have the cluster's data.
+      // Defer an update that would shrink a group. Shrinking also terminates stopped machines, whose disks may hold the
+      // cluster's data.
       let sizes = try facts.read(TargetMachines.fact(machines), on: .aws).sizes
       let (servers, agents) = (machines.target.servers, machines.target.agents)
       if sizes[.server, default: 0] > servers || sizes[.agent, default: 0] > agents {
@@ -147,7 +148,7 @@ struct FormerStacks: Resource {
 
   private struct Former: Sendable, Hashable {
     var name: String
-    /// The desired capacity of the stack's groups plus its running ECS tasks.
+    /// The total desired capacity of the stack's Auto Scaling groups, plus the number of running ECS tasks.
     var machines: Int
   }
 
@@ -162,7 +163,7 @@ struct FormerStacks: Resource {
         let stacks = answers[0].filter { AWSTags($0)["helix-cluster"] == self.cluster }
           .compactMap { $0.mapping?["name"]?.text }
         return stacks.filter { !self.declared.contains($0) }.map { stack in
-          // EKS nodes are in groups with this tag; an ECS cluster has the name of its stack.
+          // EKS node groups are identified by the `eks:cluster-name` tag. An ECS cluster is named after its stack.
           let parts =
             answers[1].filter { group in
               ["servers", "agents", ElasticGroup.name].contains {

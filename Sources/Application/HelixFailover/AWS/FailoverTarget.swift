@@ -31,7 +31,7 @@ package struct FailoverTarget: Sendable {
   /// The architecture of the target's machines, as `uname -m` prints it.
   package var architecture: String { template.isARM ? "aarch64" : "x86_64" }
 
-  /// An example of the target's servers, with a documentation address (RFC 5737).
+  /// A placeholder server for the target, with an IP address reserved for documentation (RFC 5737).
   package var exampleServer: TargetMachine {
     // EC2's public DNS names have a different format in us-east-1.
     let region = target.region.value
@@ -64,7 +64,9 @@ package struct FailoverTarget: Sendable {
       location: target.name.location)
   }
 
-  /// Returns problems with the DNS record, which would otherwise appear only at the end of a failover.
+  /// Returns any problems with the target's DNS record.
+  ///
+  /// Without this check, they would appear only at the end of a failover.
   func dnsObstacles(_ observation: Observation) throws(Diagnostic) -> [Diagnostic] {
     guard let record,
       let problem = record.problem(try record.current.value(in: observation, of: .aws))
@@ -81,7 +83,8 @@ package struct FailoverTarget: Sendable {
     var problems: [Diagnostic] = []
     if case .folder = spec.k3s.artifacts, target.autoscale != nil { problems.append(noMirror) }
     let settings = cluster.serverSettings
-    // k3s exits if the interface is missing. host-gw needs all nodes in one subnet, and the stack has two.
+    // k3s exits if the configured interface is missing. The host-gw backend needs all nodes in one subnet, but the
+    // stack has two subnets.
     if settings["flannel-iface"] != nil {
       problems.append(
         unsupportedSetting("flannel-iface", "EC2 instances have different network interfaces"))
@@ -156,7 +159,7 @@ package struct FailoverTarget: Sendable {
   }
 
   func value<Value>(of fact: Fact<Value>, in observation: Observation) throws(Diagnostic) -> Value {
-    // The wrong account would list no machines, which would look like an absent cluster.
+    // Verify the account first. The wrong account lists no machines, so the cluster would appear to be absent.
     let account = try account.value(in: observation, of: .aws)
     if let why = AWSAccount.refusal(account, wanted: template.spec.account) { throw why }
     return try fact.value(in: observation, of: .aws)

@@ -1,7 +1,7 @@
 import HelixModel
 import HelixPlan
 
-/// The number of running machines in one of a target's Auto Scaling groups.
+/// A resource that starts, stops or terminates the machines in one of a target's Auto Scaling groups.
 struct MachineGroup: Resource {
   /// The desired state of the group's machines.
   enum Purpose: Sendable, Hashable {
@@ -26,7 +26,9 @@ struct MachineGroup: Resource {
   var dependencies: [Dependency] { Dependency.on(after) }
   var requiredFacts: [FactQuery] { [FactQuery(owner, on: .aws), FactQuery(current, on: .aws)] }
 
-  /// Returns the `describe-instances` arguments for the group's machines in the comma-separated states.
+  /// Returns the `describe-instances` arguments that list the group's machines.
+  ///
+  /// `states` is a comma-separated list of the instance states to include.
   private func machines(_ states: String, _ query: String) -> String {
     "ec2 describe-instances --filters Name=tag:aws:autoscaling:groupName,Values=\(name)"
       + " Name=instance-state-name,Values=\(states) --query '\(query)'"
@@ -51,7 +53,8 @@ struct MachineGroup: Resource {
           (node?.list ?? []).map { ($0.list?.first?.text ?? "", $0.list?.last?.text ?? "") }
         }
         let listed = pairs(answers[1])
-        // EC2 omits very new machines, and machines that were terminated an hour ago.
+        // If EC2 does not list a machine, use its Auto Scaling health status. EC2 omits very new machines, and drops
+        // terminated machines after an hour.
         let lost = pairs(group.last).filter { health, id in
           listed.first { $0.id == id }.map { ["shutting-down", "terminated"].contains($0.state) }
             ?? (health == "Unhealthy")
@@ -65,14 +68,16 @@ struct MachineGroup: Resource {
   private struct Machines: Sendable, Hashable {
     var wanted: Int
     var states: [String]
-    /// The terminated machines that the group still counts, because automatic replacement is suspended.
+    /// The IDs of terminated machines that are still members of the group.
+    ///
+    /// They remain members because automatic replacement is suspended.
     var lost: [String]
 
     var running: Int { states.count { $0 == "running" } }
   }
 
   func compare(_ facts: inout FactReader) throws(Diagnostic) -> ComparisonOutcome {
-    // In the wrong account, the missing group would look like an empty one.
+    // Verify the account first. In the wrong account, the group does not exist and would be treated as empty.
     if let why = AWSAccount.refusal(try facts.read(owner, on: .aws), wanted: account) {
       return .refused(why)
     }
@@ -84,7 +89,7 @@ struct MachineGroup: Resource {
         return .unchanged(reason: "running instances: \(size)")
       }
       let lost = now?.lost ?? []
-      // If all servers are lost, the failover restores a snapshot on new ones.
+      // Refuse if only some servers are lost. If all are lost, the failover restores a snapshot on new servers.
       if hasServers, let first = lost.first, lost.count < size {
         return .refused(lostServer(first))
       }
@@ -199,11 +204,12 @@ struct MachineGroup: Resource {
         timeout: 900, interval: 5, launching: launching))
   }
 
-  /// The diagnosis of all waits for EC2, whose arguments are a group, its region and the wait's script.
+  /// The timeout diagnosis shared by all EC2 waits.
   ///
-  /// It runs the script to find a denied request. If a group is named, it also finds out from the scaling
-  /// activities why AWS launches no machine. A single failure is ignored, because the group retries in its other zones.
-  /// The messages are from docs.aws.amazon.com/autoscaling/ec2/userguide/ts-as-capacity.html and ts-as-launch.html.
+  /// Its arguments are an Auto Scaling group, the region and the wait's script. The diagnosis reruns the script to
+  /// detect denied requests. If a group is given, it also searches the scaling activities for launch failures. A single
+  /// failure is ignored, because the group retries in its other zones. The messages are from
+  /// docs.aws.amazon.com/autoscaling/ec2/userguide/ts-as-capacity.html and ts-as-launch.html.
   static let diagnosis = TimeoutDiagnosis(
     name: "aws-scaling",
     script: """
@@ -245,9 +251,9 @@ struct MachineGroup: Resource {
 }
 
 extension Wait {
-  /// Returns a wait for a script that queries EC2, which fails early if AWS denies a request.
+  /// Returns a wait that polls EC2 with a script.
   ///
-  /// With `launching`, it also fails early if that Auto Scaling group cannot launch instances.
+  /// The wait fails early if AWS denies a request, or if the group in `launching` cannot launch instances.
   static func onEC2(
     _ condition: String, script: String, timeout: Int, interval: Int,
     launching: (group: String, region: String)? = nil

@@ -4,7 +4,7 @@ import HelixPlan
 /// Waits until a target's new machines have printed their SSH host keys on their consoles.
 ///
 /// EC2 reports a machine as running before it has booted, and cloud-init prints the keys in its final stage
-/// (cloudinit/config/cc_keys_to_console.py). This wait is a plan of its own, because the next plan needs the keys.
+/// (cloudinit/config/cc_keys_to_console.py). This wait runs as a separate plan, because the next plan needs the keys.
 struct ConsoleHostKeys: Resource {
   let target: FailoverTarget
 

@@ -1,4 +1,4 @@
-// MARK: - Requests of helix-infra
+// MARK: - Requests sent by helix-infra
 
 extension OperatorPolicy {
   /// The permissions to preview, deploy and delete stacks, and to find out whether a removed target is still in use.
@@ -39,13 +39,13 @@ extension OperatorPolicy {
   ]
 }
 
-// MARK: - Requests of CloudFormation
+// MARK: - Requests sent by CloudFormation
 
 extension OperatorPolicy {
-  /// The permissions with which CloudFormation creates, updates and deletes each resource type for the operator.
+  /// The permissions that CloudFormation needs to manage each resource type on the operator's behalf.
   ///
-  /// They are the `handlers` of the type's resource schema (cfn-lint 1.64), without those for properties that the
-  /// templates do not set. `stackCommands` has the `Describe` actions of EC2 and Auto Scaling.
+  /// They come from "handlers" in each type's resource schema (cfn-lint 1.64). Permissions for properties that the
+  /// templates never set are omitted. The `Describe` actions of EC2 and Auto Scaling are in `stackCommands`.
   static let handlers: [String: Permissions] = [
     "AWS::EC2::VPC": tagged("ec2:CreateVpc", "ec2:DeleteVpc", "ec2:ModifyVpcAttribute"),
     "AWS::EC2::InternetGateway": tagged("ec2:CreateInternetGateway", "ec2:DeleteInternetGateway"),
@@ -97,7 +97,7 @@ extension OperatorPolicy {
         "iam:Get*", "iam:PassRole", "iam:RemoveRoleFromInstanceProfile",
       ]
     ],
-    // The operator creates the user's access key, which no template contains.
+    // The operator needs the access key actions, because no template creates the backup user's key.
     "AWS::IAM::User": [
       .backupUser: [
         "iam:CreateAccessKey", "iam:CreateUser", "iam:DeleteAccessKey", "iam:DeleteUser",
@@ -105,7 +105,8 @@ extension OperatorPolicy {
         "iam:UntagUser",
       ]
     ],
-    // A bucket is deleted only when the creation of its stack is rolled back. Its ARN matches none of its objects.
+    // DeleteBucket is needed only to roll back a failed stack creation. The wildcard actions grant no access to
+    // objects, because a bucket's ARN does not match its objects.
     "AWS::S3::Bucket": [
       .buckets: [
         "s3:CreateBucket", "s3:DeleteBucket", "s3:Get*", "s3:List*",
@@ -144,12 +145,16 @@ extension OperatorPolicy {
     "AWS::ECS::Service": [.ecs: ["ecs:*"], .roles: ["iam:PassRole"]],
   ]
 
-  /// The permissions for load balancers, which are not limited by name because CloudFormation shortens the names.
+  /// The permissions for load balancers.
+  ///
+  /// They cannot be restricted by resource name, because CloudFormation shortens the names.
   private static let balancing: Permissions = [
     .viaCloudFormation: ["elasticloadbalancing:*"], .serviceRoles: ["iam:CreateServiceLinkedRole"],
   ]
 
-  /// Returns the permissions for an EC2 resource to which CloudFormation copies the stack's tags.
+  /// Returns permissions for the given EC2 actions and for tagging.
+  ///
+  /// CloudFormation copies the stack's tags to these resources.
   private static func tagged(_ actions: String...) -> Permissions {
     [.viaCloudFormation: actions + ["ec2:CreateTags", "ec2:DeleteTags"]]
   }

@@ -4,10 +4,12 @@ package import HelixSpec
 
 /// The IAM policy that allows an operator to deploy the stacks of aws.yaml and to run the failover commands.
 ///
-/// The resource types and condition keys of each action are those of AWS's Service Authorization Reference, as shipped
-/// with cfn-lint (AdditionalSpecs/Policies.json).
+/// Each action's resource types and condition keys come from AWS's Service Authorization Reference, as shipped with
+/// cfn-lint (AdditionalSpecs/Policies.json).
 package struct OperatorPolicy: Sendable {
-  /// The resources and the condition of one statement; the raw value is its `Sid`.
+  /// The scope of one policy statement, which determines its resources and condition.
+  ///
+  /// The raw value is the statement's `Sid`.
   enum Scope: String, CaseIterable, Sendable {
     /// The scope of actions that IAM cannot limit to named resources.
     case anyResource = "AnyResource"
@@ -82,7 +84,9 @@ package struct OperatorPolicy: Sendable {
     return templates.flatMap(\.resources).map(\.type).uniqued()
   }
 
-  /// The permissions for the requests that helix-infra sends itself; `sts:GetCallerIdentity` needs none.
+  /// The permissions for the requests that helix-infra sends directly.
+  ///
+  /// `sts:GetCallerIdentity` is omitted because it requires no permission.
   private var commandPermissions: [Permissions] {
     var all = [Self.stackCommands]
     if uses(.ec2) { all.append(Self.machineCommands) }
@@ -132,7 +136,7 @@ extension OperatorPolicy {
     return "[\n\(items.joined(separator: ",\n").indented(by: 2))\n]"
   }
 
-  /// The pattern of the cluster's stack names, which also matches the stacks of removed targets.
+  /// A wildcard pattern that matches all of the cluster's stacks, including the stacks of removed targets.
   private var names: String { "\(StackTemplate.name(cluster, ""))*" }
 
   private var partition: String {
@@ -156,13 +160,13 @@ extension OperatorPolicy {
     case .instances: return [arn("ec2", "instance/*")]
     case .images: return ["arn:\(partition):ssm:*::parameter/aws/service/debian/*"]
     case .roles:
-      // CloudFormation shortens the stack name in a generated role name, which has 64 characters for the stack name,
-      // the logical ID and a suffix of 14 (cloudtools/troposphere#428).
+      // Match only the start of the stack name, because CloudFormation truncates it in generated role names. The stack
+      // name, the logical ID and a 14-character suffix must fit in 64 characters (cloudtools/troposphere#428).
       let generated = "\(StackTemplate.name(cluster, "").prefix(25))*"
       return [arn("iam", "role/\(generated)"), arn("iam", "instance-profile/\(generated)")]
     case .serviceRoles:
-      // EKS reads its role as the caller, and a role that does not exist yet has no path
-      // (terraform-aws-modules/terraform-aws-eks#823).
+      // Also allow the EKS role's ARN without a path. EKS looks up the role with the caller's permissions, and the ARN
+      // has no path until the role exists (terraform-aws-modules/terraform-aws-eks#823).
       return linkedServices.map { arn("iam", "role/aws-service-role/\($0).amazonaws.com/*") }
         + (uses(.eks) ? [arn("iam", "role/AWSServiceRoleForAmazonEKS*")] : [])
     case .eks:
@@ -206,7 +210,7 @@ extension OperatorPolicy {
     case .instances:
       return Self.test("StringLike", "ec2:ResourceTag/aws:autoscaling:groupName", [names])
     case .dns:
-      // `ForAllValues` is also true for the read requests, which have no such key.
+      // This condition also allows read requests, because `ForAllValues` is true if the key is absent.
       return Self.test(
         "ForAllValues:StringEquals", "route53:ChangeResourceRecordSetsNormalizedRecordNames",
         records.map { Self.normalized($0.name) })

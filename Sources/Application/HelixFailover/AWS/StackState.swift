@@ -22,7 +22,7 @@ enum StackState: Sendable, Hashable {
     /// Whether the resource is replaced by a new one.
     var isReplaced: Bool
 
-    /// Reads a ResourceChange of CloudFormation's API.
+    /// Parses a `ResourceChange` object from the CloudFormation API.
     init?(_ change: Mapping) {
       guard let resource = change["LogicalResourceId"]?.text,
         let type = change["ResourceType"]?.text, let action = change["Action"]?.text
@@ -34,8 +34,9 @@ enum StackState: Sendable, Hashable {
     }
   }
 
-  /// Returns the fact that reads the stack and, if its template differs, previews the update with a temporary change
-  /// set.
+  /// Returns the fact that reads the stack's state.
+  ///
+  /// If the deployed template differs, the fact previews the update with a temporary change set.
   static func fact(_ template: StackTemplate, region: String) -> Fact<StackState> {
     Fact<StackState>(
       "aws-stack:\(template.name)",
@@ -57,7 +58,7 @@ enum StackState: Sendable, Hashable {
     }
     let changes = (answers.last?.list ?? []).compactMap(\.mapping).compactMap(PlannedChange.init)
     if let why = answers.last?.mapping?["impossible"]?.text { return .impossible(why) }
-    // The template is identical, or differs only in a comment or description.
+    // An empty change set means that the template is identical, or differs only in a comment or description.
     return changes.isEmpty ? .current : .changed(changes)
   }
 }

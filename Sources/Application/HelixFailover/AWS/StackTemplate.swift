@@ -10,7 +10,7 @@ struct StackTemplate: Sendable, Hashable {
     var type: String
     /// The resource attributes, such as `DeletionPolicy: Retain`.
     var attributes: [String]
-    /// The YAML below `Properties`, not indented; empty for none.
+    /// The unindented YAML under `Properties`, or an empty string if the resource has no properties.
     var properties: String
 
     init(_ name: String, _ type: String, _ attributes: String..., properties: String = "") {
@@ -65,7 +65,9 @@ func quoted(_ text: String) -> String {
 /// Returns a YAML flow sequence of strings.
 func flowList(_ texts: [String]) -> String { "[\(texts.map(quoted).joined(separator: ", "))]" }
 
-/// Generates the stack of the buckets that helix-infra creates, which are retained when the stack is deleted.
+/// Generates the stack template for the S3 buckets that helix-infra creates.
+///
+/// The buckets are retained when the stack is deleted.
 struct BucketTemplate {
   let buckets: [String]
   let cluster: String

@@ -2,12 +2,14 @@ import HelixCluster
 package import HelixModel
 import HelixPlan
 
-/// The failover state that versions without a cluster record stored in a tag of the target's server group.
+/// The legacy failover state of a target.
+///
+/// Before the cluster record was introduced, helix-infra stored this state in a tag on the target's server group.
 package enum TargetStage: Sendable, Hashable {
   /// A failover was in progress, and the primary site still had the current data.
   case starting
   case drill
-  /// The cluster was stopped everywhere, and this snapshot was its state.
+  /// The cluster was stopped at all sites, and the named snapshot held its data.
   case moving(snapshot: String)
   case serving
   /// The cluster was restored at the primary site, and traffic had not been switched back yet.
@@ -40,7 +42,7 @@ package struct TargetMachine: Sendable, Hashable {
   package var publicAddress: String
   /// The node name; nil until the machine is set up.
   package var node: String?
-  /// `ssh-ed25519 AAAA…`; nil until the machine has printed it on its console.
+  /// The SSH host key (`ssh-ed25519 AAAA…`), or nil until the machine has printed it on its console.
   package var hostKey: String?
   /// Whether the machine is tagged with both its node name and its host key.
   package var isSetUp = false
@@ -79,8 +81,9 @@ package struct TargetMachines: Sendable, Hashable {
     renderScript(PackageResources.aws_host_keys_printed_sh, using: [library(template)])
   }
 
-  /// Returns a script that succeeds when every machine is listed with its host key tag; EC2's API is eventually
-  /// consistent (botocore's description of DescribeInstances).
+  /// Returns a script that succeeds once EC2 lists the host key tag of every machine.
+  ///
+  /// The EC2 API is eventually consistent (botocore's description of DescribeInstances).
   static func haveTags(_ template: TargetTemplate) -> String {
     """
     \(library(template))
@@ -146,7 +149,9 @@ package struct TargetMachines: Sendable, Hashable {
       remedy: "enable DNS hostnames for the VPC, and public IP addresses for its subnets")
   }
 
-  /// Returns the validated value of a helix-infra tag, which any authorized user of the account can edit.
+  /// Validates and returns the value of a helix-infra tag.
+  ///
+  /// Tags are untrusted, because any authorized user of the account can edit them.
   private static func checked(
     _ tags: AWSTags, _ key: String, of id: String, _ isValid: (String) -> Bool
   ) throws(Diagnostic) -> String? {
@@ -178,8 +183,9 @@ package struct TargetMachines: Sendable, Hashable {
       .compactMap { hostKey(in: $0) }.last
   }
 
-  /// Assigns node names to new machines, and returns a script that stores the names and host keys in tags; nil if no
-  /// machine is new.
+  /// Assigns node names to new machines.
+  ///
+  /// Returns a script that stores the names and host keys in tags, or nil if there are no new machines.
   ///
   /// - Throws: a `Diagnostic` when the host key of a new machine is unknown.
   mutating func assignNames(_ target: String, region: String) throws(Diagnostic) -> String? {
@@ -204,7 +210,9 @@ package struct TargetMachines: Sendable, Hashable {
 }
 
 extension TargetMachine {
-  /// Returns the host key, without which no login is attempted.
+  /// Returns the SSH host key, or throws if it is unknown.
+  ///
+  /// helix-infra never logs in to a machine without its host key.
   package func requiredHostKey() throws(Diagnostic) -> String {
     if let hostKey { return hostKey }
     if let consoleDenial { throw consoleDenial }

@@ -5,14 +5,14 @@ import HelixSpec
 
 /// An operation on a failover target.
 ///
-/// It only calls AWS, so it works while no host is reachable.
+/// The operation only calls AWS, so it works even if no host is reachable.
 protocol TargetOperation: ClusterOperation {}
 
 extension TargetOperation {
   var connectsToHosts: Bool { false }
 }
 
-/// Updates the stack of a target and, for EC2, starts its fixed machines.
+/// Updates a target's stack, and starts the servers and fixed agents of an EC2 target.
 struct StartMachines: TargetOperation {
   let target: FailoverTarget
 
@@ -119,9 +119,11 @@ extension FailoverTarget {
     }
   }
 
-  /// Appends the termination of the elastic group, which must wait until the servers and their autoscaler stop.
+  /// Appends a resource that terminates the elastic group.
+  ///
+  /// The termination runs last, because the servers and their autoscaler must stop first.
   fileprivate func withElasticGroup(_ fixed: [any Resource]) -> [any Resource] {
-    // The group may exist although aws.yaml no longer has it.
+    // Always include the elastic group. It may still exist after being removed from aws.yaml.
     fixed + [group(ElasticGroup.name, .terminate, after: fixed.map(\.address))]
   }
 

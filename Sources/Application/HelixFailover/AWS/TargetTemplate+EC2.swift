@@ -3,13 +3,15 @@ import HelixSpec
 
 /// The machines of an EC2 target.
 extension TargetTemplate {
-  /// Whether the instance family has ARM processors: a1, or any with a "g" after the generation number.
+  /// Whether the instance type has an ARM processor.
+  ///
+  /// The ARM families are a1 and all families with a "g" after the generation number.
   var isARM: Bool {
     let family = target.instanceType.value.prefix { $0 != "." }
     return family == "a1" || family.drop { !$0.isNumber }.contains("g")
   }
 
-  /// The name of the secret with the script that joins an instance of the elastic group.
+  /// The name of the secret that stores the join script for elastic instances.
   var joinSecret: String { "\(name)-join" }
 
   var machines: [StackTemplate.Resource] {
@@ -43,7 +45,7 @@ extension TargetTemplate {
     let join = renderScript(
       PackageResources.aws_fetch_join_script_sh,
       ["region": target.region.value, "secret": joinSecret])
-    // cluster-autoscaler builds the template node of an empty group from these tags.
+    // While the group is empty, cluster-autoscaler uses these tags to predict the properties of a new node.
     let node = "k8s.io/cluster-autoscaler/node-template"
     let tags =
       ElasticGroup.discoveryTags(of: name).map { ($0, "true") } + [

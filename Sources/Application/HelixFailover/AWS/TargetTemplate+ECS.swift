@@ -42,7 +42,9 @@ extension TargetTemplate {
     return statements.isEmpty ? [] : [("secrets", policy(statements))]
   }
 
-  /// The load balancer has fixed addresses, so that the target's DNS record is a simple A record as for other platforms.
+  /// The resources for the load balancer and its Elastic IP addresses.
+  ///
+  /// Fixed addresses let the target use a simple A record, like the other platforms.
   private var balancer: [StackTemplate.Resource] {
     guard !listeners.isEmpty else { return [] }
     let addresses = subnetList.indices.map {
@@ -116,7 +118,8 @@ extension TargetTemplate {
     guard let port = service.port, listeners[service.publicPort ?? port] == service.name else {
       return [own]
     }
-    // CloudFormation creates a renamed resource before it deletes the old one, and a port has only one listener.
+    // Name the listener after its port, so that renaming a service keeps the listener. CloudFormation would otherwise
+    // create the new listener before deleting the old listener, and a port allows only one.
     let listener = "Listener\(service.publicPort ?? port)"
     // ECS rejects a target group that has no load balancer yet.
     own.attributes = ["DependsOn: \(listener)"]

@@ -2,7 +2,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The cluster of an EKS target; without `restore`, only a control plane and an empty node group.
+/// The resources of an EKS target.
+///
+/// A target without `restore` gets only a control plane and an empty node group.
 extension TargetTemplate {
   /// The name prefix of the node group that receives traffic and has the volumes.
   static let fixedNodes = "agents"
@@ -37,9 +39,9 @@ extension TargetTemplate {
     return base + [fixed] + ingress + storage + backupAccess + elasticNodes
   }
 
-  /// Returns the name of a node group, which changes with every setting that needs new nodes.
+  /// Returns a node group name that includes a hash of the settings that require node replacement.
   ///
-  /// CloudFormation cannot replace a resource under the same name.
+  /// The name must change with these settings, because CloudFormation cannot replace a resource under the same name.
   private func nodeGroupName(_ group: String) -> String {
     let settings = [
       target.instanceType.value, "\(target.diskSize)", subnets, target.version?.value ?? "",
@@ -67,7 +69,9 @@ extension TargetTemplate {
         """)
   }
 
-  /// The rules that open the ports on the nodes, which have the cluster's security group.
+  /// The ingress rules that open the target's ports on the nodes.
+  ///
+  /// The nodes use the cluster's security group.
   private var ingress: [StackTemplate.Resource] {
     Set(target.ports).sorted().map { port in
       .init(
@@ -82,7 +86,9 @@ extension TargetTemplate {
     }
   }
 
-  /// The role of the EBS CSI driver; a failover adds the driver, because it cannot become active without nodes.
+  /// The IAM role for the EBS CSI driver.
+  ///
+  /// The driver itself is installed during a failover, because it cannot become active without nodes.
   private var storage: [StackTemplate.Resource] {
     podRole(
       "Storage", for: ["ebs-csi-controller-sa"], in: "kube-system",
@@ -106,7 +112,7 @@ extension TargetTemplate {
       Labels: { \(ElasticGroup.key): "true" }
       Taints: [{ Key: \(ElasticGroup.key), Value: "true", Effect: NO_SCHEDULE }]
       """
-    // EKS puts these tags, and those for discovery, on the Auto Scaling group of each node group.
+    // EKS sets these tags and the autoscaler's discovery tags on the Auto Scaling group of each node group.
     let scope = """
       Resource: "*"
       Condition:
@@ -123,7 +129,7 @@ extension TargetTemplate {
         policies: [autoscalerPolicy(scope: scope, extraReads: ["eks:DescribeNodegroup"])])
   }
 
-  /// Returns a role that the pods of some service accounts get through EKS Pod Identity.
+  /// Returns an IAM role and its EKS Pod Identity associations for the given service accounts.
   private func podRole(
     _ resource: String, for accounts: [String], in namespace: String, managed: [String] = [],
     policies: [(name: String, document: String)] = []

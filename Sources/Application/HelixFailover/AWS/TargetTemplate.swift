@@ -94,7 +94,9 @@ extension TargetTemplate {
       }
   }
 
-  /// Returns a security group that opens `ports` to the internet, and SSH and the API to the operators' networks.
+  /// Returns the target's security group.
+  ///
+  /// It opens `ports` to the internet. SSH and the Kubernetes API are open to the operators' networks.
   private func firewall(ports: [Int], operators: [String]) -> [StackTemplate.Resource] {
     // AWS rejects duplicate rules.
     let publicRules = Set(ports).sorted().map {
@@ -159,15 +161,16 @@ extension TargetTemplate {
     ]
   }
 
-  /// Returns a policy document; each statement is given by its fields other than `Effect`.
+  /// Returns an IAM policy document, adding `Effect: Allow` to each statement.
   func policy(_ statements: [String]) -> String {
     "Version: \"2012-10-17\"\nStatement:\n"
       + statements.map { "  - Effect: Allow\n\($0.indented(by: 4))" }.joined(separator: "\n")
   }
 
-  /// Returns the policy of cluster-autoscaler, whose changes `scope` limits to the elastic group.
+  /// Returns the IAM policy for cluster-autoscaler.
   ///
-  /// The actions are those in kubernetes/autoscaler cluster-autoscaler/cloudprovider/aws/README.md.
+  /// `scope` restricts the write actions to the elastic group. The actions come from kubernetes/autoscaler
+  /// cluster-autoscaler/cloudprovider/aws/README.md.
   func autoscalerPolicy(scope: String, extraReads: [String] = []) -> (
     name: String, document: String
   ) {

@@ -10,7 +10,9 @@ extension FailoverTarget {
     }
   }
 
-  /// Returns whether the target has a DNS record that switching traffic to another target leaves unchanged.
+  /// Returns whether this target has a DNS record that it does not share with `other`.
+  ///
+  /// Switching traffic to `other` leaves such a record unchanged.
   func hasDNSRecord(otherThanThatOf other: FailoverTarget) -> Bool {
     switch (target.dns, other.target.dns) {
     case (nil, _): false
@@ -42,7 +44,9 @@ extension FailoverTarget {
   }
 }
 
-/// Returns the exports for commands in aws.yaml: all addresses in `HELIX_ADDRESSES`, the first in `HELIX_ADDRESS`.
+/// Returns the shell `export` line for commands configured in aws.yaml.
+///
+/// `HELIX_ADDRESSES` contains all addresses, and `HELIX_ADDRESS` contains the first address.
 private func environment(_ addresses: [String]) -> String {
   "export HELIX_ADDRESS=\(shellQuoted(addresses.first ?? ""))"
     + " HELIX_ADDRESSES=\(shellQuoted(addresses.joined(separator: " ")))\n"
@@ -129,10 +133,13 @@ struct DNSRecord: Resource {
     var obstacle: String?
   }
 
-  /// The name as Route 53 lists it: a wildcard is an octal escape (aws/aws-cli#2701).
+  /// The record name as listed by Route 53, with `*` replaced by an octal escape (aws/aws-cli#2701).
   private var listedName: String { name.replacing("*", with: "\\052") }
 
-  /// The fact that reads the record; listed names end with a dot, and start at the requested name or the next one.
+  /// The fact that reads the record from Route 53.
+  ///
+  /// Route 53 returns names with a trailing dot. If the requested name does not exist, the list starts at the next
+  /// name.
   var current: Fact<Current> {
     Fact<Current>(
       "aws-record:\(name)",

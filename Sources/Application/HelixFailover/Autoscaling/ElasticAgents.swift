@@ -5,7 +5,7 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Lets the instances of an EC2 target's elastic group join, and starts their autoscaler.
+/// Publishes the join script for an EC2 target's elastic group, and starts the autoscaler.
 struct StartElasticAgents: ClusterOperation {
   let group: ElasticGroup
   let leavesDrift = true
@@ -21,7 +21,7 @@ struct StartElasticAgents: ClusterOperation {
   }
 }
 
-/// The join script in Secrets Manager, the autoscaler, and the minimum size of the group.
+/// A resource that stores the join script in Secrets Manager, starts the autoscaler and sets the group's minimum size.
 struct ElasticAgents: Resource {
   private static let token = LearnedName("elastic join token")
   private static let unit = "helix-elastic-nodes"
@@ -52,7 +52,7 @@ struct ElasticAgents: Resource {
     let script = joinScript(
       try JoinScript.installs(of: artifacts, in: cluster, group: ElasticGroup.name, facts))
     let kubernetes = KubernetesAPI(server: server)
-    // The autoscaler comes first: the next site deletes the token only if it finds the autoscaler.
+    // Create the autoscaler before the token. A later move deletes the token only if it finds the autoscaler.
     let join = step(
       "token", "start cluster-autoscaler, and create a join token on \(server)", on: server,
       [
@@ -97,13 +97,13 @@ struct ElasticAgents: Resource {
   }
 
   private func publication(_ script: JoinScript) -> [Instruction] {
-    // The script's own stdin is a socket, which cannot be opened by name.
+    // Pipe through `cat`, because the script's stdin is a socket and cannot be opened as /dev/stdin.
     let store = """
       \(awsCLI)
       cat | aws secretsmanager put-secret-value --secret-id \(template.joinSecret) --secret-string file:///dev/stdin
       """
-    // A higher minimum also raises the desired capacity (botocore's description of UpdateAutoScalingGroup).
-    // AZRebalance would terminate nodes without draining them (kubernetes/autoscaler#1744).
+    // Suspend AZRebalance, which would terminate nodes without draining them (kubernetes/autoscaler#1744). Raising the
+    // minimum size also raises the desired capacity (botocore's description of UpdateAutoScalingGroup).
     let resize = """
       \(awsCLI)
       set -- --auto-scaling-group-name \(template.group(ElasticGroup.name))

@@ -3,13 +3,17 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// A target's group of agents for stateless pods, which the upstream cluster-autoscaler sizes.
+/// A target's group of agents for stateless pods, scaled by the upstream cluster-autoscaler.
 struct ElasticGroup: Sendable {
   /// The prefix of the node group's name, and the suffix of the Auto Scaling group's name.
   static let name = "elastic"
-  /// The key of the nodes' label and taint; the taint keeps volumes off machines that can be deleted at any time.
+  /// The label and taint key of elastic nodes.
+  ///
+  /// The taint keeps volumes off these nodes, which can be deleted at any time.
   static let key = "helix.infra/elastic"
-  /// The name of the autoscaler's objects, which must differ from those for Linode pools in the same etcd.
+  /// The name of the autoscaler's Kubernetes objects.
+  ///
+  /// It must differ from the name of the Linode autoscaler, which may exist in the same cluster.
   static let autoscaler = "cluster-autoscaler-aws"
   /// The description of the join tokens.
   static let tokenDescription = "helix-elastic-group"
@@ -31,13 +35,15 @@ struct ElasticGroup: Sendable {
 
   /// Returns the autoscaler's objects for a Kubernetes minor version.
   ///
-  /// EC2 needs `serverPaths`, because only the host network of a server has the credentials of its role.
+  /// EC2 targets must set `onServers`, because the IAM role's credentials are available only on a server's host
+  /// network.
   func autoscalerObjects(minor: Int, onServers: Bool) -> ManifestValue {
     let spec = target.target
     var objects = AutoscalerObjects(
       name: Self.autoscaler, minor: minor, location: spec.name.location)
     objects.port = 8086
-    // EKS also tags the fixed node group, which cannot be resized because its minimum equals its maximum.
+    // On EKS, these tags also match the fixed node group. The autoscaler cannot resize that group, because its minimum
+    // size equals its maximum size.
     let tags = Self.discoveryTags(of: target.template.name)
     objects.flags = [
       "--cloud-provider=aws", "--node-group-auto-discovery=asg:tag=\(tags.joined(separator: ","))",
@@ -89,7 +95,7 @@ extension ClusterObjects {
     guard let agent = pausable.first(where: { $0.kind == .daemonSet && $0.name == name }),
       !agent.toleratedKeys.contains(where: ["", ElasticGroup.key].contains)
     else { return nil }
-    // vmware-tanzu/velero pkg/podvolume/backupper.go, `BackupPodVolumes`
+    // For the backup failure, see `BackupPodVolumes` in vmware-tanzu/velero pkg/podvolume/backupper.go.
     return Diagnostic(
       "DaemonSet \(name) does not tolerate the taint \(ElasticGroup.key)",
       reason:

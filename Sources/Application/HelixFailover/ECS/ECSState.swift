@@ -1,9 +1,11 @@
 import HelixModel
 import HelixPlan
 
-/// An ECS target as AWS reports it.
+/// The state of an ECS target, as reported by AWS.
 struct ECSState: Sendable {
-  /// The tag that identifies the command and run that use the services, such as `drill 1f3a`.
+  /// The key of the tag that records which run is using the services.
+  ///
+  /// The value is a command name and a run ID, such as `drill 1f3a`.
   static let useTag = "helix-use"
   /// The tag with the time at which the last drill passed.
   static let drillTag = "helix-drill-passed"
@@ -23,7 +25,7 @@ struct ECSState: Sendable {
 
   var tasks: Int { sizes.values.reduce(0, +) }
 
-  /// Whether the services may be receiving traffic: a failover has started them, or a user has.
+  /// Whether the services may be receiving traffic, because they were started by a failover or manually.
   var mayServe: Bool { use.map { !$0.hasPrefix("drill ") } ?? (tasks > 0) }
 
   static func fact(_ template: TargetTemplate) -> Fact<ECSState> {

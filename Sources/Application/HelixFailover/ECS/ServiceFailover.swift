@@ -64,13 +64,16 @@ struct ServiceFailover: TargetFailover {
     if try await home.read(target.ecsState, of: target).mayServe {
       throw Failure(.refused, ECSState.drillRefusal)
     }
-    // A drill does not switch traffic, so nothing else would find a wrong DNS record.
+    // Check the DNS record explicitly. A drill does not switch traffic, so it would otherwise miss DNS problems.
     let obstacles = try target.dnsObstacles(await home.queryAWS(target.stateRequests))
     guard obstacles.isEmpty else { throw Failure(.refused, obstacles) }
     try await run(.drill, "Start the services of \(name), and stop them after the drill?")
   }
 
-  /// Returns the active target if it uses the same DNS record, or nil for the primary site; warns if that is not serving.
+  /// Returns the target that receives traffic after a failback, or nil for the primary site.
+  ///
+  /// The active target receives the traffic if it shares this target's DNS record. A warning is reported if the cluster
+  /// is not serving at the selected site.
   private func trafficSite() async throws -> FailoverTarget? {
     guard target.target.dns != nil,
       let record = try await ClusterRecordFile(home.inventory, home.secrets)?.read()?.record
@@ -106,7 +109,7 @@ struct ServiceFailover: TargetFailover {
   }
 }
 
-/// The phases of `ServiceMove` at AWS.
+/// The AWS implementation of the `ServiceMove` phases.
 private struct ECSServices: TargetServices {
   let runner: PhaseRunner
   private let home: Site
@@ -237,7 +240,7 @@ private struct ECSServices: TargetServices {
 
   func stop(passedDrill: Bool) async throws {
     let state = try await state()
-    // The services that exist, which may differ from aws.yaml by now.
+    // Scale down the services that ECS reports, because aws.yaml may have changed since they were started.
     var instructions = state.sizes.keys.sorted().map { scale($0, to: 0) }
     if passedDrill {
       instructions.append(tag(ECSState.drillTag, "\(Int(Date().timeIntervalSince1970))", state))

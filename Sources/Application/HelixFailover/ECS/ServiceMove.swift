@@ -1,6 +1,8 @@
 import HelixModel
 
-/// The phases of the commands for an ECS target; after `claim`, each throws if a later command has claimed the target.
+/// The phases of a failover, failback or drill for an ECS target.
+///
+/// Every phase after `claim` throws if a later command has claimed the target.
 package protocol TargetServices {
   /// Returns whether the services may be receiving traffic.
   func mayServe() async throws -> Bool
@@ -17,9 +19,9 @@ package protocol TargetServices {
   func stop(passedDrill: Bool) async throws
 }
 
-/// Starts stateless services beside the cluster, or stops them.
+/// Starts or stops stateless ECS services independently of the cluster.
 ///
-/// It neither reads nor holds the cluster record, so that it also works during a failover of the cluster.
+/// A service move does not read or lock the cluster record, so it also works during a cluster failover.
 package struct ServiceMove<Services: TargetServices> {
   private let services: Services
 

@@ -3,14 +3,16 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// The instructions that change an EKS target outside its stack.
+/// Builds instructions that change an EKS target directly, without CloudFormation.
 struct EKSCommands {
   let target: FailoverTarget
 
   private var cluster: String { target.template.name }
   private var awsCLI: ScriptLibrary { .awsCLI(region: target.target.region.value) }
 
-  /// A script that writes the kubeconfig, and prints `true` or the failure of `helix_aws`.
+  /// A script that writes the kubeconfig.
+  ///
+  /// It prints `true` on success, or the error from `helix_aws` on failure.
   var kubeconfigScript: String {
     """
     \(awsCLI)
@@ -32,7 +34,9 @@ struct EKSCommands {
   /// The size of a node group.
   enum Size: CustomStringConvertible {
     case off
-    /// The group's maximum, which also becomes its minimum, so that cluster-autoscaler removes no node.
+    /// The group's maximum size.
+    ///
+    /// The minimum size is raised to match, so that cluster-autoscaler cannot remove nodes.
     case full
     case atLeast(Int)
 
@@ -70,7 +74,9 @@ struct EKSCommands {
     ]
   }
 
-  /// The instructions that stop all nodes; fixed nodes stop first, or their autoscaler would add elastic nodes.
+  /// The instructions that stop all nodes.
+  ///
+  /// The fixed nodes stop first, because they run the autoscaler, which would add new elastic nodes.
   var stopNodes: [Instruction] {
     [TargetTemplate.fixedNodes, ElasticGroup.name].flatMap {
       [scale($0, to: .off), instances(of: $0, "pending,running", are: 0)]
@@ -89,10 +95,13 @@ struct EKSCommands {
           """, timeout: 1800, interval: 5))
   }
 
-  /// The instructions that install the add-ons; the EBS driver needs the Pod Identity agent to get its role.
+  /// The instructions that install the EKS add-ons.
+  ///
+  /// The EBS driver needs the Pod Identity agent to assume its IAM role.
   var addons: [Instruction] {
     ["eks-pod-identity-agent", "aws-ebs-csi-driver"].flatMap { addon -> [Instruction] in
-      // The CLI's waiter fails on DEGRADED, which is the status until the add-on's pods run on the new nodes.
+      // Poll instead of using the CLI's waiter, which fails on DEGRADED. An add-on is DEGRADED until its pods run on
+      // the new nodes.
       let active = Wait.onEC2(
         "add-on \(addon) is active",
         script: """
@@ -105,9 +114,10 @@ struct EKSCommands {
     }
   }
 
-  /// The instructions that create EBS storage classes with the primary site's names, so that claims need no change.
+  /// The instructions that create the EBS storage classes.
   ///
-  /// A class that exists is kept, because its provisioner and parameters are immutable.
+  /// The classes have the same names as at the primary site, so claims work unchanged. An existing class is kept,
+  /// because its provisioner and parameters are immutable.
   var storageClasses: [Instruction] {
     let names = target.target.storageClasses
     return names.map { name in

@@ -5,7 +5,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The phases of a move or a drill at an EKS target, which all run on this machine.
+/// The phases of a move or drill for an EKS target.
+///
+/// All phases run on the local machine.
 struct EKSPhases {
   let site: EKSSite
   let runner: PhaseRunner
@@ -23,11 +25,11 @@ struct EKSPhases {
     )
   }
 
-  /// Updates the stack, and starts the fixed nodes with the add-ons that need them.
+  /// Updates the stack, starts the fixed nodes and installs the add-ons.
   ///
-  /// - Throws: a `Failure` if a namespace to restore exists already, unless the site resumes with its own data.
+  /// - Throws: a `Failure` if `resuming` is false and one of the namespaces to be restored already exists.
   func start(resuming: Bool) async throws {
-    // An update of a running node group would be deferred.
+    // Update the stack only if no nodes are running. An update of a running node group would be deferred.
     if try await site.state().nodes == 0 {
       try await runner.apply("update the stack of \(name)", StartMachines(target: target), at: home)
     }
@@ -38,10 +40,11 @@ struct EKSPhases {
       throw Failure(.refused, leftoversRefusal(leftovers))
     }
     let state = try await site.state()
-    // A running group keeps its size, because its stack is not updated to a changed `agents`.
+    // If nodes are already running, wait for at most their current number. The stack update was skipped, so a changed
+    // `agents` setting has not taken effect.
     let count = target.template.fixedNodeCount
     let size = state.nodes == 0 ? count : max(1, min(count, state.fixedNodes))
-    // Velero starts with the nodes, and an overdue schedule would back up the empty cluster.
+    // Pause backups before Velero starts on the nodes. An overdue schedule would back up the empty cluster.
     var instructions = resuming ? [] : WorkloadPause(objects: objects).backups
     if state.use == nil { instructions.append(commands.setUse(.restoring, state)) }
     try await apply(
@@ -49,7 +52,7 @@ struct EKSPhases {
       instructions + commands.startNodes(awaiting: size) + commands.addons)
   }
 
-  /// Applies the target's manifests, and keeps their Velero from writing to its locations.
+  /// Applies the target's manifests, and then prevents Velero from writing to its backup locations.
   func install() async throws {
     try await apply(
       "apply the manifests of \(name)", reason: "they install Velero",
@@ -75,7 +78,9 @@ struct EKSPhases {
       at: target.target.name.location)
   }
 
-  /// Restores and verifies the namespaces; a drill passes the workloads that must not run.
+  /// Restores and verifies the namespaces.
+  ///
+  /// In a drill, `workloads` lists the workloads that must not run.
   func restore(_ backup: String, stopping workloads: [PausableObject]?) async throws {
     func restore(_ objects: ClusterObjects) -> NamespaceRestore? {
       target.target.restore.flatMap {
@@ -83,10 +88,10 @@ struct EKSPhases {
       }
     }
     guard var current = restore(try await site.objects()) else { throw target.missingRestore }
-    // The site has not served traffic, so deleting an earlier attempt loses no data.
+    // Delete the namespaces from an earlier attempt. No data is lost, because the site has not served traffic.
     if !current.canContinue, !current.objects.velero.restores.isEmpty {
       try await deleteRestoredNamespaces(current.objects)
-      // The operator may have corrected the manifests.
+      // Apply the manifests again, in case the operator has corrected them.
       try await install()
       current = restore(try await site.objects()) ?? current
     }
@@ -97,7 +102,7 @@ struct EKSPhases {
       [commands.setUse(.restored, site.state())])
   }
 
-  /// Deletes only the namespaces that helix-infra has restored, and waits for their EBS volumes.
+  /// Deletes only the namespaces restored by helix-infra, and waits until their EBS volumes are deleted.
   private func deleteRestoredNamespaces(_ objects: ClusterObjects) async throws {
     let namespaces = objects.velero.restores.flatMap(\.namespaces).uniqued()
     guard !namespaces.isEmpty else { return }
@@ -108,7 +113,8 @@ struct EKSPhases {
         PackageResources.eks_namespaces_deleted_sh,
         ["namespaces": namespaces.joined(separator: " ")],
         using: [api.kubectl]), timeout: 1800, interval: 3)
-    // The EBS driver needs a node. The namespaces are deleted first, so that their pods do not start on it.
+    // The EBS driver needs a node to delete volumes. Delete the namespaces before starting that node, so that their
+    // pods do not start.
     let deletion = api.run(
       ["delete", "namespaces", "--ignore-not-found", "--wait=false"] + namespaces,
       titled: "delete \(namespaces.joined(separator: ", "))")
@@ -142,14 +148,14 @@ struct EKSPhases {
     )
   }
 
-  /// Deletes what a failover or a drill has restored, and terminates the nodes.
+  /// Deletes the namespaces restored by a failover or drill, and terminates the nodes.
   func cleanUp() async throws {
     let state = try await site.state()
     guard state.use != nil else { return }
     do {
       try await deleteRestoredNamespaces(site.objects())
     } catch {
-      // The tag stays, so that the next run deletes the namespaces.
+      // Stop the nodes but keep the usage tag, so that the next run retries the deletion.
       try await stop()
       throw error
     }

@@ -6,7 +6,9 @@ import HelixPlan
 import HelixRun
 import HelixSpec
 
-/// An EKS target, which gets some namespaces from a Velero backup instead of an etcd snapshot.
+/// The site platform for an EKS target.
+///
+/// EKS restores selected namespaces from a Velero backup instead of restoring an etcd snapshot.
 struct EKSSite: SitePlatform {
   let target: FailoverTarget
   let home: Site
@@ -28,7 +30,7 @@ struct EKSSite: SitePlatform {
 
   func addState(_ observation: Observation, to status: inout TargetStatus) async throws {
     status.machines = try await addresses().count
-    // An older CLI or a missing permission must not make the target look unready.
+    // Ignore errors from the version check, so that an older CLI or a missing permission does not fail the status.
     if let warning = try? await home.read(target.eksSupport, of: target) {
       status.problems.append(warning)
     }
@@ -38,7 +40,7 @@ struct EKSSite: SitePlatform {
 
   func awaitsRestore() async throws -> Bool { try await state().use != .restored }
 
-  /// Writes the target's kubeconfig, and lists its objects.
+  /// Writes the target's kubeconfig, and lists the cluster's Kubernetes objects.
   func objects() async throws -> ClusterObjects {
     let writing = Fact<Bool>(
       "aws-eks-kubeconfig", command: EKSCommands(target: target).kubeconfigScript,
@@ -83,7 +85,8 @@ struct EKSSite: SitePlatform {
   func terminateMachines(in move: FailoverSites) async throws { try await phases(move).cleanUp() }
 
   func startDrill(_ snapshot: ClusterRecord.Snapshot, in move: FailoverSites) async throws {
-    // The scheduler of EKS cannot be disabled, so the workloads to stop are listed at the primary site in advance.
+    // Query the primary site for the workloads to stop. They must be known before the restore, because the EKS
+    // scheduler cannot be disabled.
     let production = try await home.objects()
     try await phases(move).start(resuming: false)
     try await install(in: move)
@@ -97,15 +100,15 @@ struct EKSSite: SitePlatform {
   private func restoreNamespaces(
     _ backup: String, stopping workloads: [PausableObject]?, in move: FailoverSites
   ) async throws {
-    // Velero waits until every restored pod with a volume is scheduled (pkg/podvolume/restorer.go), including pods
-    // that need an elastic node.
+    // Start the elastic group first, because some pods may need an elastic node. Velero waits until every restored pod
+    // with a volume is scheduled (pkg/podvolume/restorer.go).
     try await move.startElasticGroup(at: target.name)
     try await phases(move).restore(backup, stopping: workloads)
   }
 }
 
 extension FailoverTarget {
-  /// The kubeconfig of an EKS target.
+  /// The path of an EKS target's kubeconfig.
   package var kubeconfig: String { "\(StateFolder.path)/kubeconfig-\(target.name.value)" }
 
   var missingManifests: [Diagnostic] {

@@ -1,9 +1,11 @@
 import HelixModel
 import HelixPlan
 
-/// An EKS target as AWS reports it, without its Kubernetes API.
+/// The state of an EKS target, read from AWS without using the Kubernetes API.
 struct EKSState: Sendable {
-  /// The value of the cluster's tag while it may have restored namespaces.
+  /// The value of the cluster's usage tag.
+  ///
+  /// The tag is set whenever the cluster may contain restored namespaces.
   enum Use: String, Sendable {
     case restoring
     case restored
@@ -25,7 +27,9 @@ struct EKSState: Sendable {
     use == nil ? .gone : addresses.isEmpty ? .down : .running
   }
 
-  /// The machines for the checks of the cluster record; a cluster in use counts as one stopped machine.
+  /// The state expressed as `TargetMachines`, for validating the cluster record.
+  ///
+  /// An EKS cluster that is in use counts as one stopped machine.
   var machines: TargetMachines { TargetMachines(stage: nil, all: [], stopped: use == nil ? 0 : 1) }
 
   static func fact(_ template: TargetTemplate) -> Fact<EKSState> {
@@ -41,7 +45,7 @@ struct EKSState: Sendable {
           AWSTags($0)["eks:nodegroup-name"]?.hasPrefix(TargetTemplate.fixedNodes) == true
         }
         let running = fixed.filter { $0.mapping?["state"]?.text == "running" }
-        // An unknown value must not look like an unused cluster.
+        // Treat an unknown tag value as `restoring`, so that the cluster is not considered unused.
         let use = cluster?["tags"]?.mapping?[useTag]?.text.map { Use(rawValue: $0) ?? .restoring }
         return EKSState(
           arn: cluster?["arn"]?.text, use: use, nodes: instances.count,
@@ -54,10 +58,10 @@ struct EKSState: Sendable {
 extension FailoverTarget {
   var eksState: Fact<EKSState> { EKSState.fact(template) }
 
-  /// The fact with a warning if the target's Kubernetes version is no longer in standard support.
+  /// A fact that returns a warning if the target's Kubernetes version is no longer in standard support.
   var eksSupport: Fact<Diagnostic?> {
     let version = target.version
-    // Versions of the CLI from before 2025 have only `status`, such as "standard-support".
+    // Fall back to `status` (such as "standard-support"), because CLI versions before 2025 lack `versionStatus`.
     return Fact<Diagnostic?>(
       "aws-eks-support:\(version?.value ?? "")",
       command: """

@@ -1,9 +1,9 @@
 import HelixModel
 import HelixSpec
 
-/// The checks that namespaces can move to or from an EKS target.
+/// Validation of the namespaces that move to or from an EKS target.
 extension ClusterObjects {
-  /// Returns an error if a move from this site to or from an EKS target could not restore all of its namespaces.
+  /// Returns an error if a namespace configured for the EKS target could not be restored from this site's data.
   func obstacleToNamespaces(of target: AWSSpec.Target, in backup: String?) -> Diagnostic? {
     guard let restore = target.restore, let schedule = restore.veleroSchedule,
       !restore.namespaces.isEmpty
@@ -69,7 +69,7 @@ extension ClusterObjects {
 
   /// Returns an error if the files of a claim would not fit into its EBS volume.
   ///
-  /// local-path ignores the size of a claim, and the EBS driver rounds it up to GiB.
+  /// The local-path provisioner does not enforce a claim's size. The EBS driver rounds the size up to a whole GiB.
   private func oversizedClaims(
     _ target: AWSSpec.Target, _ restore: AWSSpec.Restore, _ backup: ObjectName
   ) -> Diagnostic? {

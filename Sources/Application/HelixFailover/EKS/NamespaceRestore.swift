@@ -70,8 +70,8 @@ struct NamespaceRestore: ModifierRules {
 
   /// The rule that keeps Services off the internet.
   ///
-  /// Velero keeps the type LoadBalancer (pkg/restore/actions/service_action.go), for which EKS creates a public load
-  /// balancer by default. At the primary site, such a Service may be reachable only from the local network.
+  /// Velero restores LoadBalancer Services with their type unchanged (pkg/restore/actions/service_action.go). EKS would
+  /// give them public load balancers by default, even if they were private at the primary site.
   private var internalBalancers: ManifestValue {
     let patch: ManifestValue = [
       "metadata": ["annotations": ["service.beta.kubernetes.io/aws-load-balancer-internal": "true"]]
@@ -82,13 +82,17 @@ struct NamespaceRestore: ModifierRules {
     ]
   }
 
-  /// The rules that stop the workloads excluded from a drill, and Job pods, which Velero restores without their Job.
+  /// The rules that keep excluded workloads and Job pods from running in a drill.
+  ///
+  /// Velero restores a Job's pods even if the Job itself is excluded.
   private var drillRules: [ManifestValue] {
     let jobs = settings.namespaces.map { rule("pods", in: $0, labelled: "job-name", skipping) }
     return jobs + (excludedWorkloads ?? []).flatMap(rules)
   }
 
-  /// Returns the rules for a workload, and for the objects that Kubernetes has named after it.
+  /// Returns the rules that stop a workload, including its ReplicaSets and pods.
+  ///
+  /// ReplicaSets and pods are matched by their generated names.
   private func rules(stopping workload: PausableObject) -> [ManifestValue] {
     func named(_ resource: String, _ suffix: String, _ patches: [ManifestValue]) -> ManifestValue {
       rule(
@@ -112,7 +116,7 @@ struct NamespaceRestore: ModifierRules {
     }
   }
 
-  /// An error unless the Restore has completed with every namespace, and with the files of every claim.
+  /// The error for an incomplete Restore, or nil if all namespaces and the files of all claims were restored.
   var failure: Diagnostic? {
     guard let reason = incompleteness else { return nil }
     return Diagnostic(

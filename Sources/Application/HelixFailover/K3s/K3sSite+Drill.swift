@@ -23,7 +23,9 @@ extension K3sSite {
     }
   }
 
-  /// Pauses a drill's copy, unless its Velero would change the backups of production.
+  /// Pauses the workloads of the drill cluster.
+  ///
+  /// Throws if the Velero version is so old that it would modify the production backups.
   private func pauseDrill(in move: FailoverSites) async throws {
     if let schedule = move.target.target.restore?.veleroSchedule,
       let problem = try await hosts().objects().veleroProblem(

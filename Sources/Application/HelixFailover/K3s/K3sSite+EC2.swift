@@ -3,7 +3,9 @@ import HelixModel
 
 /// The machines of an EC2 target.
 extension K3sSite {
-  /// The site's target in aws.yaml; the primary site has none.
+  /// The site's target in aws.yaml.
+  ///
+  /// Throws for the primary site, which is not a target.
   var target: FailoverTarget {
     get throws { try FailoverTarget(name, in: home.inventory) }
   }
@@ -44,7 +46,8 @@ extension K3sSite {
       machines = try await listMachines().all
     }
     try home.hostsFile(of: name).write(machines, for: purpose)
-    // sshd is running by the time a new machine prints its keys, but a restarted machine is still booting.
+    // Retry the login only for restarted machines, which may still be booting. On a new machine, sshd is already
+    // running when the host keys are printed.
     try await logIn(within: wereStopped ? .seconds(300) : .zero)
   }
 

@@ -5,11 +5,13 @@ import HelixModel
 import HelixSSH
 import HelixSpec
 
-/// The checks that this machine can install k3s at an EC2 target.
+/// Readiness checks for installing k3s on an EC2 target from the local machine.
 extension K3sSite {
   var readinessChecks: [() async throws -> Void] { [checkLoginKey, checkArtifact] }
 
-  /// Resolves the SSH settings that a server of the target would get from the inventory and ssh's configuration.
+  /// Checks that the target's servers would accept one of the local SSH keys.
+  ///
+  /// The keys are resolved from the inventory and the ssh configuration.
   private func checkLoginKey() async throws {
     let target = try target
     let site = try home.site(of: name, with: [target.exampleServer])
@@ -24,7 +26,9 @@ extension K3sSite {
       at: .source(target.target.name.location))
   }
 
-  /// Downloads k3s unless it is cached, because a cached checksum list does not prove that the mirror works.
+  /// Checks that the k3s binary is cached or can be downloaded.
+  ///
+  /// A cached checksum list is not enough, because it does not prove that the mirror works.
   private func checkArtifact() async throws {
     guard let cluster = home.inventory.cluster,
       let k3s = try ArtifactReference.k3s(cluster.k3s.version.value, machine: target.architecture)

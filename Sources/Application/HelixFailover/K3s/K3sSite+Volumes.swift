@@ -1,14 +1,15 @@
 import HelixModel
 import HelixSpec
 
-/// The restore of node-bound volumes into replaced claims.
+/// Restores the data of node-bound volumes into new, empty claims.
 extension K3sSite {
   func awaitsRestore() async throws -> Bool {
     let site = try hosts()
     do {
       return try await site.restoreMark() != nil
     } catch is Diagnostic {
-      // A dead first server must not prevent a move. The others show whether workloads are paused.
+      // If the first server is down, ask the other servers whether workloads are paused. One failed server must not
+      // block a move.
       let objects = try? await site.objects()
       return objects?.pausable.contains { $0.resumePatch != nil } ?? false
     }
@@ -54,7 +55,7 @@ extension K3sSite {
     _ objects: ClusterObjects, at site: Site, in move: FailoverSites
   ) async throws -> ClusterObjects {
     let restore = try move.requiredRestore()
-    // An earlier attempt may have removed the mark.
+    // Set the restore mark again if an earlier attempt removed it.
     if let server = site.firstServer, try await site.restoreMark() == nil {
       try await move.runner.apply(RestoreMark.change(to: .paused, on: server), at: site)
     }

@@ -19,7 +19,8 @@ struct K3sSite: SitePlatform {
     }
     try await logIn()
     let active = await move.held.record.place
-    // Servers that could not read the record may still be running with stale data.
+    // If the primary site is inactive, stop it first. Servers that could not read the cluster record may still be
+    // running with stale data.
     if active != .home { try await stop(movedTo: active, in: move) }
   }
 

@@ -8,7 +8,9 @@ final class CommandRecorder {
 
   init(in folder: String = StateFolder.path) { self.folder = folder }
 
-  /// Returns the run record, and creates it on first use, so that an unapproved command leaves no file.
+  /// Returns the run record, creating it on first use.
+  ///
+  /// A command that is never approved therefore leaves no file.
   func openRecord() throws -> RunRecord {
     let opened = try record ?? RunRecord(in: folder, hasPhases: true)
     record = opened
@@ -32,7 +34,7 @@ final class CommandRecorder {
     guard let record else { return }
     await record.endPhases(verdict)
     for path in await record.sharedInventories.sorted() {
-      // Skip a target whose hosts file was deleted with its machines.
+      // Ignore errors, because a target's hosts file is deleted when its machines are terminated.
       try? await Site(path, settings).storeSummary(of: record)
     }
   }

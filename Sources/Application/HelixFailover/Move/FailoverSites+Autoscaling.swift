@@ -2,7 +2,9 @@ import HelixApp
 import HelixLinode
 import HelixModel
 
-/// The phase that moves autoscaling to the active site; the move does not depend on it.
+/// The phase that moves autoscaling to the active site.
+///
+/// A failure in this phase does not fail the move.
 extension FailoverSites {
   func moveAutoscaling(to site: SiteName) async throws {
     if hasEtcd(site) {

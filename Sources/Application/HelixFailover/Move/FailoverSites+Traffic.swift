@@ -14,9 +14,10 @@ extension FailoverSites {
       at: home)
   }
 
-  /// Points the DNS record of a stopped target at the primary site, unless this move updates it.
+  /// Resets the DNS records of stopped targets to the primary site's addresses.
   ///
-  /// AWS gives the addresses of stopped machines to other customers.
+  /// This is needed because AWS reassigns the addresses of stopped machines to other customers. The DNS record updated
+  /// by this move is skipped.
   private func resetFormerRecords(except site: SiteName) async throws {
     for name in siteTargets where name != site {
       let former = try failoverTarget(name)
@@ -33,7 +34,7 @@ extension FailoverSites {
 
 extension Site {
 
-  /// Returns the addresses of a target's DNS record while the primary site is active.
+  /// Returns the addresses that a target's DNS record should contain while the primary site is active.
   func homeAddresses(of target: FailoverTarget) -> [String] {
     if case .route53(_, _, let home) = target.target.dns { return home }
     guard let k3s = inventory.cluster?.k3s else { return [] }

@@ -19,7 +19,7 @@ extension FailoverSites {
 
   func markOwnData(at name: SiteName) async throws {
     let site = try loadSite(name)
-    // An interrupted run may have restored a snapshot there.
+    // Keep an `unpaused` mark, because an interrupted run may already have restored a snapshot at this site.
     guard let server = site.firstServer, try await site.restoreMark() != .unpaused else { return }
     try await runner.apply(RestoreMark.change(to: .stopped, on: server), at: site)
   }
@@ -28,7 +28,9 @@ extension FailoverSites {
     try await home.platform(of: name).awaitsRestore()
   }
 
-  /// Marks a site whose etcd is about to be replaced, or removes an earlier mark if no volumes move.
+  /// Sets the restore mark on a site before its etcd data is replaced.
+  ///
+  /// If the move does not include volumes, any earlier mark is removed instead.
   func markRestore(at site: Site) async throws {
     guard let server = site.firstServer else { return }
     if try await site.restoreMark() != nil || restoresVolumes {
@@ -76,7 +78,8 @@ extension FailoverSites {
       try await runner.apply(velero(objects).readiness(for: wanted), at: site)
       objects = try await self.objects(at: name)
     }
-    // Without volumes to restore, an earlier run may have recorded "latest" for Velero too.
+    // For Velero, treat "latest" as the newest backup. An earlier run may have recorded that name if it had no volumes
+    // to restore.
     let isNewest = restore.veleroSchedule != nil && wanted == Self.latestBackup
     let coverage = try requireCoverage(objects, by: isNewest ? nil : wanted)
     ui.show(.volumes(coverage))
@@ -92,7 +95,8 @@ extension FailoverSites {
   }
 
   func resumeWorkloads(_ scope: WorkloadPause.Scope, at name: SiteName) async throws {
-    // Without a restore, only a taint can be left, and the servers remove it themselves within a minute.
+    // Ignore listing errors if no volumes are restored. In that case, only the failover taint can remain, and the
+    // servers remove it within a minute.
     let objects = restoresVolumes ? try await objects(at: name) : try? await objects(at: name)
     guard let objects, let change = try WorkloadPause(objects: objects).resume(scope) else {
       return
@@ -146,7 +150,7 @@ extension FailoverSites {
 }
 
 extension FailoverTarget {
-  /// The error for a pending restore that aws.yaml does not configure.
+  /// The error reported if a restore is pending but the target has no `restore` setting in aws.yaml.
   var missingRestore: Diagnostic {
     Diagnostic(
       "a restore of volumes is pending, but target \(target.name.value) has no \"restore\"",

@@ -4,10 +4,14 @@ import HelixModel
 import HelixRun
 import HelixSpec
 
-/// The phases of a move at the real sites; `SitePlatform` implements the platform-specific parts.
+/// The production implementation of the move phases.
+///
+/// `SitePlatform` implements the platform-specific parts.
 final class FailoverSites: ClusterSites {
   let home: Site
-  /// The target named on the command line, whose checks, restore and DNS record are used.
+  /// The target named on the command line.
+  ///
+  /// The move uses this target's checks, restore settings and DNS record.
   let target: FailoverTarget
   let ui: any FailoverInterface
   let choices: FailoverChoices
@@ -119,7 +123,7 @@ final class FailoverSites: ClusterSites {
 
   /// Saves a snapshot after a failback, so that the next failover does not restore outdated data.
   func completeFailback() async throws {
-    // The newest backup is from EKS, and has only some namespaces.
+    // After a failback from EKS, take a new backup. The backup taken on EKS contains only some namespaces.
     if !hasEtcd(target.name) {
       try await runner.attempt(
         "no backup was taken after the failback", remedy: "take one from the schedule with velero"

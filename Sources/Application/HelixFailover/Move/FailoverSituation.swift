@@ -21,14 +21,18 @@ package struct FailoverSituation {
 
   package var record: ClusterRecord { stored.record }
 
-  /// Returns the sites that a move stops first, because the record does not allow them to run.
+  /// Returns the sites that are running although the cluster record does not allow it.
+  ///
+  /// A move stops these sites first.
   package func straySites(except destination: SiteName) -> [SiteName] {
     survey.straySites(by: record).filter { $0 != destination }
   }
 }
 
 extension Failover {
-  /// Combines a survey with the snapshots; a plan passes the record that a repair would write.
+  /// Builds the situation from a site survey and the snapshots in the bucket.
+  ///
+  /// To preview a repair, pass the repaired record as `replacement`.
   ///
   /// - Throws: a `Failure` when the record cannot be trusted.
   func situation(
@@ -52,7 +56,7 @@ extension Failover {
 
   private func hasData(_ site: SiteName?, _ survey: SiteSurvey) throws -> Bool {
     guard let site else { return false }
-    // An interrupted run may have started a target's machines again.
+    // Prefer the servers' status if available, because an interrupted run may have restarted a target's machines.
     if let report = survey.report(of: site) { return report.siteState != .gone }
     return try survey.machines(of: site).stopped > 0
   }
@@ -67,7 +71,7 @@ extension Failover {
     return try RecordRepair(request, survey)
   }
 
-  /// Returns the source of the data that the cluster starts from at the destination.
+  /// Returns the source of the cluster's data for a move to `destination`.
   ///
   /// - Throws: a `Failure` or `Diagnostic` if the move is impossible or unnecessary.
   func origin(
@@ -83,7 +87,8 @@ extension Failover {
       guard name == away else { throw Failure(.refused, wrongTargetRefusal(away)) }
     } else if isHome, !record.isRestorePending {
       if situation.state == .running, !isPlanned { throw Failure(.refused, healthyRefusal(record)) }
-      // A planned move that has already stopped the cluster resumes with the same command line.
+      // Refuse `--planned` for a stopped cluster only in the `serving` stage. If the move itself stopped the cluster,
+      // the same command line must be able to resume it.
       if situation.state != .running, isPlanned, record.stage == .serving {
         throw Failure(.refused, cannotBePlanned)
       }
@@ -93,10 +98,11 @@ extension Failover {
       guard name == record.snapshot?.name, let chosen = record.snapshot else {
         return .snapshot(try snapshots.named(name, of: [.home] + file.targets))
       }
-      // An earlier run may have restored the snapshot there already.
+      // Keep the destination's data if an earlier run has already restored this snapshot there.
       return destination == record.place && situation.state != .gone ? .ownData : .snapshot(chosen)
     }
-    // Unreachable machines may be the stopped site with its data, or new ones.
+    // Refuse if the fallback site has unreachable servers. They could be the original machines with the site's data, or
+    // new and empty machines.
     if destination == record.fallbackSite, destination != .home,
       let failures = situation.survey.report(of: destination)?.unreachableServers, !failures.isEmpty
     {
@@ -107,15 +113,15 @@ extension Failover {
         for: destination, situation.state, newest: situation.newest,
         fallbackHasData: situation.fallbackHasData)
     else { throw noSnapshot(record.place) }
-    // A site whose restore is pending has not served traffic.
+    // Skip the data loss checks if a restore is pending, because the active site has not served traffic yet.
     guard !record.isRestorePending else { return origin }
-    // It is unknown whether the unreachable active site has served traffic.
+    // Refuse to return to the former site's data, because the unreachable active site may have served traffic.
     if origin == .ownData, destination == record.former, situation.hasUnreachableServers,
       let snapshot = situation.newest ?? record.snapshot
     {
       throw Failure(.refused, unreachableRefusal(record.place, situation, snapshot))
     }
-    // The target's machines are running and may be serving traffic.
+    // Refuse to restore a snapshot, because the active target's machines may still be serving traffic.
     if case .snapshot(let snapshot) = origin, !isHome, record.stage == .serving,
       situation.state == .down
     {
@@ -124,7 +130,7 @@ extension Failover {
     return origin
   }
 
-  /// Returns the origin of a failback from a restored EKS target; nil for any other move.
+  /// Returns the data source for a failback from a fully restored EKS target, or nil for any other move.
   ///
   /// - Throws: a `Failure` for a move between an EKS target and another target.
   private func originAfterEKS(

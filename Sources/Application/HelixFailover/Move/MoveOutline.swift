@@ -12,7 +12,7 @@ package struct MoveOutline {
     case left
     /// The volumes are restored from a backup that the move takes.
     case finalBackup
-    /// The volumes are restored from an existing backup; nil for the newest.
+    /// The volumes are restored from the named backup, or from the newest backup if the name is nil.
     case backup(String?)
   }
 
@@ -25,21 +25,21 @@ package struct MoveOutline {
   package let coverage: VolumeCoverage?
   /// The names of the Linode pools.
   package let pools: [String]
-  /// The stopped or active targets whose DNS record the move points at the primary site.
+  /// The other targets, stopped or active, whose DNS records will be reset to the primary site's addresses.
   package let formerRecords: [SiteName]
 
-  /// The existing backup that the outline names.
+  /// The name of the existing backup to restore, if any.
   var backup: String? {
     guard case .backup(let name) = volumes else { return nil }
     return name ?? coverage?.backup?.name
   }
 
-  /// The number of snapshots of failovers and drills that a failback leaves in each directory.
+  /// The number of failover and drill snapshots kept in each directory after a failback.
   package static let snapshotRetention = SiteSnapshots.retention
 }
 
 extension Failover {
-  /// Decides what a move does.
+  /// Builds the outline of a move for the operator to approve.
   ///
   /// - Throws: a `Failure` or `Diagnostic` if the move is impossible or unnecessary.
   func outline(
@@ -96,7 +96,9 @@ extension Failover {
       remedy: "omit --backup")
   }
 
-  /// Lists the volumes of a running active site, and refuses an existing backup that does not cover them.
+  /// Returns the backup coverage of the active site's volumes, if that site is running.
+  ///
+  /// Throws if the move would restore an existing backup that does not cover the volumes.
   func coverage(
     _ volumes: MoveOutline.Volumes, _ situation: FailoverSituation
   ) async throws -> VolumeCoverage? {

@@ -5,7 +5,9 @@ import HelixModel
 import HelixRun
 import HelixSpec
 
-/// Runs each phase of a failover command as one apply, without prompting: the user has approved the whole command.
+/// Runs each phase of a failover command as a separate apply.
+///
+/// Phases do not prompt, because the user has already approved the whole command.
 final class PhaseRunner {
   private let settings: RunSettings
   let ui: any FailoverInterface
@@ -34,7 +36,7 @@ final class PhaseRunner {
     return completed + [("checks between phases", completed.reduce(elapsed) { $0 - $1.seconds })]
   }
 
-  /// Applies an operation at a site; nil applies the role.
+  /// Applies an operation at a site, or applies `role` if `operation` is nil.
   func apply(
     _ title: String, _ operation: (any ClusterOperation)?, at site: Site,
     role: RoleSpec = K3sRole.role, skipsUnreachableHosts: Bool = false
@@ -45,14 +47,14 @@ final class PhaseRunner {
     run.settings.request.inventory = site.path
     run.settings.request.playbooks = [role.name]
     run.settings.autoApprove = true
-    // The check of the active site would refuse the move that changes it.
+    // Disable the preflight checks, because the active-site check would refuse the move itself.
     run.settings.catalogue.preflights = []
     run.parent = ApplyRun.Parent(record: record, permit: permit)
     run.parent?.skipsUnreachableHosts = skipsUnreachableHosts
     do {
       try await run.run()
     } catch {
-      // Reported now, because the cleanup after a failure prints its own plans.
+      // Report the failure now, so that it appears before the output of the cleanup phases.
       guard let failure = Failure(classifying: error) else { throw error }
       ui.report(failure.diagnostics)
       throw Failure(failure.status)
@@ -60,7 +62,7 @@ final class PhaseRunner {
     completed.append((title, Int((ContinuousClock.now - start).components.seconds)))
   }
 
-  /// Runs work that the move does not depend on, and reports its failure as a warning.
+  /// Runs optional work, and reports a failure as a warning instead of failing the move.
   func attempt(
     _ summary: String, remedy: String, _ work: () async throws -> Void
   ) async throws {

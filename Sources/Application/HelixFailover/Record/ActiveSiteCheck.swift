@@ -9,7 +9,7 @@ extension ClusterRecordFile {
   ///
   /// - Parameters:
   ///   - site: The site whose hosts the plan changes.
-  ///   - seen: The highest generation that its servers have seen.
+  ///   - seen: The highest record generation seen by the site's servers.
   /// - Returns: The warnings for the plan.
   /// - Throws: a `Failure` when the record names another site, or cannot be trusted.
   func checkActiveSite(_ site: SiteName, seen: Int?) async throws -> [Diagnostic] {
@@ -45,7 +45,7 @@ extension Inventory {
 }
 
 extension ClusterRecord {
-  /// Returns the error for a site that runs k3s although the record names another one.
+  /// Returns the error for an inactive site that is still running k3s.
   func stray(_ site: SiteName) -> Diagnostic {
     let command =
       place == .home

@@ -1,14 +1,18 @@
 package import HelixPlan
 
-/// The object in S3, next to the snapshots, that names the only site that may serve.
+/// The record of which site is allowed to run the cluster.
+///
+/// It is stored in S3, next to the snapshots.
 package struct ClusterRecord: Hashable, Sendable, Codable {
-  /// The newest format version, which increases when older readers would misread the record.
+  /// The newest format version.
+  ///
+  /// Increase it for any change that older versions of helix-infra would misread.
   package static let currentVersion = 2
 
   package enum Stage: String, Hashable, Sendable, Codable {
-    /// The cluster runs at its site, or may be started there.
+    /// The cluster is running at the active site, or is allowed to start there.
     case serving
-    /// The cluster must not run anywhere: its state is a snapshot in transit to another site.
+    /// The cluster must not run at any site, because its snapshot is being transferred to another site.
     case moving
   }
 
@@ -29,51 +33,62 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     }
   }
 
-  /// A restore of volumes that a move has begun and not yet verified.
+  /// A volume restore that has started but has not been verified yet.
   package struct Restore: Hashable, Sendable, Codable {
     /// The selected backup; nil until the destination has listed the backups.
     package var backup: String?
-    /// The site whose volumes have the data; nil if only the backup has it.
+    /// The site that still holds the volume data, or nil if the data exists only in the backup.
     package var source: SiteName?
   }
 
-  /// The format version: 2 only during a restore of volumes, which older versions of helix-infra would skip.
+  /// The format version of this record.
+  ///
+  /// It is 2 only during a volume restore, so that older versions of helix-infra reject the record instead of skipping
+  /// the restore.
   package private(set) var version = 1
   package var cluster: String
   /// The generation, which increases with every change.
   package var number = 0
-  /// The active site; `place` is its key in the stored record.
+  /// The active site, stored under the key `place`.
   package var place = SiteName.home
   package var stage = Stage.serving
   /// The destination of the move in progress; nil if there is none.
   package var destination: SiteName?
-  /// The failover target that the current move leads to or from.
+  /// The failover target involved in the current move, as either source or destination.
   package var target: SiteName?
   /// Whether the move started from a healthy primary site.
   package var isPlanned: Bool?
-  /// The previous active site, until the cluster has started at the new one.
+  /// The previous active site.
+  ///
+  /// It is cleared once the cluster has started at the new site.
   package var former: SiteName?
   /// The snapshot that was last selected for a restore.
   package var snapshot: Snapshot?
   package var restore: Restore? {
     didSet { version = restore == nil ? 1 : Self.currentVersion }
   }
-  /// The target whose machines run a copy of the cluster.
+  /// The target that is running a drill, if any.
   package var drill: SiteName?
   /// The start time of each target's last successful drill, in seconds since 1970.
   package var passedDrills: [SiteName: Int]?
-  /// The run that holds the record, which alone may change it or the sites.
+  /// The run that holds the record's lock.
+  ///
+  /// Only this run may change the record or the sites.
   package var run: RunIdentity?
 
   package init(cluster: String) { self.cluster = cluster }
 
-  /// Whether the volumes of the active site are still to be restored, so that its data must not be used.
+  /// Whether the active site's volumes still need to be restored.
+  ///
+  /// The site's data must not be used until they are.
   package var isRestorePending: Bool { restore.map { $0.source != place } ?? false }
 
-  /// The inactive site that can resume with its own data, if it still has that data.
+  /// The inactive site where the cluster can resume without a restore, provided that the site still has its data.
   package var fallbackSite: SiteName? { isRestorePending ? restore?.source : former }
 
-  /// Whether a drill is allowed, which requires that no failover target has the cluster's data.
+  /// Whether a drill is allowed.
+  ///
+  /// Drills are refused while any failover target may hold the cluster's data.
   package var allowsDrill: Bool { stage == .serving && destination == nil && place == .home }
 
   /// The command that resumes the move in progress; nil if there is none.
@@ -101,9 +116,9 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     /// A final snapshot, which the run saves at the active site.
     case lastSnapshot
     case snapshot(Snapshot)
-    /// Only the volumes of an EKS target, from a final or an existing backup.
+    /// The volume data of an EKS target, restored from a final backup or an existing backup.
     ///
-    /// The primary site keeps its own etcd, or restores the snapshot if it has lost that data.
+    /// The primary site keeps its etcd data. If that data is lost, the site restores the given snapshot.
     case volumes(isFinal: Bool, Snapshot?)
   }
 
@@ -115,7 +130,9 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
     case gone
   }
 
-  /// Returns the source of the data for a failback from an EKS target that has been restored; nil if there is none.
+  /// Returns the data source for a failback from a fully restored EKS target.
+  ///
+  /// The result is nil if the primary site has lost its data and no snapshot is recorded.
   package func originAfterEKS(_ state: SiteState, homeHasData: Bool) -> Origin? {
     guard homeHasData || snapshot != nil else { return nil }
     return .volumes(isFinal: state == .running, homeHasData ? nil : snapshot)
@@ -139,7 +156,7 @@ package struct ClusterRecord: Hashable, Sendable, Codable {
       return isMovingAway && stage == .serving && state == .running ? .neverLeft : .ownData
     }
     if state == .running { return .lastSnapshot }
-    // A site that has saved a snapshot since the restore has served traffic.
+    // Assume that the active site has served traffic if it has saved a snapshot since the restore.
     let hasServed = newest.map { $0.saved > snapshot?.saved ?? 0 } ?? false
     if canFallBack, !hasServed { return .ownData }
     if stage == .moving, let snapshot { return .snapshot(snapshot) }

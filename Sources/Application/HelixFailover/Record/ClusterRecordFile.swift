@@ -5,9 +5,10 @@ import HelixRun
 import HelixSpec
 import HelixSystem
 
-/// The store of the cluster record in the snapshot bucket.
+/// Reads and writes the cluster record in the snapshot bucket.
 ///
-/// The record is outside the snapshot directory, where k3s treats every object as a snapshot (pkg/etcd/s3/s3.go).
+/// The record is kept outside the snapshot directory, because k3s treats every object in that directory as a snapshot
+/// (pkg/etcd/s3/s3.go).
 struct ClusterRecordFile: ClusterRecordStore {
   let bucket: SnapshotBucket
   let secrets: any SecretStore
@@ -24,7 +25,7 @@ struct ClusterRecordFile: ClusterRecordStore {
     case undecodable(reason: String, version: String)
     case newerFormat(Int)
 
-    /// The ETag of an object that may be replaced.
+    /// The object's ETag, or nil if the object is missing or must not be overwritten.
     var version: String? {
       switch self {
       case .record(let stored): stored.version
@@ -36,7 +37,9 @@ struct ClusterRecordFile: ClusterRecordStore {
 
   var key: String { ClusterRecordPath.key(cluster) }
 
-  /// - Throws: a `Diagnostic` when the installed aws CLI lacks conditional writes; the check sends no request to S3.
+  /// Throws if the installed aws CLI does not support conditional writes.
+  ///
+  /// The check sends no request to S3.
   func refuseOlderCLI() throws {
     let skeleton = try bucket.runS3API(["put-object", "--generate-cli-skeleton"], secrets)
     guard skeleton.status == 0, !skeleton.output.contains("IfMatch") else { return }
@@ -61,7 +64,9 @@ struct ClusterRecordFile: ClusterRecordStore {
     return Self.decode(body, version: version)
   }
 
-  /// Decodes the format first, because a newer one may have any other fields.
+  /// Decodes a stored record.
+  ///
+  /// The format version is checked first, because a newer format may have different fields.
   private static func decode(_ body: Data, version: String) -> Content {
     struct Format: Decodable { let version: Int }
     do {
@@ -91,7 +96,7 @@ struct ClusterRecordFile: ClusterRecordStore {
 
   func write(_ record: ClusterRecord, over version: String?) async throws -> String? {
     let encoder = JSONEncoder()
-    // Servers parse the record line by line.
+    // Pretty-print the JSON, because servers parse the record line by line.
     encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
     let file = try SecretFile(Array(try encoder.encode(record)))
     defer { withExtendedLifetime(file) {} }
@@ -99,7 +104,7 @@ struct ClusterRecordFile: ClusterRecordStore {
     let answer = try await ask(
       ["put-object", "--key", key, "--body", file.path] + (sendsConditions ? condition : []))
     if answer.status == 0 {
-      // The record has changed, whether or not its marker can be written.
+      // Ignore a failure to write the generation marker, because the record itself has already been written.
       _ = try? await ask(["put-object", "--key", "\(generationPrefix)\(record.number)"])
       return try JSONReader.read(answer.output).mapping?["ETag"]?.text
     }
@@ -108,10 +113,12 @@ struct ClusterRecordFile: ClusterRecordStore {
     return nil
   }
 
-  /// The prefix of one empty marker object per generation, which survives a deletion or rollback of the record.
+  /// The key prefix of the generation markers.
+  ///
+  /// Each generation has one empty marker object. The markers remain if the record is deleted or rolled back.
   private var generationPrefix: String { "\(ClusterRecordPath.directory(cluster))/generations/" }
 
-  /// Returns the highest generation that the bucket has had; nil if it shows no trace of a record.
+  /// Returns the highest generation recorded in the bucket, or nil if there is no evidence that a record ever existed.
   ///
   /// Call it before `fetch()`, so that a concurrent write cannot make the record look outdated.
   func highestGeneration() async throws -> Int? {
@@ -119,18 +126,21 @@ struct ClusterRecordFile: ClusterRecordStore {
     let answer = try await ask([
       "list-objects-v2", "--prefix", directory, "--query", "Contents[].Key",
     ])
-    // Credentials that may only read the record are enough for a plan.
+    // Tolerate a denied listing, so that a plan works with credentials that can only read the record.
     if answer.errors.contains("(AccessDenied)") { return nil }
     guard answer.status == 0 else { throw unreachable(answer.errors) }
     let keys = try JSONReader.readAll(answer.output).flatMap { $0.list ?? [] }.compactMap(\.text)
     return keys.compactMap { key in
       if key.hasPrefix(generationPrefix) { return Int(key.dropFirst(generationPrefix.count)) }
-      // Snapshots are copied here only under a record, also by versions that write no markers.
+      // Count a snapshot in this directory as generation 0. The snapshot proves that a record existed, even if an older
+      // helix-infra wrote no markers.
       return snapshotTime(in: key) == nil || key.dropFirst(directory.count).contains("/") ? nil : 0
     }.max()
   }
 
-  /// Runs the CLI on a separate thread, so that steps continue during the half second that it takes.
+  /// Runs an `aws s3api` command on a separate thread.
+  ///
+  /// The command takes about half a second and must not block other steps.
   func ask(_ arguments: [String]) async throws -> (status: Int, output: String, errors: String) {
     do {
       return try await onOwnThread { try bucket.runS3API(arguments, secrets) }
@@ -154,7 +164,9 @@ struct ClusterRecordFile: ClusterRecordStore {
         + " s3://\(bucket.name)/\(key)")
   }
 
-  /// Describes a fault, with one repair command for each site; only the operator knows the right one.
+  /// Returns the diagnostic for a record fault.
+  ///
+  /// It lists a repair command for every site, because only the operator knows which site has the current data.
   func diagnostic(_ fault: RecordFault) -> Diagnostic {
     let address = "s3://\(bucket.name)/\(key)"
     let (summary, reason) =

@@ -3,7 +3,7 @@ package import HelixPlan
 
 /// The location of the cluster record in the snapshot bucket.
 package enum ClusterRecordPath {
-  /// The directory of the record, and of the snapshots that failovers have restored.
+  /// Returns the directory that contains the record and the snapshots restored by failovers.
   package static func directory(_ cluster: String) -> String { "helix-infra/\(cluster)" }
 
   package static func key(_ cluster: String) -> String { "\(directory(cluster))/record.json" }
@@ -11,7 +11,7 @@ package enum ClusterRecordPath {
 
 /// The generations of the cluster record that servers have seen.
 package enum SeenGeneration {
-  /// The fact request with which a server reports its generation.
+  /// The fact request that reads a server's last seen generation.
   package static var request: FactRequest { InstalledSiteCheck.fact.request }
 
   /// Returns the highest generation that any observed host reports.

@@ -1,7 +1,9 @@
 import HelixCluster
 import HelixModel
 
-/// A store's support for conditional writes, which let only one of two concurrent writers succeed.
+/// An object store's level of support for conditional writes.
+///
+/// Conditional writes ensure that only one of two concurrent writers succeeds.
 enum ConditionalWrites {
   case enforced
   /// The store accepts the write although its condition is false.
@@ -11,7 +13,9 @@ enum ConditionalWrites {
 }
 
 extension ClusterRecordFile {
-  /// Writes to a scratch key with conditions that are false, for which S3 answers 412
+  /// Detects whether the store enforces conditional writes.
+  ///
+  /// The probe writes to a scratch key with conditions that cannot be met. S3 rejects such writes with status 412
   /// (botocore's description of PutObject, `IfMatch` and `IfNoneMatch`).
   func probeConditionalWrites() async throws -> ConditionalWrites {
     let put = ["put-object", "--key", "\(ClusterRecordPath.directory(cluster))/probe/conditions"]
@@ -32,7 +36,9 @@ extension ClusterRecordFile {
     return result
   }
 
-  /// The error codes of a failed conditional write; the second of two concurrent writes gets 409.
+  /// The error codes of a failed conditional write.
+  ///
+  /// If two writes overlap, the second fails with `ConditionalRequestConflict` (409).
   static let failedConditions = ["(PreconditionFailed)", "(ConditionalRequestConflict)"]
 
   var unenforcedConditions: Diagnostic {

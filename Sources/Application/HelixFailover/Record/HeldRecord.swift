@@ -2,7 +2,7 @@ import HelixModel
 package import HelixPlan
 package import HelixRun
 
-/// A store for the cluster record that rejects the second of two writes over the same version.
+/// A store for the cluster record, with compare-and-swap writes.
 package protocol ClusterRecordStore: Sendable {
   /// Returns the record with its ETag; nil if there is none.
   func read() async throws -> StoredRecord?
@@ -24,9 +24,10 @@ package struct StoredRecord: Hashable, Sendable {
   }
 }
 
-/// The cluster record while a run holds it; only that run may change the active site.
+/// The cluster record, locked by one run.
 ///
-/// The hold never expires. After a takeover, the previous holder detects the loss before its next step.
+/// Only the lock holder may change the active site. The lock never expires. If another run takes over the lock, the
+/// previous holder detects this before its next step.
 package actor HeldRecord {
   package private(set) var record: ClusterRecord
   /// The time at which the run acquired the record, in seconds since 1970.
@@ -36,10 +37,12 @@ package actor HeldRecord {
   /// The read in flight, shared by all steps that start while it is pending.
   private var pendingRead: Task<StoredRecord?, any Error>?
 
-  /// The wait after a takeover: earlier versions begin steps for up to 10 s after reading the record.
+  /// The time to wait after taking over the lock.
+  ///
+  /// Older versions of helix-infra can still start steps up to 10 s after reading the record.
   private static let takeoverDelay: Duration = .seconds(20)
 
-  /// Acquires the record in the version that the operator has seen.
+  /// Locks the version of the record that the operator has reviewed.
   ///
   /// - Throws: a `Diagnostic` when the record has changed since it was read.
   package init(
@@ -53,8 +56,9 @@ package actor HeldRecord {
     let now = Int(clock.wallTime / 1000)
     acquired = now
     try await change {
-      // Servers ignore a generation below one that they have seen. If the record was lost or rolled back,
-      // only the time is known to exceed what unreachable servers have seen.
+      // Raise the generation to the current time, because servers ignore generations older than the last one they saw.
+      // If the record was lost or rolled back, only the time is certain to exceed the generations stored on unreachable
+      // servers.
       $0.number = max($0.number, now)
       $0.run = run
       edit(&$0)
@@ -67,12 +71,12 @@ package actor HeldRecord {
     var next = record
     edit(&next)
     next.number += 1
-    // Not every S3-compatible store enforces the condition of a write.
+    // Compare the ETag before writing, because some S3-compatible stores ignore write conditions.
     let isCurrent = try await store.currentVersion() == version
     if isCurrent, let written = try await store.write(next, over: version) {
       version = written
     } else {
-      // The write may have succeeded, and been retried because its response was lost.
+      // Check whether the write succeeded anyway. If its response was lost, the retry fails the condition.
       let found = try await store.read()
       guard let found, found.record == next else { throw Self.lost(to: found?.record) }
       version = found.version

@@ -1,6 +1,7 @@
 extension ClusterRecord {
-  /// Derives the first record from the state that older versions left in the targets' tags and at the primary site; nil
-  /// if those contradict each other.
+  /// Creates the first record from the legacy target tags and the state of the primary site.
+  ///
+  /// Returns nil if they indicate more than one active site.
   init?(cluster: String, _ targets: [SiteName: TargetMachines], homeServes: Bool, folder: String) {
     self.init(cluster: cluster)
     var found: Set<SiteName> = homeServes ? [.home] : []
@@ -21,7 +22,7 @@ extension ClusterRecord {
         destination = target
         self.target = target
       case .serving: found.insert(target)
-      // Machines alone prove nothing, because they may belong to a drill.
+      // Do not infer the active site from the presence of machines, because they may belong to a drill.
       case .returned, .idle, nil: break
       }
     }

@@ -10,9 +10,9 @@ package struct RecordEvidence: Hashable, Sendable {
     self.targetsWithMachines = targetsWithMachines
   }
 
-  /// Returns the record to act on, or the reason why none can be trusted.
+  /// Returns the record to use, or the fault that makes the record untrustworthy.
   ///
-  /// `initial` is the record of a cluster that has never had one; nil if its active site is unclear.
+  /// `initial` is used if the cluster has never had a record. Pass nil if the active site is unclear.
   package func verify(
     _ stored: ClusterRecord?, initial: ClusterRecord?
   ) -> Result<ClusterRecord, RecordFault> {
@@ -29,16 +29,18 @@ package struct RecordEvidence: Hashable, Sendable {
     return targets.isEmpty ? .success(stored) : .failure(.unexplainedMachines(targets))
   }
 
-  /// Returns the targets that should have no machines, because a completed move deletes those of all other targets.
+  /// Returns the targets that have machines although the record implies that they should not.
+  ///
+  /// A completed move deletes the machines of all inactive targets.
   private func unexplainedTargets(by record: ClusterRecord) -> [SiteName] {
     guard record.destination == nil else { return [] }
     return targetsWithMachines.filter { $0 != record.place && $0 != record.drill }
   }
 
-  /// Returns the record that replaces a faulty one, with the active site that the operator has named.
+  /// Returns the replacement for a faulty record, with `site` as the active site.
   ///
-  /// If that site is not running, or another target has machines, the record describes an unfinished move
-  /// to the site. `failover apply` or `failover back` completes it, with an approval of its own.
+  /// If `site` is down, or another target has machines, the new record describes an unfinished move to `site`.
+  /// `failover apply` or `failover back` completes that move after a separate approval.
   package func repairedRecord(
     of cluster: String, site: SiteName, state: ClusterRecord.SiteState, target: SiteName
   ) -> ClusterRecord {
@@ -53,12 +55,14 @@ package struct RecordEvidence: Hashable, Sendable {
   }
 }
 
-/// The reason why a cluster record cannot be trusted, each of which `--place` repairs.
+/// The reason why a cluster record cannot be trusted.
+///
+/// `--place` can repair all of these faults.
 package enum RecordFault: Error, Hashable, Sendable {
-  /// There is no record, but there was one, or a target has machines.
+  /// The record does not exist, although it existed before or a target has machines.
   case missing
   case undecodable(reason: String)
   case outdated(generation: Int, seen: Int)
-  /// These targets have machines, and the record names neither a move nor a drill.
+  /// These targets have machines, but the record lists no move or drill that explains them.
   case unexplainedMachines([SiteName])
 }

@@ -1,10 +1,10 @@
 import HelixApp
 package import HelixModel
 
-/// The replacement of a faulty cluster record that `--place` asks for.
+/// A repair of a faulty cluster record, requested with `--place`.
 package struct RecordRepair {
   package let problem: Diagnostic
-  /// The new record, with the ETag of the one that it replaces.
+  /// The new record, paired with the ETag of the faulty record.
   package let replacement: StoredRecord
   /// The other sites where k3s is running.
   package let sitesToStop: [SiteName]
@@ -16,11 +16,11 @@ package struct RecordRepair {
     var cluster: String
     /// The value of `--place`.
     var site: SiteName
-    /// The target that the command names.
+    /// The target named on the command line.
     var target: SiteName
     /// The newest snapshot of each site.
     var snapshots: [ClusterRecord.Snapshot] = []
-    /// The newest snapshot that a move has chosen.
+    /// The newest snapshot selected by an earlier move.
     var kept: ClusterRecord.Snapshot?
   }
 
@@ -63,7 +63,7 @@ package struct RecordRepair {
 
   /// Returns the reason why a site without data cannot be the active site; nil if it can.
   ///
-  /// A target without machines can have been active last only if it saved the newest snapshot.
+  /// A target without machines is accepted only if it saved the newest snapshot.
   private static func reasonAgainstEmptySite(_ request: Request, running: String) -> String? {
     guard running.isEmpty else {
       return "the repair would stop the cluster that is running at site \(running)"

@@ -3,12 +3,16 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// Stops a drill cluster's workloads that have external side effects; it is applied while the scheduler is disabled.
+/// Stops workloads with external side effects in a drill cluster.
+///
+/// This resource is applied while the scheduler is disabled.
 struct DrillIsolation: Resource {
   let host: HostName
-  /// Further deployments, stateful sets and daemon sets to stop, as `namespace/name`.
+  /// Additional Deployments, StatefulSets and DaemonSets to stop, as `namespace/name`.
   let others: [String]
-  /// Whether Velero keeps running to restore volumes; the pause then makes its locations read-only.
+  /// Whether Velero keeps running to restore volumes.
+  ///
+  /// If so, `WorkloadPause` makes the backup locations read-only.
   var keepsVelero = false
 
   var address: ResourceAddress { ResourceAddress(.cluster, kind: "quiet") }
@@ -25,8 +29,10 @@ struct DrillIsolation: Resource {
         ]))
   }
 
-  /// Substrings of the image names of workloads with external side effects: GitOps, DNS records, certificates, tunnels,
-  /// machines, volumes, backups, upgrades and alerts.
+  /// Returns the image name substrings that identify workloads with external side effects.
+  ///
+  /// These workloads manage GitOps, DNS records, certificates, tunnels, machines, volumes, backups, upgrades and
+  /// alerts.
   static func sideEffectImages(keepingVelero keepsVelero: Bool) -> [String] {
     WorkloadPause.gitOpsImages + (keepsVelero ? [] : ["velero"]) + [
       "external-dns", "cert-manager", "cloudflared", "tailscale", "cluster-autoscaler", "karpenter",

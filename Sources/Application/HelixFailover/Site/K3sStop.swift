@@ -4,7 +4,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// Stops k3s on a host because another site is active, or lets it start if `movedTo` is nil.
+/// Stops k3s on a host because another site is active.
+///
+/// If `movedTo` is nil, the resource allows k3s to start again instead.
 struct K3sStop: Resource {
   let host: HostName
   let movedTo: SiteName?
@@ -57,9 +59,10 @@ struct K3sStop: Resource {
   }
 }
 
-/// Stores the generation that stops or starts a server, so that an older record cannot reverse that decision.
+/// Stores the cluster record's generation on a server when the server is fenced or unfenced.
 ///
-/// The server may be powered off before it reads that record itself.
+/// This prevents an older record from undoing the change, even if the server is powered off before it reads the current
+/// record.
 struct StoredGeneration: Resource {
   let host: HostName
   let generation: Int
@@ -78,7 +81,7 @@ struct StoredGeneration: Resource {
         fields: [FieldChange("generation", before: seen.map { "\($0)" }, after: "\(generation)")],
         reason: "the server must ignore older cluster records",
         steps: [
-          // A disk that is full or read-only must not prevent a failover.
+          // Ignore write errors, because a full or read-only disk must not prevent a failover.
           step(
             "write", "store the generation of the cluster record on \(host)", on: host,
             run: "\(ScriptLibrary.siteGeneration)\nremember \(generation) || true")

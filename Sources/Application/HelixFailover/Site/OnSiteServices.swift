@@ -2,9 +2,10 @@ import HelixCluster
 import HelixModel
 import HelixSpec
 
-/// Detects services that a failover needs, but that appear to be at the primary site and would be lost with it.
+/// Detects failover dependencies that appear to be hosted at the primary site.
 ///
-/// It compares only names and addresses. It does not query DNS, whose answers depend on the operator's network.
+/// Such services would be lost together with the site. Detection uses only names and addresses, because DNS results
+/// depend on the operator's network.
 struct OnSiteServices {
   /// The names and addresses of the primary site's hosts and of the cluster's endpoint.
   let siteHosts: [String]
@@ -60,7 +61,7 @@ struct OnSiteServices {
   }
 
   private func bucketWarning(_ cluster: ClusterSpec, _ inventory: Inventory) -> Diagnostic? {
-    // The snapshot check reports invalid settings.
+    // Ignore invalid bucket settings here, because the snapshot check reports them.
     guard let bucket = try? SnapshotBucket(cluster, inventory), let endpoint = bucket.endpoint
     else { return nil }
     let key = "etcd-s3-endpoint"

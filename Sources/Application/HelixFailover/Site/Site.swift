@@ -7,7 +7,9 @@ import HelixRun
 import HelixSpec
 import HelixStatus
 
-/// The hosts of one inventory, for queries that precede a plan and must work without a running cluster.
+/// Queries the hosts of one inventory before a plan is built.
+///
+/// The queries must work even if the cluster is not running.
 struct Site {
   /// The inventory's directory or hosts file.
   let path: String
@@ -17,7 +19,7 @@ struct Site {
   /// - Parameters:
   ///   - path: The inventory's directory or hosts file.
   ///   - settings: The command's settings.
-  ///   - text: The content of that hosts file, which is then not read from disk.
+  ///   - text: The content of the hosts file, or nil to read it from disk.
   /// - Throws: the errors in the inventory.
   init(_ path: String, _ settings: RunSettings, text: String? = nil) throws(Diagnostics) {
     self.path = path
@@ -46,7 +48,7 @@ struct Site {
     ).observe(requests, followUp: followUp)
   }
 
-  /// Returns the status of the cluster, and the highest generation of its record that a server has seen.
+  /// Returns the cluster's status and the highest record generation seen by any server.
   ///
   /// Unreachable hosts count as down.
   func survey() async throws -> (status: StatusReport, generation: Int?) {
@@ -143,7 +145,10 @@ extension Inventory {
 }
 
 extension StatusReport {
-  /// The state of the site; a failover also marks empty hosts, which makes their status unclear rather than new.
+  /// The state of the site.
+  ///
+  /// It uses `hasNoData` because a failover also fences empty hosts, which then report an unclear status instead of a
+  /// new cluster.
   var siteState: ClusterRecord.SiteState { mayServe ? .running : hasNoData ? .gone : .down }
 
   /// Whether k3s runs on a server, with or without quorum.

@@ -4,9 +4,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// The check with which a server detects that another site is active.
+/// Installs the script that a server uses to detect that another site is active.
 ///
-/// It reads the cluster record in S3 before k3s starts, and every minute.
+/// The script reads the cluster record from S3 before k3s starts, and once a minute.
 struct SiteCheck: Resource {
   let host: HostName
   /// The bucket that contains the cluster record.
@@ -14,9 +14,11 @@ struct SiteCheck: Resource {
   let cluster: String
   /// The server's site: home, or a failover target.
   let site: SiteName
-  /// The k3s unit, which the check's drop-in extends.
+  /// The address of the k3s unit, which this resource extends with a drop-in.
   let after: [ResourceAddress]
-  /// Whether the timer's check needs `k3s.environment`, which the check before a start inherits from the k3s unit.
+  /// Whether the periodic check must load `k3s.environment`.
+  ///
+  /// The pre-start check already inherits those variables from the k3s unit.
   let usesEnvironment: Bool
 
   var address: ResourceAddress { ResourceAddress(host: host, kind: "k3s-place-check") }
@@ -105,7 +107,7 @@ extension ScriptLibrary {
 }
 
 extension SiteCheckFiles {
-  /// Returns the check as the servers of a site store it.
+  /// Returns the text of the check script for a site's servers.
   static func text(at site: SiteName) -> String {
     """
     # Checks whether this server's site is the active one; \(GeneratedFile.mark)

@@ -1,6 +1,6 @@
 /// The name of the primary site or of a failover target.
 ///
-/// The name is encoded as a plain string, also as a dictionary key.
+/// The name is encoded as a plain string, even when it is a dictionary key.
 package struct SiteName: Hashable, Sendable, Codable, CodingKeyRepresentable, RawRepresentable {
   /// The primary site.
   package static let home = SiteName("home")

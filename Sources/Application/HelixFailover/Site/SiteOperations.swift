@@ -6,7 +6,7 @@ import HelixPlan
 import HelixPreflight
 import HelixSpec
 
-/// Installs k3s on the server that will restore a snapshot, without starting it.
+/// Installs k3s on the server that will restore a snapshot, but does not start k3s.
 struct InstallFirstServer: ClusterOperation {
   let leavesDrift = true
 
@@ -33,7 +33,7 @@ struct VerifySnapshot: ClusterOperation {
   }
 }
 
-/// Replaces the data of a site with a snapshot from the cluster's bucket, and starts nothing.
+/// Replaces a site's data with a snapshot from the cluster's bucket, without starting k3s.
 struct RestoreSiteData: ClusterOperation {
   let snapshot: ClusterRecord.Snapshot
   var disablesScheduler = false
@@ -43,7 +43,7 @@ struct RestoreSiteData: ClusterOperation {
     -> [any Resource]
   {
     var spec = spec
-    // No pod starts and no snapshot is saved until the next apply of the k3s role removes these settings.
+    // These settings prevent pod scheduling and snapshots. The next apply of the k3s role removes them.
     for key in disablesScheduler ? ["disable-scheduler", "etcd-disable-snapshots"] : [] {
       let location = spec.name.location
       spec.k3s.serverConfig.set(
@@ -74,7 +74,7 @@ struct StartRestoredServer: ClusterOperation {
 struct FenceSite: ClusterOperation {
   /// The new active site; nil removes the fence.
   let movedTo: SiteName?
-  /// The generation of the cluster record with this decision, which servers store.
+  /// The current generation of the cluster record, to be stored on each server.
   let generation: Int
   let leavesDrift = true
 
@@ -89,7 +89,7 @@ struct FenceSite: ClusterOperation {
   }
 }
 
-/// Stops the workloads of a drill's cluster that would affect production.
+/// Stops the workloads in a drill cluster that could affect production.
 struct IsolateCopy: ClusterOperation {
   /// Further workloads to stop, as `namespace/name`.
   let others: [String]
@@ -104,7 +104,7 @@ struct IsolateCopy: ClusterOperation {
   }
 }
 
-/// Returns a cluster that starts from another site's snapshot, and the files of its first server.
+/// Returns a cluster configured to start from a snapshot, and the resources that install its first server.
 private func restoringCluster(
   _ spec: ClusterSpec, _ inventory: Inventory
 ) throws(Diagnostics) -> (cluster: K3sCluster, installation: [any Resource]) {

@@ -9,7 +9,7 @@ struct SiteSnapshots {
   let secrets: any SecretStore
   let cluster: ClusterSpec
 
-  /// - Throws: a `Diagnostic` when k3s does not upload snapshots to the bucket that the targets read.
+  /// - Throws: a `Diagnostic` unless k3s is configured to upload snapshots to the targets' snapshot bucket.
   init(_ home: Site) throws {
     guard let cluster = home.inventory.cluster else { throw Diagnostics([]) }
     let bucket = try SnapshotBucket(cluster, home.inventory)
@@ -40,7 +40,7 @@ struct SiteSnapshots {
       from: site.rawValue)
   }
 
-  /// Returns the newest snapshot of a site that is not known to need a different token.
+  /// Returns a site's newest snapshot, skipping snapshots known to need a different token.
   func newest(of site: SiteName) throws -> ClusterRecord.Snapshot? {
     try bucket(of: site).newest(openedBy: cluster.k3s.token.value, secrets).map {
       snapshot($0, of: site)
@@ -56,7 +56,7 @@ struct SiteSnapshots {
     return try own.match(of: cluster.k3s.token.value, with: snapshot.name, secrets)
   }
 
-  /// Returns an error if the snapshot needs a different token, or if no destination could verify its token.
+  /// Returns an error if the snapshot needs a different token, or if its token cannot be verified.
   func obstacle(to snapshot: ClusterRecord.Snapshot, _ token: EtcdSnapshot.Token) -> Diagnostic? {
     switch token {
     case .matches: nil
@@ -135,7 +135,9 @@ struct SiteSnapshots {
   /// The number of snapshots that `prune` leaves in each directory.
   static let retention = 5
 
-  /// Returns the directories of the snapshots of moves, drills and targets, which no k3s prunes after a failback.
+  /// Returns the snapshot directories used by moves, drills and targets.
+  ///
+  /// After a failback, k3s does not prune these directories.
   static func prunedDirectories(of cluster: String, targets: [SiteName]) -> [String] {
     [ClusterRecordPath.directory(cluster), TargetHostsFile.drillDirectory]
       + targets.map(TargetHostsFile.snapshotDirectory)
@@ -149,7 +151,7 @@ struct SiteSnapshots {
       own.folder = directory
       let old = try own.list(secrets).filter { snapshotTime(in: $0.name) != nil }
         .sorted { $0.savedByName > $1.savedByName }.dropFirst(Self.retention)
-      // k3s stores a second object for each snapshot (pkg/etcd/s3/s3.go).
+      // Also delete the metadata object that k3s stores for each snapshot (pkg/etcd/s3/s3.go).
       for key in old.flatMap({ ["\(directory)/.metadata/\($0.name)", "\(directory)/\($0.name)"] }) {
         let answer = try bucket.runS3API(["delete-object", "--key", key], secrets)
         guard answer.status == 0 else {
@@ -161,7 +163,9 @@ struct SiteSnapshots {
 }
 
 extension EtcdSnapshot {
-  /// The timestamp that k3s appends to the name (pkg/etcd/snapshot.go), which copying preserves.
+  /// The creation time, parsed from the snapshot's name.
+  ///
+  /// k3s appends this timestamp (pkg/etcd/snapshot.go). It stays the same when the snapshot is copied.
   fileprivate var savedByName: Int { snapshotTime(in: name) ?? savedAt }
 }
 

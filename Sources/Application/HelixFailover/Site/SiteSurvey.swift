@@ -5,11 +5,13 @@ package import HelixStatus
 /// The state of every site and of the cluster record, read before a failover command decides anything.
 package struct SiteSurvey {
   package let home: StatusReport
-  /// The status of the targets whose servers run and have known host keys.
+  /// The status of each target that has running servers with known host keys.
   let targets: [SiteName: StatusReport]
-  /// The machines of each target; errors are thrown on use, so that one region's outage does not block other targets.
+  /// The machines of each target, or the error from listing them.
+  ///
+  /// An error is thrown only on access, so that an outage in one region does not block other targets.
   let machines: [SiteName: Result<TargetMachines, Diagnostic>]
-  /// The EKS targets that could be examined.
+  /// The state of each EKS target that was queried successfully.
   var clusters: [SiteName: ManagedClusterState] = [:]
   package let evidence: RecordEvidence
   /// The record, or the reason why it cannot be trusted.
@@ -29,7 +31,7 @@ package struct SiteSurvey {
 
   package func isEKS(_ site: SiteName) -> Bool { clusters[site] != nil }
 
-  /// Returns the status of a site's servers; nil for a target where none runs.
+  /// Returns the status of a site's servers, or nil for a target without running servers.
   func report(of site: SiteName) -> StatusReport? {
     site == .home ? home : targets[site]
   }
@@ -44,7 +46,7 @@ package struct SiteSurvey {
     return machines.stopped > 0 ? .down : .gone
   }
 
-  /// Writes the hosts file of a target, unless its servers do not run; returns whether it did.
+  /// Writes a target's hosts file if its servers are running, and returns whether the file was written.
   @discardableResult
   func writeHostsFile(of target: SiteName, _ primary: Site) throws -> Bool {
     guard report(of: target) != nil else { return false }
@@ -64,7 +66,7 @@ package struct SiteSurvey {
     return try await primary.site(of: site, with: servers).objects()
   }
 
-  /// Returns the sites where k3s runs although the record names them neither as active nor for a drill.
+  /// Returns the sites that are running the cluster but are neither the active site nor the drill target.
   func straySites(by record: ClusterRecord) -> [SiteName] {
     ([SiteName.home] + machines.keys.sorted()).filter { site in
       let runs =
@@ -82,7 +84,9 @@ package struct SiteSurvey {
 }
 
 extension SiteSurvey {
-  /// Reads the record last, so that a concurrent run cannot make it look outdated.
+  /// Reads the state of all sites and the cluster record.
+  ///
+  /// The record is read last, so that a concurrent run cannot make it look outdated.
   init(_ site: Site, _ file: ClusterRecordFile) async throws {
     let (home, seenAtHome) = try await site.survey()
     var generations = [seenAtHome]
@@ -125,7 +129,9 @@ extension SiteSurvey {
       version: content.version)
   }
 
-  /// Derives the first record, which requires the machines of every target.
+  /// Derives the first cluster record.
+  ///
+  /// Fails if the machines of any target could not be listed.
   private static func initialRecord(
     _ file: ClusterRecordFile, _ machines: [SiteName: Result<TargetMachines, Diagnostic>],
     _ home: StatusReport, _ evidence: RecordEvidence

@@ -3,10 +3,14 @@ import HelixApp
 import HelixModel
 import HelixSpec
 
-/// The hosts file of a failover target, which is next to the inventory's own and which every command accepts with `-i`.
+/// The generated hosts file of a failover target.
+///
+/// It is stored in the inventory directory, and can be passed to any command with `-i`.
 struct TargetHostsFile {
   let path: String
-  /// The inventory of the primary site, whose groups the machines join.
+  /// The inventory of the primary site.
+  ///
+  /// The target's machines are added to the same host groups.
   private let inventory: Inventory
   private let target: SiteName
 
@@ -16,7 +20,7 @@ struct TargetHostsFile {
     self.target = target
   }
 
-  /// The use of the machines, which determines how their settings differ from the primary site's.
+  /// The purpose of the machines, which determines the cluster settings to override.
   enum Purpose {
     case failover
     case drill
@@ -50,7 +54,7 @@ struct TargetHostsFile {
       $0.site == target && $0.autoscale != nil
     }
     let hosts = try named.map { name, machine in
-      // Before 1.32, cluster-autoscaler fails on any node whose provider ID is not that of an instance.
+      // Set the provider ID, because cluster-autoscaler before 1.32 fails unless every node's ID names an EC2 instance.
       let providerID =
         autoscales
         ? "      helix_provider_id: \(yamlText("aws:///\(machine.zone)/\(machine.id)"))\n" : ""
@@ -103,7 +107,9 @@ struct TargetHostsFile {
     return "k3s: { endpoint: \(yamlText(endpoint))\(settings) }\(kubeconfig)"
   }
 
-  /// Returns the target's own snapshot directory; a primary site that comes back would save stale snapshots.
+  /// Returns the snapshot directory of a target.
+  ///
+  /// Targets use separate directories, because a recovered primary site would save stale snapshots in its directory.
   static func snapshotDirectory(of target: SiteName) -> String { "helix-\(target)" }
 
   /// The directory for the snapshots of drills, so that they are not mistaken for production snapshots.

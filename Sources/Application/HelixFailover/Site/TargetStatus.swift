@@ -3,12 +3,14 @@ import HelixCluster
 package import HelixModel
 import HelixSpec
 
-/// The readiness of a failover from this machine to a target, as far as it can be checked without starting machines.
+/// The result of checking whether a target is ready for a failover from the local machine.
+///
+/// The checks do not start any machines.
 package struct TargetStatus {
   package let target: FailoverTarget
   /// A description of the CloudFormation stack.
   package var stack = "unknown"
-  /// The number of running machines, or of the tasks that ECS services are scaled to.
+  /// The number of running machines, or the desired task count for an ECS target.
   package var machines = 0
   /// The addresses of an ECS target's load balancer.
   package var addresses: [String] = []
@@ -53,7 +55,7 @@ package struct TargetStatus {
     }
   }
 
-  /// Checks the stack, which also verifies the AWS credentials.
+  /// Checks the stack, and thereby also verifies the AWS credentials.
   private mutating func checkStack(_ home: Site) async throws {
     let observation = try await home.queryAWS(target.stateRequests)
     let state = try target.state(observation)

@@ -4,12 +4,12 @@ import HelixPlan
 import HelixSpec
 
 extension ClusterObjects {
-  /// Returns the phase that replaces the claims to restore with empty ones, and keeps their volumes.
+  /// Returns the phase that recreates the claims as empty claims, and retains their old volumes.
   ///
-  /// Every attempt replaces them again, so that a restore never writes into the remains of a failed one.
+  /// Every attempt recreates the claims, so that a restore never writes over partial data from a failed attempt.
   func claimReplacement(for restore: AWSSpec.Restore) -> PhaseChange {
     let replaced = volumes(for: restore)
-    // local-path deletes the directory of a released volume, unless its policy is Retain
+    // Set the reclaim policy to Retain. Otherwise, local-path deletes the directory of a released volume
     // (rancher/local-path-provisioner provisioner.go, `Delete`).
     let retained = replaced.flatMap { volume in
       let annotations: ManifestValue = [NodeVolume.claimAnnotation: .text(volume.emptyClaim)]
@@ -22,7 +22,7 @@ extension ClusterObjects {
           ])
       }
     }
-    // An unfinished Job that mounts a replaced claim may be an earlier restore attempt.
+    // Delete unfinished Jobs that mount a replaced claim, because they may belong to an earlier restore attempt.
     let jobs = pausable.filter { job in
       job.kind == .job && !job.isFinished && replaced.contains { job.mounts($0.claim) }
     }
@@ -48,7 +48,7 @@ extension ClusterObjects {
       instructions: instructions + [.feed(replace)])
   }
 
-  /// Returns an error if a controller that is not paused has started a pod with a replaced claim.
+  /// Returns an error if an unpaused controller has started a pod that mounts a replaced claim.
   func interference(with restore: AWSSpec.Restore) -> Diagnostic? {
     let claims = volumes(for: restore).map(\.claim)
     guard let mount = mounts.first(where: { claims.contains($0.claim) }) else { return nil }

@@ -2,29 +2,35 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// The Kubernetes objects that a restore of volumes depends on, as one server lists them.
+/// The Kubernetes objects needed for a volume restore, read from one API server.
 struct ClusterObjects: Sendable {
   /// The taint that a server sets when it detects a failover; see site-check.sh.
   static let movedTaint = "helix.infra/moved"
 
   /// The API through which the objects are listed and changed.
   let api: KubernetesAPI
-  /// The claims whose data is only at this site: the node-bound ones, or all at EKS.
+  /// The claims whose data exists only at this site.
+  ///
+  /// On k3s, these are the node-bound claims. On EKS, all claims are included.
   let volumes: [NodeVolume]
-  /// Every claim, other than those of ephemeral volumes.
+  /// All claims, except claims for ephemeral volumes.
   let claims: [ObjectName: Claim]
   let namespaces: [String]
   let pausable: [PausableObject]
   /// The nodes that have `movedTaint`.
   let taintedNodes: [String]
   let velero: VeleroObjects
-  /// Each mounted claim with the controller of its pod; the pods of Jobs and of a restore are ignored.
+  /// The mounted claims, each paired with the controller of the mounting pod.
+  ///
+  /// Job pods and restore pods are ignored.
   let mounts: [(claim: ObjectName, controller: String)]
 
   struct Claim: Sendable {
     let uid: String
     let storageClass: String
-    /// The requested size; nil for a quantity with a suffix other than those for kilobytes to terabytes.
+    /// The requested size in bytes, or nil if the quantity cannot be parsed.
+    ///
+    /// The supported suffixes are k to T and Ki to Ti.
     let bytes: Double?
 
     fileprivate init(_ row: ObjectRow<NodeVolume.ClaimColumn>) {

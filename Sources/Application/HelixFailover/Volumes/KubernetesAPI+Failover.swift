@@ -3,7 +3,7 @@ import HelixModel
 import HelixPlan
 
 extension KubernetesAPI {
-  /// Creates the API of an EKS cluster, which is called from this machine.
+  /// Creates a client that calls an EKS cluster's API from the local machine.
   init(kubeconfig: String) {
     self.init(
       host: .aws,
@@ -13,7 +13,7 @@ extension KubernetesAPI {
 
   var isEKS: Bool { host == .aws }
 
-  /// Returns the instruction that applies patches in order; none if there is no patch.
+  /// Returns an instruction that applies the patches in order, or an empty array if there are no patches.
   func patching(_ patches: [ObjectPatch], titled title: String) -> [Instruction] {
     guard !patches.isEmpty else { return [] }
     let lines = patches.map { "\($0.type) \($0.name.namespace) \($0.name.name) \($0.json)\n" }

@@ -17,7 +17,7 @@ extension ModifierRules {
     ]
   }
 
-  /// Returns a rule for the objects whose names match a regular expression, and that have a label.
+  /// Returns a rule that patches objects, optionally filtered by a name pattern and a label key.
   func rule(
     _ resource: String, in namespace: String, matching pattern: String? = nil,
     labelled label: String? = nil, _ patches: [ManifestValue]
@@ -38,9 +38,10 @@ extension ModifierRules {
   /// Escapes an object's name for a regular expression.
   func literal(_ name: String) -> String { name.replacing(".", with: "[.]") }
 
-  /// The patches with which a pod never runs, and Velero restores none of its volumes.
+  /// The patches that prevent a pod from running and its volumes from being restored.
   ///
-  /// All such pods get one name: Velero creates the first in each namespace, and skips the rest as existing.
+  /// All skipped pods get the same name. Velero creates the first pod in each namespace, and skips the rest because the
+  /// name already exists.
   var skipping: [ManifestValue] {
     [
       set("/metadata/name", "helix-restore-skipped"), set("/metadata/annotations", [:]),
@@ -49,7 +50,9 @@ extension ModifierRules {
     ]
   }
 
-  /// Velero takes each value as a string that contains JSON (internal/resourcemodifiers/json_patch.go).
+  /// Returns a JSON patch operation that sets a value.
+  ///
+  /// Velero expects the value as a JSON-encoded string (internal/resourcemodifiers/json_patch.go).
   func set(_ path: String, _ value: ManifestValue) -> ManifestValue {
     ["operation": "add", "path": .text(path), "value": .text(value.json)]
   }

@@ -3,9 +3,10 @@ import HelixModel
 
 /// A claim whose data is on the disk of one node, and so does not move with an etcd snapshot.
 struct NodeVolume: Sendable {
-  /// The annotation that stores a claim's manifest on its replaced PersistentVolume until the restore is complete.
+  /// The annotation that stores a replaced claim's manifest on the old PersistentVolume during a restore.
   ///
-  /// The new claim is unbound, or missing after an interruption, so only this annotation identifies it.
+  /// Only this annotation links the volume to the claim. The new claim is unbound, and may be missing after an
+  /// interruption.
   static let claimAnnotation = "helix.infra/claim"
 
   let claim: ObjectName
@@ -14,7 +15,7 @@ struct NodeVolume: Sendable {
   let isBound: Bool
   /// The manifest of an unbound claim with the same settings, as JSON.
   let emptyClaim: String
-  /// The bound volume, if any, followed by those that an earlier run has replaced.
+  /// The claim's bound volume, if any, followed by the volumes replaced in earlier runs.
   let volumes: [PersistentVolume]
 
   /// Returns the claims of these volumes, sorted by name.
@@ -29,7 +30,7 @@ struct NodeVolume: Sendable {
       let claim = claims[name]
       let bound = volumes.filter { $0.name == claim?[.volume] }
       let replaced = volumes.filter { $0.replacedClaim != nil && $0.name != claim?[.volume] }
-      // The claim of a generic ephemeral volume is deleted with its pod.
+      // Skip the claims of generic ephemeral volumes, which are deleted with their pods.
       guard let first = (bound + replaced).first, claim?.words(.ownerKinds) != ["Pod"] else {
         continue
       }
@@ -57,7 +58,7 @@ struct NodeVolume: Sendable {
     case size = ".spec.resources.requests.storage"
   }
 
-  /// The annotations with which Kubernetes binds a claim (k8s.io/component-helpers storage/volume/pv_helpers.go).
+  /// The annotations that Kubernetes sets to bind a claim (k8s.io/component-helpers storage/volume/pv_helpers.go).
   private static let bindingAnnotations = [
     "pv.kubernetes.io/bind-completed", "pv.kubernetes.io/bound-by-controller",
     "volume.kubernetes.io/selected-node", "volume.kubernetes.io/storage-provisioner",
@@ -92,13 +93,15 @@ struct PersistentVolume: Sendable {
   let name: String
   /// The claim that the volume is or was bound to.
   let claim: ObjectName
-  /// The only node that can use the volume; nil if there are several.
+  /// The node that the volume is pinned to, or nil if several nodes can use the volume.
   let node: String?
   /// The directory on the node; nil for a volume that a CSI driver manages.
   let path: String?
   let isNodeBound: Bool
   let isHostPath: Bool
-  /// Whether the volume was dynamically provisioned, so that a new claim also gets a volume.
+  /// Whether the volume was dynamically provisioned.
+  ///
+  /// If so, a replacement claim gets a new volume automatically.
   let isProvisioned: Bool
   /// The value of `NodeVolume.claimAnnotation`.
   let replacedClaim: String?
@@ -121,7 +124,8 @@ struct PersistentVolume: Sendable {
     claim = ObjectName(namespace: row[.claimNamespace], name: row[.claimName])
     node = Self.onlyNode(try row.json(.nodeSelectors)?.list ?? [])
     path = [row[.localPath], row[.hostPath]].first { !$0.isEmpty }
-    // A hostPath volume without a node is on a shared file system (rancher/local-path-provisioner provisioner.go).
+    // A hostPath volume without node affinity is not node-bound, because it is on a shared file system
+    // (rancher/local-path-provisioner provisioner.go).
     isNodeBound = node != nil || !row[.localPath].isEmpty
     isHostPath = !row[.hostPath].isEmpty
     isProvisioned = !row[.provisioner].isEmpty
@@ -131,7 +135,9 @@ struct PersistentVolume: Sendable {
   /// The location of the data, such as `worker-1:/var/lib/rancher/k3s/storage/pvc-1_shop_db`.
   var place: String { [node, path ?? name].compactMap(\.self).joined(separator: ":") }
 
-  /// Returns the node that a selector names; CSI drivers for local disks use keys such as `openebs.io/nodename`.
+  /// Returns the node name if the selector terms match exactly one node.
+  ///
+  /// CSI drivers for local disks use their own keys, such as `openebs.io/nodename`.
   private static func onlyNode(_ terms: [YAMLNode]) -> String? {
     guard terms.count == 1, let term = terms[0].mapping else { return nil }
     let nodeKeys = ["hostname", "node", "nodename", "nodeid", "metadata.name"]

@@ -1,9 +1,11 @@
 import HelixKubernetes
 import HelixModel
 
-/// The fields to read from some kinds of Kubernetes objects; each raw value is a JSONPath expression.
+/// The fields to read from Kubernetes objects of the given `kinds`.
+///
+/// Each raw value is a JSONPath expression.
 protocol ObjectColumn: CaseIterable, Hashable, RawRepresentable where RawValue == String {
-  /// A name that is unique among the columns in one output.
+  /// The name of this set of columns, which must be unique within one kubectl output.
   static var table: String { get }
   static var kinds: [String] { get }
 }
@@ -13,7 +15,7 @@ struct ObjectName: Hashable, Sendable, Comparable, CustomStringConvertible {
   var namespace: String
   var name: String
 
-  /// `namespace/name`, as aws.yaml writes it.
+  /// The name in the `namespace/name` format used in aws.yaml.
   var description: String { "\(namespace)/\(name)" }
 
   static func < (left: ObjectName, right: ObjectName) -> Bool {
@@ -21,7 +23,9 @@ struct ObjectName: Hashable, Sendable, Comparable, CustomStringConvertible {
   }
 }
 
-/// Some fields of one object, as a line of kubectl's output; whole objects would exceed the size limit of a fact.
+/// Selected fields of one object, parsed from a line of kubectl output.
+///
+/// Whole objects would exceed the size limit of a fact.
 struct ObjectRow<Column: ObjectColumn> {
   let kind: String
   let name: ObjectName
@@ -30,10 +34,10 @@ struct ObjectRow<Column: ObjectColumn> {
   /// Returns a field, or an empty string if the object does not have it.
   subscript(column: Column) -> String { cells[column] ?? "" }
 
-  /// Returns the values of an expression with several results.
+  /// Returns the space-separated values of a column.
   func words(_ column: Column) -> [String] { self[column].split(separator: " ").map(String.init) }
 
-  /// Returns a field that is a mapping or a list, which kubectl prints as JSON; nil if the object does not have it.
+  /// Parses a mapping or list field from kubectl's JSON output, or returns nil if the field is absent.
   func json(_ column: Column) throws(Diagnostic) -> YAMLNode? {
     try JSONReader.readAll(self[column]).first
   }

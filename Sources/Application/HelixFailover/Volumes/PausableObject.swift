@@ -1,9 +1,11 @@
 import HelixKubernetes
 import HelixModel
 
-/// A workload, Velero Schedule or backup location, which a restore of volumes may have to pause.
+/// An object that may need to be paused during a volume restore: a workload, Velero Schedule or backup location.
 struct PausableObject: Sendable {
-  /// The annotation of a paused object, whose value is the merge patch that resumes it.
+  /// The annotation that marks an object as paused.
+  ///
+  /// Its value is the merge patch that resumes the object.
   static let annotation = "helix.infra/paused"
 
   enum Kind: String, CaseIterable, Sendable {
@@ -15,7 +17,7 @@ struct PausableObject: Sendable {
     case schedule = "Schedule"
     case location = "BackupStorageLocation"
 
-    /// The resource type, as kubectl takes it.
+    /// The resource type name to pass to kubectl.
     var type: String {
       switch self {
       case .deployment, .statefulSet, .daemonSet: "\(rawValue.lowercased())s.apps"
@@ -46,7 +48,7 @@ struct PausableObject: Sendable {
 
   let kind: Kind
   let name: ObjectName
-  /// The value of the annotation; nil unless a restore has paused the object.
+  /// The merge patch from the pause annotation, or nil if no restore has paused the object.
   let resumePatch: String?
   let images: [String]
   /// Whether the object is a Job that installs a HelmChart of k3s.
@@ -81,7 +83,8 @@ struct PausableObject: Sendable {
     switch kind {
     case .deployment, .statefulSet:
       guard let replicas = Int(row[.replicas]), replicas > 0 else { return nil }
-      // With this policy, scaling down would delete the StatefulSet's claims, including those of network volumes.
+      // Change `whenScaled: Delete` to Retain during the pause. Otherwise, scaling down would delete all of the
+      // StatefulSet's claims, even for network volumes.
       let deletesClaims = row[.whenScaled] == "Delete"
       func spec(_ replicas: Int, _ whenScaled: String) -> ManifestValue {
         let policy: ManifestValue = deletesClaims ? ["whenScaled": .text(whenScaled)] : .absent
@@ -97,8 +100,8 @@ struct PausableObject: Sendable {
     case .cronJob, .job:
       return row[.suspend] == "true" ? nil : (["suspend": true], ["suspend": false])
     case .schedule:
-      // An overdue backup would start before the pods do, and skip their volumes
-      // (vmware-tanzu/velero pkg/controller/schedule_controller.go).
+      // Resume with `skipImmediately`. Otherwise, an overdue backup would run before the pods start and miss their
+      // volumes (vmware-tanzu/velero pkg/controller/schedule_controller.go).
       return row[.paused] == "true"
         ? nil : (["paused": true], ["paused": false, "skipImmediately": true])
     case .location:

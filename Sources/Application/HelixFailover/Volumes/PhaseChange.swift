@@ -4,7 +4,9 @@ import HelixModel
 import HelixPlan
 import HelixSpec
 
-/// One phase of a move as a single step, computed from the objects that the move has just read.
+/// A move phase that runs as a single step.
+///
+/// Its instructions are computed in advance from the current Kubernetes objects.
 struct PhaseChange: Resource, ClusterOperation {
   /// The resource type in the plan.
   let type: String
@@ -47,7 +49,9 @@ struct ObjectPatch {
     json = patch.json
   }
 
-  /// Creates the patch of a PersistentVolume, for which kubectl ignores the namespace.
+  /// Creates a patch for a PersistentVolume.
+  ///
+  /// The namespace is a placeholder that kubectl ignores.
   init(_ volume: PersistentVolume, _ patch: ManifestValue) {
     self.init(
       type: "persistentvolumes", name: ObjectName(namespace: "default", name: volume.name), patch)

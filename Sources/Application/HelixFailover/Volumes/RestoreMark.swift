@@ -1,9 +1,10 @@
 import HelixModel
 import HelixPlan
 
-/// The file on a site's first server that exists from the restore of etcd until the volumes are restored.
+/// A marker file on a site's first server that indicates a pending volume restore.
 ///
-/// The cluster record has the same information, but loses it in a repair.
+/// The file exists from the etcd restore until the volumes are restored. The cluster record also tracks the pending
+/// restore, but a record repair discards that information.
 enum RestoreMark: String, Sendable {
   /// The scheduler is disabled, and no other node has joined.
   case unpaused
@@ -21,7 +22,7 @@ enum RestoreMark: String, Sendable {
       return lines.has("mark") ? lines["mark"].flatMap(RestoreMark.init) ?? .unpaused : nil
     }, summary: { $0?.rawValue ?? "" })
 
-  /// Returns the instruction that writes a mark, or removes it.
+  /// Returns the instruction that writes the marker file, or removes the file if `mark` is nil.
   static func setting(_ mark: RestoreMark?) -> Instruction {
     mark.map { .write(FileWrite(path: path, content: TemplateText("\($0.rawValue)\n"))) }
       ?? .run(script: "rm -f \(path)")
@@ -37,7 +38,9 @@ enum RestoreMark: String, Sendable {
       instructions: [setting(mark)], timeout: 120)
   }
 
-  /// Returns the phase that starts k3s on a server, and waits for the API if this is the last server to start.
+  /// Returns the phase that starts k3s on a server.
+  ///
+  /// For the last server, the phase also waits until the API is ready.
   static func start(_ server: HostName, isLast: Bool) -> PhaseChange {
     let isReady = Wait(
       "the Kubernetes API on \(server) is ready", script: ClusterObjects.isServed.request.command,

@@ -35,7 +35,9 @@ struct VeleroObjects: Sendable {
     /// The claim; nil for other volume types.
     let claim: ObjectName?
     let isCompleted: Bool
-    /// False for an empty volume, which gets no snapshot and no PodVolumeRestore (pkg/podvolume/util.go).
+    /// Whether the volume contained any files.
+    ///
+    /// An empty volume gets no snapshot and no PodVolumeRestore (pkg/podvolume/util.go).
     let hasFiles: Bool
     let bytes: Int
   }
@@ -106,7 +108,8 @@ struct VeleroObjects: Sendable {
         name: $0.name, schedule: $0[.schedule], location: $0[.location], phase: $0[.phase],
         started: UTCTimestamp.seconds($0[.started]))
     }
-    // The owner has the full name, which a label may shorten (pkg/podvolume/backupper.go, `newPodVolumeBackup`).
+    // Read the backup name from the owner reference, because the label may be truncated (pkg/podvolume/backupper.go,
+    // `newPodVolumeBackup`).
     volumeBackups = rows["PodVolumeBackup", default: []].map { row in
       VolumeBackup(
         backup: ObjectName(namespace: row.name.namespace, name: row[.owner]),
@@ -129,8 +132,8 @@ struct VeleroObjects: Sendable {
 
   /// Returns the instructions that discard the former site's Restores and unfinished Backups after an etcd restore.
   func resetOfSnapshotState(_ api: KubernetesAPI) -> [Instruction] {
-    // Velero would mark such a backup as failed (pkg/cmd/server/server.go), although it may have completed after the
-    // snapshot. It imports only backups that it does not know.
+    // Delete in-progress Backup objects so that Velero imports them again from the bucket. Otherwise, Velero would mark
+    // them as failed (pkg/cmd/server/server.go), even if they completed after the etcd snapshot.
     let unfinished = backups.filter { $0.phase == "InProgress" }.map {
       api.run(
         [
@@ -151,9 +154,10 @@ struct VeleroObjects: Sendable {
     }
   }
 
-  /// The patches that remove all Restores from `restores`.
+  /// The patches that mark all current Restores as stale, which excludes them from `restores`.
   ///
-  /// Deleting a Restore would also delete its files in the bucket (pkg/controller/restore_controller.go).
+  /// The Restores are not deleted, because Velero would also delete their files in the bucket
+  /// (pkg/controller/restore_controller.go).
   var expiryOfRestores: [ObjectPatch] {
     restores.map {
       ObjectPatch(

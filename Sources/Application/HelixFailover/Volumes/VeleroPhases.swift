@@ -2,7 +2,9 @@ import HelixKubernetes
 import HelixModel
 import HelixPlan
 
-/// The phases in which Velero backs up and restores volumes; source paths are those of vmware-tanzu/velero v1.18.1.
+/// The phases that back up and restore volumes with Velero.
+///
+/// Source paths in the comments refer to vmware-tanzu/velero v1.18.1.
 struct VeleroPhases {
   let objects: ClusterObjects
   let schedule: ObjectName
@@ -22,7 +24,9 @@ struct VeleroPhases {
     return template
   }
 
-  /// Returns the phase that takes a backup as the schedule would (pkg/builder/backup_builder.go, `FromSchedule`).
+  /// Returns the phase that takes a backup using the schedule's template.
+  ///
+  /// This mirrors `FromSchedule` in pkg/builder/backup_builder.go.
   func backup(named name: String) throws(Diagnostic) -> PhaseChange {
     let backup: ManifestValue = [
       "apiVersion": "velero.io/v1", "kind": "Backup", "spec": .node(try template()),
@@ -57,7 +61,8 @@ struct VeleroPhases {
           using: [objects.api.kubectl]),
         timeout: 900, interval: 2)
     ]
-    // The snapshot may be older than the newest backup (pkg/controller/backup_sync_controller.go).
+    // Wait for Velero to sync the location, because the etcd snapshot may predate the newest backup
+    // (pkg/controller/backup_sync_controller.go).
     if let location, location.isSynchronized {
       let name = location.name.name
       waits.append(
@@ -121,8 +126,8 @@ struct VeleroPhases {
 
   /// Returns an error unless every claim with files in the backup has a completed PodVolumeRestore.
   ///
-  /// The phase of the Restore proves nothing: it is Completed if Velero skips a pod, and PartiallyFailed if Velero
-  /// cannot create an unrelated one.
+  /// The Restore's phase is not reliable. Velero reports Completed even if it skips a required pod, and PartiallyFailed
+  /// if it cannot create an unrelated pod.
   func failure(restoring backup: String) -> Diagnostic? {
     let restore = existingRestore(of: backup)
     let source = ObjectName(namespace: namespace, name: backup)
@@ -151,7 +156,9 @@ struct VeleroPhases {
       instructions: [.run(titled: "delete the pods of the restore", script)])
   }
 
-  /// Returns the waits for a Backup or Restore to start and to finish; Velero has its own timeouts.
+  /// Returns the instructions that wait for a Backup or Restore to start and finish.
+  ///
+  /// The limits are generous, because Velero enforces its own timeouts.
   func waits(for kind: String, _ name: String) -> [Instruction] {
     let isFinal = "\(VeleroObjects.finalPhases.joined(separator: " | "))) ;; *) exit 1"
     return [
@@ -164,7 +171,7 @@ struct VeleroPhases {
     ].map(Instruction.wait)
   }
 
-  /// Returns a script that matches a status field of an object against the branches of a `case`.
+  /// Returns a script that reads an object's status field and evaluates it with the given shell `case` branches.
   private func script(
     reading field: String, of kind: String, _ name: String, _ branches: String
   ) -> String {

@@ -1,16 +1,18 @@
 import HelixKubernetes
 import HelixModel
 
-/// A Velero Restore that writes files into existing, empty claims, and starts no application.
+/// A Velero Restore that writes files into existing, empty claims without starting the applications.
 ///
-/// Velero restores files only through the pod that it has backed up, and cannot select pods by name. Resource modifiers
-/// therefore reduce each needed pod to Velero's own container, and disable all others. Source paths are those of
-/// vmware-tanzu/velero v1.18.1; see docs/decisions/0022.
+/// Velero can restore files only by recreating the backed-up pod, and cannot select pods by name. Resource modifiers
+/// therefore strip each required pod down to Velero's container, and disable all other pods. Source paths refer to
+/// vmware-tanzu/velero v1.18.1. See docs/decisions/0022.
 struct VeleroRestore: ModifierRules {
   /// The label of the pods and the ConfigMap that the restore leaves behind.
   static let label = "helix.infra/restore"
 
-  /// Velero's image has a named user, which the kubelet rejects under a pod's `runAsNonRoot` (velero-io/velero#9985).
+  /// The security context for Velero's container, with a numeric user ID.
+  ///
+  /// Velero's image sets its user by name, which the kubelet rejects under `runAsNonRoot` (velero-io/velero#9985).
   private static let securityContext: ManifestValue = [
     "runAsUser": 1000, "runAsNonRoot": true, "allowPrivilegeEscalation": false,
     "capabilities": ["drop": ["ALL"]], "seccompProfile": ["type": "RuntimeDefault"],
@@ -23,7 +25,9 @@ struct VeleroRestore: ModifierRules {
 
   private var namespaces: [String] { volumes.map(\.claim.namespace).uniqued() }
 
-  /// The Restore, which creates no PodVolumeRestore unless it includes all three resources (pkg/restore/restore.go).
+  /// The manifest of the Restore.
+  ///
+  /// Velero creates PodVolumeRestores only if pods, claims and volumes are all included (pkg/restore/restore.go).
   var manifest: ManifestValue {
     [
       "apiVersion": "velero.io/v1", "kind": "Restore",
@@ -38,7 +42,9 @@ struct VeleroRestore: ModifierRules {
     ]
   }
 
-  /// The ConfigMap with the modifiers, whose conditions match the unmodified object (internal/resourcemodifiers).
+  /// The ConfigMap with the resource modifiers.
+  ///
+  /// Velero evaluates each rule's conditions against the unmodified object (internal/resourcemodifiers).
   var modifiers: ManifestValue {
     let wanted = volumes.compactMap { velero.volumeBackup(of: $0.claim, in: backup) }
       .filter(\.hasFiles)
@@ -50,7 +56,8 @@ struct VeleroRestore: ModifierRules {
   /// Returns the rules that keep Velero from creating claims and from running pods in a namespace.
   private func skippingRules(in namespace: String) -> [ManifestValue] {
     guard let volume = volumes.first(where: { $0.claim.namespace == namespace }) else { return [] }
-    // A paused workload would adopt and delete a pod without a controller. The labels stay, for pod anti-affinity.
+    // Make a claim the pod's controller, so that a paused workload cannot adopt and delete the pod. The pod must keep
+    // its labels for pod anti-affinity.
     let owner: ManifestValue = [
       "apiVersion": "v1", "kind": "PersistentVolumeClaim", "name": .text(volume.claim.name),
       "uid": .text(volume.uid ?? ""), "controller": true,
@@ -63,7 +70,7 @@ struct VeleroRestore: ModifierRules {
       rule(
         "persistentvolumeclaims", in: namespace,
         [set("/metadata/name", .text(volume.claim.name))]),
-      // A JSON patch cannot add a label to a pod that has none.
+      // Use a merge patch, because a JSON patch cannot add a label to a pod without labels.
       [
         "conditions": ["groupResource": "pods", "namespaces": [.text(namespace)]],
         "mergePatches": [["patchData": .text(merged.json)]],
@@ -72,9 +79,10 @@ struct VeleroRestore: ModifierRules {
     ]
   }
 
-  /// Returns the rule that leaves a pod with only its wanted claims and Velero's init container.
+  /// Returns the rule that strips a pod down to Velero's init container and the claims being restored.
   ///
-  /// That container is the first, and mounts each volume under /restores (pkg/restore/actions/pod_volume_restore_action.go).
+  /// Velero's init container is first in the pod, and mounts each volume under /restores
+  /// (pkg/restore/actions/pod_volume_restore_action.go).
   private func restoringRule(
     for pod: ObjectName, _ wanted: [VeleroObjects.VolumeBackup]
   ) -> ManifestValue {
@@ -84,7 +92,7 @@ struct VeleroRestore: ModifierRules {
         "persistentVolumeClaim": ["claimName": .text(backup.claim?.name ?? "")],
       ]
     }
-    // Velero restores every volume that it has saved, unless it has this type (pkg/podvolume/util.go).
+    // Turn the pod's other backed-up volumes into downwardAPI volumes, which Velero skips (pkg/podvolume/util.go).
     let others = velero.volumeBackups.filter { $0.backup == backup && $0.pod == pod }.map(\.volume)
       .filter { name in !wanted.contains { $0.volume == name } }.uniqued()
       .map { name -> ManifestValue in ["name": .text(name), "downwardAPI": [:]] }
@@ -96,10 +104,12 @@ struct VeleroRestore: ModifierRules {
       [
         set("/metadata/name", .text(pod.name)), set("/spec/schedulingGates", []),
         set("/metadata/labels/\(Self.label.replacing("/", with: "~1"))", "restoring"),
-        // The volume is provisioned on this pod's node, which must have room for the application.
+        // Copy the application's resource requests, so that the volume is provisioned on a node with room for the
+        // application.
         copy("/spec/containers/0/resources", to: "/spec/initContainers/0/resources"),
         set("/spec/initContainers/0/securityContext", Self.securityContext),
-        // A pod needs a container, so Velero's init container is copied. Without volumes, the copy waits indefinitely.
+        // Copy Velero's init container, because a pod needs a regular container. The copy mounts no volumes, so it
+        // waits indefinitely.
         set("/spec/containers", []), copy("/spec/initContainers/0", to: "/spec/containers/0"),
         set("/spec/initContainers", []), copy("/spec/containers/0", to: "/spec/initContainers/0"),
         set("/spec/containers/0/name", "idle"), set("/spec/containers/0/volumeMounts", []),

@@ -1,11 +1,11 @@
 import HelixModel
 
-/// The purposes for which Velero needs a minimum version.
+/// An operation that requires a minimum Velero version.
 enum VeleroUse {
   case restore
   case drill
 
-  /// The minimum minor version of Velero 1, and the reason for it.
+  /// The oldest supported Velero 1.x minor version, and the reason for that limit.
   fileprivate var minimum: (minor: Int, reason: String) {
     switch self {
     // vmware-tanzu/velero internal/resourcemodifiers/resource_modifiers.go, `ApplyResourceModifierRules`
@@ -18,7 +18,7 @@ enum VeleroUse {
 }
 
 extension ClusterObjects {
-  /// Returns an error if the tag of Velero's image names a version that is too old.
+  /// Returns an error if the Velero version in the image tag is too old for `use`.
   func veleroProblem(in namespace: String, for use: VeleroUse) -> Diagnostic? {
     let server = ObjectName(namespace: namespace, name: "velero")
     guard

@@ -1,7 +1,7 @@
 import HelixModel
 import HelixSpec
 
-/// The node-bound volumes of a cluster, and whether a backup covers each.
+/// The backup status of each node-bound volume in a cluster.
 package struct VolumeCoverage: Sendable {
   package enum Status: Sendable, Hashable {
     /// The selected Velero backup has the volume's files.
@@ -9,7 +9,7 @@ package struct VolumeCoverage: Sendable {
     /// The restore command is responsible for the volume, so helix-infra cannot check its backup.
     case declared
     case excluded
-    /// The target has no restore.
+    /// The target has no `restore` setting.
     case unconfigured
     /// The volume cannot be restored for this reason, so a restore is refused.
     case uncovered(String)
@@ -29,7 +29,7 @@ package struct VolumeCoverage: Sendable {
   let obstacle: Diagnostic?
   let warnings: [Diagnostic]
 
-  /// Compares the volumes with a backup; nil selects the newest completed one.
+  /// Checks the volumes against the named backup, or against the newest completed backup if `wanted` is nil.
   init(_ objects: ClusterObjects, _ target: AWSSpec.Target, backup wanted: String?) {
     let check = CoverageCheck(objects: objects, target: target)
     let selected = check.backup(named: wanted)
@@ -40,14 +40,14 @@ package struct VolumeCoverage: Sendable {
     }
     backup = selected.map { ($0.name.name, $0.started) }
     obstacle = check.obstacle(selected, wanted: wanted)
-    // An EKS target has a Velero of its own.
+    // Check the node agent only for EC2 targets, because an EKS target has a separate Velero installation.
     var agent = target.platform == .ec2 ? objects.nodeAgentProblem(for: target) : nil
     agent?.severity = .warning
     warnings = check.unknownWorkloads + [agent].compactMap(\.self)
   }
 }
 
-/// The rules of `VolumeCoverage`.
+/// The checks used to compute a `VolumeCoverage`.
 private struct CoverageCheck {
   let objects: ClusterObjects
   let target: AWSSpec.Target
@@ -71,7 +71,8 @@ private struct CoverageCheck {
     if let backup, objects.velero.volumeBackup(of: volume.claim, in: backup.name) != nil {
       return .covered
     }
-    // Velero skips both with a warning, and completes the backup (pkg/podvolume/backupper.go, `BackupPodVolumes`).
+    // Velero skips hostPath volumes and volumes without a running pod. It logs a warning, but still completes the
+    // backup (pkg/podvolume/backupper.go, `BackupPodVolumes`).
     if volume.volumes.contains(where: \.isHostPath) {
       return .uncovered("Velero does not back up hostPath volumes")
     }
@@ -143,7 +144,7 @@ private struct CoverageCheck {
 }
 
 extension AWSSpec.Restore {
-  /// The Velero Schedule whose backups are restored; nil for commands.
+  /// The Velero Schedule whose backups are restored, or nil if the restore uses custom commands.
   var veleroSchedule: ObjectName? {
     guard case .velero(let schedule, let namespace) = method else { return nil }
     return ObjectName(namespace: namespace, name: schedule)

@@ -5,14 +5,17 @@ import HelixSpec
 
 /// Pauses the objects that could use, recreate or back up an empty volume, and resumes them after the restore.
 struct WorkloadPause {
-  /// Substrings of the image names of GitOps controllers, which would undo the pause.
+  /// The image name substrings that identify GitOps controllers.
+  ///
+  /// These controllers would undo the pause if they kept running.
   static let gitOpsImages = ["fluxcd/", "argocd"]
 
   let objects: ClusterObjects
 
-  /// Returns the first pause after a restore of etcd, while the scheduler is disabled.
+  /// Returns the initial pause phase, which runs after the etcd restore while the scheduler is disabled.
   ///
-  /// Only this pause suspends Jobs: a Job created later may belong to a restore command, and must never resume.
+  /// Only the initial pause suspends Jobs. A Job created later may belong to a restore command, and must not be resumed
+  /// with the workloads.
   func first(for restore: AWSSpec.Restore) -> PhaseChange {
     let jobs = objects.pausable.filter { $0.kind == .job && !$0.isFinished && !$0.installsChart }
     let paused = (affected(by: restore) + jobs).filter { $0.pause != nil }
@@ -32,7 +35,9 @@ struct WorkloadPause {
       titled: "pause backups")
   }
 
-  /// Returns the patches that pause objects that became active, or were added to aws.yaml, after the first pause.
+  /// Returns the patches that pause any objects missed by the initial pause.
+  ///
+  /// Such objects have become active or were added to aws.yaml since then.
   func remainingPatches(for restore: AWSSpec.Restore) -> [ObjectPatch] {
     affected(by: restore).compactMap(\.pause)
   }
@@ -53,7 +58,7 @@ struct WorkloadPause {
         } else if claims.contains(where: object.mounts) {
           others.append(object)
         }
-      // Any CronJob may be a backup.
+      // Pause every CronJob, because any of them could take a backup.
       case .cronJob, .schedule, .location: others.append(object)
       case .job: continue
       }
@@ -64,7 +69,7 @@ struct WorkloadPause {
   /// The objects to resume.
   enum Scope {
     case all
-    /// Leaves Velero's schedules paused and its locations read-only.
+    /// All objects except Velero's schedules and backup locations, which stay paused and read-only.
     case drill
   }
 
@@ -76,14 +81,14 @@ struct WorkloadPause {
     let unmarked: ManifestValue = [NodeVolume.claimAnnotation: .null]
     var patches = objects.volumes.flatMap(\.volumes).filter { $0.replacedClaim != nil }
       .map { ObjectPatch($0, ["metadata": ["annotations": unmarked]]) }
-    // Locations are listed after schedules, and must be writable before a backup starts.
+    // Resume in reverse order, so that backup locations are writable before the schedules start a backup.
     for object in paused.reversed() {
       if let patch = try object.resume() { patches.append(patch) }
     }
     var instructions = objects.api.patching(patches, titled: "resume workloads")
     if !objects.taintedNodes.isEmpty {
       let taint = ClusterObjects.movedTaint
-      // kubectl fails if a server's timer has just removed the taint.
+      // Ignore errors, because kubectl fails if a server's timer has just removed the taint.
       let script = objects.api.script(["taint", "nodes"] + objects.taintedNodes + ["\(taint)-"])
       instructions.append(.run(titled: "remove the taint \(taint)", "\(script) || true"))
     }
@@ -97,7 +102,9 @@ struct WorkloadPause {
 }
 
 extension ClusterObjects {
-  /// Returns whether a restore needs a backup; EKS needs one for its namespaces even without volumes.
+  /// Returns whether the restore needs a backup.
+  ///
+  /// EKS always needs a backup to restore its namespaces, even if there are no volumes.
   func needsBackup(for restore: AWSSpec.Restore) -> Bool {
     api.isEKS || !volumes(for: restore).isEmpty
   }
