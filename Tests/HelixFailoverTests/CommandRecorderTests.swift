@@ -11,8 +11,11 @@ import Testing
 struct CommandRecorderTests {
   @Test(
     "records the result of the command, not the result of its last phase",
-    arguments: [(ExitStatus.refused, "done", "failed"), (.interrupted, "failed", "interrupted")])
-  func commandResult(status: ExitStatus, lastPhase: String, expected: String) async throws {
+    arguments: [
+      (HelixApp.ExitStatus.refused, "done", "failed"), (.interrupted, "failed", "interrupted"),
+    ])
+  func commandResult(status: HelixApp.ExitStatus, lastPhase: String, expected: String) async throws
+  {
     let folder = try ScratchFolder()
     let settings = RunSettings(
       request: PlanRequest(inventory: "inventory", playbooks: []), catalogue: .core,

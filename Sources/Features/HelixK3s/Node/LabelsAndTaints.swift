@@ -1,6 +1,6 @@
 import HelixCluster
-package import HelixKubernetes
-package import HelixModel
+import HelixKubernetes
+import HelixModel
 import HelixPlan
 
 /// The declared or actual labels and taints of a node.
